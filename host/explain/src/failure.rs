@@ -400,7 +400,8 @@ fn add_trail(chain: &mut Chain<'_>) {
     chain.add(trail.lines.iter().cloned());
     // The lines at the event of a trap have its reason, which the violation has too.
     let logged = trail.last.as_ref().and_then(|turn| {
-        chain.output(turn.node, &turn.events).rfind(|logged: &&Output| logged.moment.event != turn.line.event)
+        let is_beside = |Output { moment, .. }: &&Output| moment.at == turn.line.at && moment.event != turn.line.event;
+        chain.output(turn.node, &turn.events).rfind(is_beside)
     });
     chain.add(logged.map(quoted));
 }

@@ -190,29 +190,31 @@ impl<'a> Chain<'a> {
         self.story(0..before).filter(|told| told.node == node).rfind(is_damage).map(Told::line)
     }
 
-    /// Adds a restart at which a file has lost something, and the change that the crash has interrupted.
-    pub(super) fn add_loss(&mut self, Loss { restart, path, words, change }: &Loss<'_>, is_wrong: bool) {
-        let Restart { node, event: (event, at), .. } = **restart;
+    /// Adds a restart at which a file has lost something, and the change that the crash has interrupted. `others` have lost the same data.
+    pub(super) fn add_loss(&mut self, loss: &Loss<'_>, others: &[&Loss<'_>], is_wrong: bool) {
+        let Restart { node, event: (event, at), .. } = *loss.restart;
         self.suspect = Some(node);
-        self.insert(Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {path} {words}")));
-        let stop = self.stop_before(node, event);
-        if let Some(change) = change {
-            let (action, verb, data) = match change.kind {
-                ChangeKind::Write => (Action::Write, "writes to", "write"),
-                ChangeKind::Truncate => (Action::Truncate, "truncates", "new content"),
-                ChangeKind::Extend => (Action::Truncate, "extends", "new size"),
-                ChangeKind::Create => (Action::Create, "creates", "name"),
-                ChangeKind::Rename => (Action::Rename, "renames a file to", "rename"),
+        let restart =
+            Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {} {}", loss.path, loss.words));
+        self.insert(restart.with(others.iter().map(|other| format!("S{} loses its copy too", other.restart.node))));
+        for Loss { restart, change, .. } in others.iter().chain([&loss]) {
+            let Some(change) = change else { continue };
+            let (action, verb, data, unsaved) = match change.kind {
+                ChangeKind::Write => (Action::Write, "writes to", "write", "saves that"),
+                ChangeKind::Truncate => (Action::Truncate, "truncates", "new content", "saves the new content"),
+                ChangeKind::Extend => (Action::Truncate, "extends", "new size", "saves that"),
+                ChangeKind::Create => (Action::Create, "creates", "name", "of the folder saves that"),
+                ChangeKind::Rename => (Action::Rename, "renames a file to", "rename", "of the folder saves that"),
             };
-            let line =
-                self.with_input(Line::new(change.moment, '·', &format!("S{node} {verb} {}", change.path)).by(action));
-            let missing =
-                if matches!(change.kind, ChangeKind::Create | ChangeKind::Rename) { "of the folder " } else { "" };
-            let line = line.labelled(&format!("S{node} {verb} {}, but no sync {missing}saves that", change.path));
-            let (from, to) = (line.event, Some(stop.first().map_or(event, |stop| stop.event)));
-            self.spans.push(Span { lane: Lane::Server(node), phase: Phase::Unsaved(data.into()), from, to });
-            self.insert(if is_wrong { line.showing(true) } else { line });
+            let stop = self.stop_before(restart.node, restart.event.0);
+            let (from, to) = (change.moment.event, Some(stop.first().map_or(restart.event.0, |stop| stop.event)));
+            self.spans.push(Span { lane: Lane::Server(restart.node), phase: Phase::Unsaved(data.into()), from, to });
+            if restart.node == node {
+                let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
+                let line = Line::new(change.moment, '·', &text).by(action);
+                self.insert(if is_wrong { line.showing(true) } else { line });
+            }
         }
-        self.add(stop);
+        self.add(self.stop_before(node, event));
     }
 }

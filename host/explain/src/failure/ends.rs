@@ -34,7 +34,7 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     own.into_iter().for_each(|line| chain.show(node, line));
     // The server may have to survive that loss, so it is no wrong step.
     let loss = named_loss(chain, node, &before);
-    loss.iter().for_each(|loss| chain.add_loss(loss, false));
+    loss.iter().for_each(|loss| chain.add_loss(loss, &[], false));
     let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
     chain.add(lines.next());
     chain.add(chain.restart(node, &(0..end)).map(Told::line));

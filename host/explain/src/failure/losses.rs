@@ -72,7 +72,10 @@ pub(super) fn add(chain: &mut Chain<'_>, events: &Range<u64>, server: Option<Nod
     }
     let is_gone = 2 * losses.len() >= copies;
     match losses.iter().max_by_key(|(is_wrong, loss)| (*is_wrong, Some(loss.restart.node) == server)) {
-        Some((is_wrong, loss)) if is_gone => chain.add_loss(loss, *is_wrong),
+        Some((is_wrong, loss)) if is_gone => {
+            let others = losses.iter().map(|(_, other)| other).filter(|other| other.restart.node != loss.restart.node);
+            chain.add_loss(loss, &Vec::from_iter(others), *is_wrong);
+        }
         _ => return false,
     }
     true

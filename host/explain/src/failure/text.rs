@@ -36,7 +36,7 @@ impl FailureAccount {
             Some(place) => format!("A crash after step {} lost acknowledged data.", place + 1),
             None => "raftbox cannot identify the wrong step.".into(),
         };
-        format!("Violates {}: {}. {mark}", self.property, self.promise)
+        format!("Violates {} (“{}”). {mark}", self.property, self.promise)
     }
 
     /// Returns the facts that follow the steps in each form of an account, each after a word.

@@ -118,12 +118,16 @@ impl Run<'_> {
                 "sent",
                 parts[1][2..].strip_prefix(": ").unwrap_or("bytes"),
             ),
-            () if let Some(parts) = fits(text, "* writes to *") => is(parts[0], "writes", parts[1]),
-            () if let Some(parts) = fits(text, "* truncates *") => is(parts[0], "cuts", parts[1]),
-            () if let Some(parts) = fits(text, "* creates *") => {
+            () if let Some(parts) = fits(text, "* writes to *, but no sync saves that") => {
+                is(parts[0], "writes", parts[1])
+            }
+            () if let Some(parts) = fits(text, "* truncates *, but no sync saves the new content") => {
+                is(parts[0], "cuts", parts[1])
+            }
+            () if let Some(parts) = fits(text, "* creates *, but no sync of the folder saves that") => {
                 is(parts[0], "notes", &format!("a file at {},", parts[1]))
             }
-            () if let Some(parts) = fits(text, "* renames a file to *") => {
+            () if let Some(parts) = fits(text, "* renames a file to *, but no sync of the folder saves that") => {
                 is(parts[0], "notes", &format!("a file at {},", parts[1]))
                     && self.events[place - 1].detail.contains("no longer has")
             }
