@@ -15,7 +15,7 @@ import { download } from "./studio-svg.js";
 const rules = new CSSStyleSheet();
 rules.replaceSync(`
 #failure > .act { position: absolute; top: 8px; left: 12px; z-index: 2; min-height: 36px; color: var(--bad); }
-#failure section { position: absolute; inset: 0; z-index: 2; display: flex; flex-direction: column; overflow: hidden scroll; background: var(--paper); }
+#failure section { position: absolute; inset: 0; z-index: 2; display: flex; flex-direction: column; overflow: hidden scroll; scroll-padding-bottom: 130px; background: var(--paper); }
 #failure .account { display: block; margin: auto; }
 #failure [data-step] { cursor: pointer; outline: none; }
 #failure :is([aria-current], [data-step]:is(:hover, :focus-visible)) circle { stroke: var(--accent); stroke-width: 7; paint-order: stroke; }
@@ -38,6 +38,7 @@ main:has(#failure:not([hidden]) section:not([hidden])) { &:not(.taught *) .stage
   #failure :is(nav, .panes) { padding-inline: 8px; }
   #failure .line { flex-basis: 100%; font-size: 14px; }
   #copy-report { display: none; }
+  .taught .app > main:has(#failure:not([hidden]) section:not([hidden])):not(:has(.beside)) { grid-template-rows: 92% max-content; overflow-y: auto; }
 }
 `);
 document.adoptedStyleSheets.push(rules);
@@ -79,7 +80,8 @@ export function failureView(element, violation, beats, account) {
   const [view, figures, line] = [new FigureView(), beats.map((beat) => beat.figure), make("p", { className: "line", role: "status" })];
   const [picture, source, wrong] = [make("div", {}), make("div", {}), beats.findIndex(({ mark }) => mark === "!")];
   const first = wrong < 0 ? beats.findIndex((beat) => beat.is_harm) : wrong;
-  let [events, chosen, width, isWanted] = [0, first, 0, true];
+  let [events, chosen, width, isWanted, wasDue] = [0, first, 0, true, false];
+  const isDue = () => events > violation || beats[chosen].event === events - 1;
   const go = (/** @type {number} */ place) => {
     if (!beats[place]) return;
     [chosen, events] = [place, beats[place].event + 1];
@@ -89,8 +91,9 @@ export function failureView(element, violation, beats, account) {
   };
   const steps = () => [...picture.querySelectorAll("[data-step]")];
   const draw = () => {
-    const isDue = events > violation || beats[chosen].event === events - 1;
-    [section.hidden, opener.hidden] = [!isDue || !isWanted, !isDue || isWanted];
+    wasDue ||= isDue();
+    section.hidden = !isDue() || !isWanted;
+    opener.hidden = !wasDue || !section.hidden;
     if (!section.checkVisibility()) return;
     if (width !== section.clientWidth) {
       picture.innerHTML = account.picture(Math.min((width = section.clientWidth), 1800));
@@ -106,12 +109,13 @@ export function failureView(element, violation, beats, account) {
   };
   const want = (/** @type {boolean} */ is) => {
     isWanted = is;
-    draw();
+    if (isDue()) draw();
+    else go(chosen);
     (is ? closer : opener).focus();
   };
   takeKey = (event) => {
     const place = { ArrowLeft: chosen - 1, ArrowRight: chosen + 1, "!": first }[event.key] ?? parseInt(event.key) - 1;
-    const isElsewhere = event.target !== document.body && !event.composedPath().includes(section);
+    const isElsewhere = event.target instanceof Element && !event.target.matches("body, header button, #failure *");
     if (Number.isNaN(place) || isElsewhere || event.altKey || event.ctrlKey || event.metaKey || !section.checkVisibility()) return;
     event.stopPropagation();
     go(place);

@@ -17,6 +17,8 @@ export class Game {
     this.name = challenge.name;
     this.hints = 0;
     this.drawn = "";
+    /** The time of the violation, once the reader has seen it. Its picture leads back to earlier steps. @type {number | undefined} */
+    this.seen = undefined;
     /** Whether the run was opened by a link: somebody else's proof. */
     this.given = false;
     this.aside = element("aside", { id: "lesson", className: "challenge", ariaLabel: "Challenge", tabIndex: -1 });
@@ -47,7 +49,8 @@ export class Game {
     const { goal, moves: most } = this.challenge;
     const made = moves();
     const at = violated(goal.scenario, goal.violates ?? "");
-    const broken = made > 0 && at !== undefined && time() >= at;
+    const broken = made > 0 && at !== undefined && (time() >= at || this.seen === at);
+    this.seen = broken ? at : undefined;
     return { made, broken, won: broken && made <= most };
   }
 

@@ -96,7 +96,10 @@ fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
             key('n');
             await until('showed the failure', () => spoken() && $('#lesson h2'));
             await says('Wrong step');
-            return spoken();";
+            const wrong = spoken();
+            $('#step-back').click();
+            await new Promise((done) => setTimeout(done, 400));
+            return $('#lesson h2') && wrong;";
         let found = run(page, script);
         assert!(found.as_str().unwrap().contains("only 2 of 5 copies, but commits"), "{found}");
     });

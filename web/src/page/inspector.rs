@@ -41,15 +41,16 @@ pub fn shown_run() -> Vec<u8> {
     session::with(|session| session.file().write()).unwrap_or_default()
 }
 
-/// Its first violation as JSON, and the first one that the film shows, which can be the later harm. Empty if there is no violation.
+/// The violation to explain as JSON, and the first one that the film shows, which can be its later harm. Empty if there is no violation.
 #[wasm_bindgen]
 pub fn failure() -> Vec<String> {
-    let first = |rulings: &[Ruling]| {
-        serde_json::to_string(rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event)?).ok()
-    };
+    let first =
+        |rulings: &[Ruling]| rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event).cloned();
     let both = session::with(|session| {
         let rulings = session.rulings();
-        Some(vec![first(&rulings)?, first(&session::in_film(session.header(), rulings))?])
+        let (earliest, shown) = (first(&rulings)?, first(&session::in_film(session.header(), rulings))?);
+        let explained = if shown.is_wrong_step { &shown } else { &earliest };
+        Some(vec![serde_json::to_string(explained).ok()?, serde_json::to_string(&shown).ok()?])
     });
     both.flatten().unwrap_or_default()
 }
