@@ -94,3 +94,17 @@ fn a_seed_has_one_digest_and_one_failure_everywhere() {
         }
     }
 }
+
+#[test]
+fn check_reads_a_coloured_store_and_names_knossos_only_if_that_would_differ() {
+    let folder = Folder::new();
+    std::fs::create_dir_all(folder.path("store/latest")).unwrap();
+    assert_eq!(folder.command("check @store").1, 2);
+    for (values, code, differs) in [(["3", "3"], 0, false), (["nil", "3"], 1, true), (["nil", "4"], 1, false)] {
+        let reads = values.map(|value| format!("1\t:invoke\t:read\tnil\n1\t:ok\t:read\t\x1b[32m{value}\x1b[0m\n"));
+        folder
+            .write("store/latest/history.txt", format!("0\t:invoke\t:write\t3\n0\t:ok\t:write\t3\n{}", reads.concat()));
+        let (said, actual) = folder.command("check @store");
+        assert_eq!((actual, said.contains("Knossos")), (code, differs), "{said}");
+    }
+}

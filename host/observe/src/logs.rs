@@ -13,8 +13,8 @@ use crate::facts::{Change, RaftFact};
 use raftbox_abi::note::Role;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Event, NodeId, Operation, place_of};
-pub use rule::has_unreadable_value;
-use rule::{fields, find, without_colours};
+use rule::{fields, find};
+pub use rule::{has_unreadable_value, without_colours};
 
 /// The meaning of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

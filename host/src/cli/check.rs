@@ -14,6 +14,7 @@ use raftbox_check::history::{edn, recorder::Recorder, shown};
 use raftbox_event::units::{Size, Span, seconds};
 use raftbox_explain::event_lines::printable;
 use raftbox_observe::Observed;
+use raftbox_observe::logs::without_colours;
 use raftbox_tools::run_file::{Body, MARK, RunFile};
 use scope::HistoryScope;
 use std::io::Write;
@@ -49,7 +50,7 @@ Exit codes:
 #[derive(clap::Args, Debug)]
 #[command(after_help = EXAMPLES)]
 pub(super) struct Args {
-    /// Histories (EDN, JSON, logs of Jepsen and Maelstrom) or run files
+    /// Histories (EDN, JSON, logs or store folders of Jepsen and Maelstrom) or run files
     #[arg(required = true, value_name = "HISTORY", value_hint = ValueHint::FilePath)]
     histories: Vec<PathBuf>,
     /// Check all keys together instead of each key on its own
@@ -105,6 +106,20 @@ impl Source {
     }
 }
 
+/// Returns the file itself, or the history in the folder of a test of Jepsen or Maelstrom, or in that of their latest test.
+fn locate(path: &Path) -> Result<PathBuf, Error> {
+    const NAMES: [&str; 4] = ["history.edn", "history.edn.gz", "history.txt", "jepsen.log"];
+    if !path.is_dir() {
+        return Ok(path.into());
+    }
+    let mut files =
+        [path.into(), path.join("latest")].into_iter().flat_map(|folder| NAMES.map(|name| folder.join(name)));
+    let missing = || {
+        wrong(format!("{}: this folder has none of {}; name the folder of one test", path.display(), NAMES.join(", ")))
+    };
+    files.find(|file| file.is_file()).ok_or_else(missing)
+}
+
 fn read(file: &Path) -> Result<Source, Error> {
     let bytes = compression::unpack(files::read(file, "history")?, compression::UNPACKED_MAX)
         .map_err(|why| wrong(format!("{}: {why}", file.display())))?;
@@ -137,7 +152,7 @@ fn read(file: &Path) -> Result<Source, Error> {
         return Ok(Source { recorded, time: Some(place), warning: None });
     }
     let text = files::text(file, bytes, "history")?;
-    parse(file, &text, text.starts_with(files::PRINTED_MARK))
+    parse(file, &without_colours(&text), text.starts_with(files::PRINTED_MARK))
 }
 
 /// Reads a history. If the programs of a cluster printed it, its order is right, whatever their clocks say.
@@ -191,7 +206,8 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     // In JSON output every line is an object, so it has no notes about files.
     let mut nowhere = std::io::sink();
     let mut pictures = Pictures::new(args)?;
-    for file in &args.histories {
+    for path in &args.histories {
+        let file = &locate(path)?;
         let source = read(file)?;
         let initial = args.initial.as_ref().unwrap_or(source.recorded.initial());
         let begun = Instant::now();
@@ -213,6 +229,13 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
             tell(file, &source, &judgement, why.as_deref(), environment, notes)?;
         }
         if let Verdict::Not(found) = &judgement.checked.report.verdict {
+            if is_text
+                && source.time.is_none()
+                && source.recorded.needs_empty_reads(found, args.initial.as_ref(), options, &is_over)
+            {
+                let line = "Knossos lets a read of nil match any value. Without those reads, this history has no contradiction.";
+                writeln!(notes, "  {}", paint::wrap(line, 2, environment.width))?;
+            }
             pictures.draw(&source, found, notes)?;
         }
         if outcome == Outcome::Linearizable && !args.quiet && *initial == Initial::Unknown {

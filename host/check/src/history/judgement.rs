@@ -83,6 +83,26 @@ pub struct Judgement<'a> {
 }
 
 impl Recorded {
+    /// Whether a contradiction needs the reads that found no value. Knossos takes such a read of a register for one with any value.
+    #[doc(hidden)]
+    pub fn needs_empty_reads(
+        &self,
+        found: &Counterexample,
+        given: Option<&Initial>,
+        options: Options,
+        is_over: &dyn Fn() -> bool,
+    ) -> bool {
+        let is_empty = |one: &Operation| {
+            matches!(one.answered, Some((_, Answer::Value(None)))) && self.fixed_initial(one).is_none()
+        };
+        if !found.conflict.iter().chain([&found.culprit]).any(|place| is_empty(&self.history.operations[*place])) {
+            return false;
+        }
+        let mut rest = self.clone();
+        rest.history.operations.retain(|one| !is_empty(one));
+        rest.judge(given, options, is_over).checked.report.verdict == Verdict::Linearizable
+    }
+
     /// Checks each key by its model, and says whether the history shows anything. `given` is the first value of plain registers.
     #[doc(hidden)]
     pub fn judge(&self, given: Option<&Initial>, options: Options, is_over: &dyn Fn() -> bool) -> Judgement<'_> {

@@ -88,7 +88,9 @@ fn search<'a>(rule: &str, mut line: &'a str) -> Option<Values<'a>> {
 }
 
 /// Removes the escape sequences that give a line its colours.
-pub(super) fn without_colours(line: &str) -> Cow<'_, str> {
+#[doc(hidden)]
+#[must_use]
+pub fn without_colours(line: &str) -> Cow<'_, str> {
     let Some((first, rest)) = line.split_once("\u{1b}[") else { return line.into() };
     let texts = rest
         .split("\u{1b}[")
