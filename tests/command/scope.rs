@@ -208,3 +208,32 @@ fn a_ledger_skips_no_seed_whose_files_have_changed() {
     std::fs::remove_file(folder.path("data/case")).unwrap();
     assert_eq!(search(), [3, 3]);
 }
+
+#[test]
+fn a_known_failure_is_counted_and_a_new_one_fails() {
+    let folder = Folder::new();
+    let accept = |file: &str, keys: &str| {
+        folder.write("k.toml", format!("{}known = [{{ {keys}, reason = 'issue 12' }}]", folder.read(file)));
+    };
+    accept("servers.toml", "property = 'programs-end-well', cause = 'index 7 is old'");
+    for (texts, code, text) in [
+        (&[""][..], 0, "did not occur"),
+        (&["panic: index 31 is old\n", "panic: new\n"], 1, "new"),
+        (&["panic: index 31 is old\n"], 0, "in 3 of 3 seeds, first in seed 0: issue 12"),
+    ] {
+        folder.server(texts);
+        let (said, actual) = folder.command("cluster @k.toml --seeds 0..3");
+        assert!(actual == code && said.contains(text) && !said.contains("index 31"), "{said}");
+    }
+    for shard in 0..2 {
+        folder.command(&format!("cluster @k.toml --seeds {}..{} --ledger @{shard}.ledger", 2 * shard, 2 * shard + 2));
+    }
+    let merged = folder.json("merge @0.ledger @1.ledger --junit @junit.xml");
+    assert!(merged["result"] == "pass" && merged["scope"]["known"][0]["count"] == 4, "{merged}");
+    assert!(folder.read("junit.xml").contains("<skipped message=\"occurred in 4 seeds: issue 12\""));
+    for (property, code) in [("liveness", 0), ("log-matching", 1), ("livenes", 2)] {
+        accept("guests.toml", &format!("property = '{property}'"));
+        let (said, actual) = folder.command("hunt @k.toml --seeds 0..2");
+        assert_eq!((actual, said.contains("only known failures")), (code, code == 0), "{said}");
+    }
+}

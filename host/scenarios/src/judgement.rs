@@ -1,11 +1,13 @@
 //! Decides whether a run succeeded. Every command and search uses this rule, for guests and for programs.
 //!
-//! If the scenario has expectations, the run must meet them. Otherwise, no property may be violated. An unobserved
+//! If the scenario has expectations, the run must meet them. Otherwise, each violation must be [`Known`]. An unobserved
 //! property is no failure: a run with only reads loses no write.
 
 mod cause;
+mod known;
 
 pub use cause::CauseKey;
+pub use known::Known;
 
 use crate::Scenario;
 use crate::expectation::Expectation;
@@ -131,7 +133,8 @@ pub fn failures(
         Status::Unknown(why) if needs_all && !expected(property) => Some(Failure::new(property, None, why.clone())),
         _ => None,
     };
-    let mut all: Vec<Failure> = rulings.iter().filter_map(failure).collect();
+    let new = rulings.iter().filter(|ruling| !Known::accept(&scenario.known, ruling));
+    let mut all: Vec<Failure> = new.filter_map(failure).collect();
     all.shared_sort_by_key(|failure| failure.event.unwrap_or(u64::MAX));
     let unmet = expectations.unwrap_or_default().iter().filter(|expectation| !expectation.is_met());
     all.extend(unmet.map(|unmet| Failure::new(EXPECTATION, Some(end), unmet.to_string())));

@@ -9,6 +9,7 @@ pub(crate) use read::lay;
 pub use unused::SHRUNK_MARK;
 
 use crate::expectation::Expect;
+use crate::judgement::Known;
 use crate::step::{Act, Step};
 use crate::{Clients, Clocks, Disk, Faults, Network, Operator, Program, Setting, Version, variant};
 use raftbox_event::units::{Size, Span};
@@ -93,6 +94,9 @@ pub struct Scenario {
     /// For programs: the way in which their members are changed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub operator: Option<Operator>,
+    /// The failures that do not fail a run.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub known: Vec<Known>,
 }
 
 impl Scenario {
@@ -132,6 +136,7 @@ impl Default for Scenario {
             excuses: None,
             learners: None,
             operator: None,
+            known: Vec::new(),
         }
     }
 }

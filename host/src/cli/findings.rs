@@ -301,6 +301,7 @@ impl<'a> Printer<'a> {
             0 if is_idle(summary) => if remark.is_empty() { NO_TESTS } else { remark }.to_owned(),
             0 if conclusion == Conclusion::NoResult && !scope.earns_pass() => format!("{ran}, no result{rest}"),
             1.. if conclusion == Conclusion::NoResult => format!("no result in {failed} of {ran}{rest}"),
+            0 if scope.total(Topic::Known) > Some(0) => format!("{ran}, only known failures{rest}"),
             0 if self.is_hunt() => format!("{ran}, no violations{rest}"),
             0 => format!("{ran}{rest}"),
             _ => format!("{failed} of {ran} failed{rest}"),

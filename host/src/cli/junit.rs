@@ -6,6 +6,7 @@ use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_scenario::judgement::Failure;
 
 use raftbox_tools::hunt::causes::Tested;
+use raftbox_tools::scope::Topic;
 use raftbox_tools::search::{Conclusion, Stop};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -69,6 +70,11 @@ fn suite(found: &Summary, lack_tests: bool) -> TestSuite {
     let mut all = case(format!("seeds {start}..{end}"), status(found, lack_tests));
     all.set_system_out(described(found));
     suite.add_test_case(all);
+    for (name, item) in found.scope().of(Topic::Known) {
+        let mut status = if item.count > 0 { TestCaseStatus::skipped() } else { TestCaseStatus::success() };
+        status.set_message(format!("occurred in {} seeds: {}", item.count, item.why));
+        suite.add_test_case(case(format!("known: {name}"), status));
+    }
     for ((property, is_violated), lines) in properties {
         let (kind, what) = if is_violated {
             (NonSuccessKind::Failure, if about.tested == Tested::Guests { "was violated in" } else { "failed in" })

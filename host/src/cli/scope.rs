@@ -46,10 +46,14 @@ pub(super) fn json(scope: &Scope) -> Value {
         scope.of(Topic::Excused).map(|(name, item)| json!({ "ground": name, "count": item.count, "seed": item.seed }));
     let left_out =
         scope.of(Topic::LeftOut).map(|(name, item)| json!({ "name": name, "count": item.count, "reason": item.why }));
+    let known = scope
+        .of(Topic::Known)
+        .map(|(name, item)| json!({ "name": name, "count": item.count, "seed": item.seed, "reason": item.why }));
     json!({
         "faults": counts(Topic::Fault), "rates": counts(Topic::Rate), "steps": counts(Topic::Step), "judged": counts(Topic::Property),
         "log_rules": counts(Topic::LogRule), "assertions": counts(Topic::Assertion), "reached": counts(Topic::Reached),
         "tests": scope.total(Topic::Test), "excused": Vec::from_iter(excused), "left_out": Vec::from_iter(left_out), "gaps": scope.gaps(),
+        "known": Vec::from_iter(known),
         "off": Vec::from_iter(scope.off().map(|(property, needs)| json!({ "property": property, "needs": needs }))),
     })
 }

@@ -52,6 +52,8 @@ pub enum Topic {
     Off,
     /// A test whose Raft nodes have broken a rule. It is always a gap.
     Raft,
+    /// A failure that the file accepts, with its reason. It counts the runs that had it.
+    Known,
 }
 
 /// The name of the item that counts tests.

@@ -189,13 +189,14 @@ fn search<E: Engine<Turn>>(
     ends: &AtomicBool,
 ) -> Result<Option<Shrunk>, Failure> {
     let (plan, is_ended) = (&header.plan, || ends.load(Ordering::Relaxed));
-    let any = Wanted { property: property.map(str::to_owned), ..Wanted::default() };
+    let known = if property.is_none() { plan.scenario.known.clone() } else { Vec::new() };
+    let any = Wanted { property: property.map(str::to_owned), known, ..Wanted::default() };
     let Some(first) = find(Rc::clone(&engine), header, &any, &is_ended)? else {
         return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
     };
     let (walked, is_in_step) = walk(Rc::clone(&engine), header, first.event)?;
     // `first` can lack its caveats, so only another run shows whether it keeps the assumptions.
-    let fair = Wanted { is_fair: true, ..Wanted::like(&first) };
+    let fair = Wanted { is_fair: true, known: any.known, ..Wanted::like(&first) };
     let is_fair = plan.scenario.has_large_steps() && find(Rc::clone(&engine), header, &fair, &is_ended)?.is_some();
     let wanted = Wanted { is_in_step, is_fair, ..fair };
     let passes = |reference| find(reference, header, &wanted, &is_ended).map(|found| found.is_none());

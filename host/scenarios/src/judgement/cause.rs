@@ -34,6 +34,12 @@ impl CauseKey {
         Self::new(property, None, message)
     }
 
+    /// Whether the message of a violation has a part, apart from numbers and machines.
+    pub(super) fn has_part(breach: &Breach, part: &str) -> bool {
+        let message = breach.to_string();
+        message.contains(part) || shape(&message).contains(&shape(part))
+    }
+
     fn new(property: &str, test: Option<&str>, message: &str) -> Self {
         Self(format!("{property} {} {}", test.unwrap_or_default(), shape(message)))
     }

@@ -8,9 +8,9 @@ use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
 /// The keys of a scenario for programs. The others describe Raft guests, and the clients that raftbox has for them.
-const KEYS: [&str; 22] = [
-    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "learners", "name", "network",
-    "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step", "voters",
+const KEYS: [&str; 23] = [
+    "about", "client", "clock", "disk", "draw", "excuses", "expect", "faults", "for", "known", "learners", "name",
+    "network", "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step", "voters",
 ];
 const FIELDS: [&str; 5] = ["group", "hash", "index", "node", "term"];
 /// The random faults that hit one machine.

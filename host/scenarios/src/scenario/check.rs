@@ -1,5 +1,6 @@
 //! Finds the values of a scenario that do not fit together.
 
+use crate::judgement::Known;
 use crate::mistake::{Checked, wrong};
 use crate::step::Step;
 use crate::{CLIENTS_MAX, NODES_MAX, Scenario, version};
@@ -13,6 +14,10 @@ impl Scenario {
     pub fn check_new(&self) -> Checked {
         self.check()?;
         self.check_other_clients()?;
+        Known::check(&self.known)?;
+        if self.expect.is_some() && !self.known.is_empty() {
+            return wrong("known", "[expect] demands an exact result; use its `violates`, or remove it");
+        }
         #[cfg(not(target_family = "wasm"))]
         self.check_texts()?;
         self.check_schedule()

@@ -6,6 +6,7 @@ use std::collections::BTreeSet;
 /// A cluster with each key that the stored types have no field for.
 const CLUSTER: &str = r#"
     excuses = false
+    known = [{ property = "liveness", cause = "a", reason = "b" }]
     clock.date = "2027-3-01"
     disk = { names = "posix", size = "8MiB", stale_cache = true, rot = ["*.wal"] }
     program = { go = ".", start = "0.5s", restart = "1000ms", tap = true, syncs = false, other = [{ go = ".", nodes = ["S2"], group = "b", start = "S1 has printed up" }, { go = ".", version = 2, upgrade = true }] }

@@ -10,6 +10,7 @@ use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, Node
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectations;
+use raftbox_scenario::judgement::Known;
 use raftbox_scenario::plan::Plan;
 use raftbox_sim::engine::Engine;
 use raftbox_sim::scheduler::Met;
@@ -347,7 +348,7 @@ impl Tally {
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
         self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
-        if !rulings.iter().any(Ruling::is_violated) {
+        if rulings.iter().all(|ruling| !ruling.is_violated() || Known::accept(&plan.scenario.known, ruling)) {
             self.recorded.add_off(checkers.off(rulings));
         }
         if let Some(programs) = checkers.programs() {

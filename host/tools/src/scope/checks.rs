@@ -35,6 +35,11 @@ impl Scope {
     #[must_use]
     pub fn of_run(Plan { scenario, seed, .. }: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
         let (mut scope, mut rulings) = (Self { runs: 1, ..Self::default() }, Vec::from_iter(rulings));
+        for known in &scenario.known {
+            let occurs = rulings.iter().filter_map(|ruling| ruling.breach()).any(|breach| known.is(breach));
+            let item = Item { seed: occurs.then_some(*seed), ..Item::counted(occurs.into()) };
+            scope.add(Topic::Known, &known.to_string(), item.because(&known.reason));
+        }
         // Each failure of a program has a ruling of its own.
         rulings.dedup_by_key(|ruling| ruling.property);
         // These two only report what raftbox cannot read.

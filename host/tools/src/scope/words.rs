@@ -43,7 +43,7 @@ impl Scope {
         (!parts.is_empty()).then(|| format!("not judged: {}", parts.join("; ")))
     }
 
-    /// Returns a sentence for each ground of excuses, for each part that was left out, and for the properties that were off.
+    /// Returns a sentence for each known failure, for each ground of excuses, for each part that was left out, and for the properties that were off.
     #[must_use]
     pub fn exceptions(&self) -> Vec<String> {
         let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, why, .. })| {
@@ -55,7 +55,12 @@ impl Scope {
         });
         let left_out =
             self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
-        excused.chain(left_out).chain(self.off_line()).collect()
+        let known = self.of(Topic::Known).map(|(name, Item { count, seed, why, .. })| match seed {
+            None => format!("known: {name} did not occur; if it is mended, remove it from `known`"),
+            Some(_) if self.runs == 1 => format!("known: {name}: {why}"),
+            Some(seed) => format!("known: {name} in {count} of {} seeds, first in seed {seed}: {why}", self.runs),
+        });
+        known.chain(excused).chain(left_out).chain(self.off_line()).collect()
     }
 
     /// Returns the overview, the exceptions and the gaps.

@@ -6,7 +6,7 @@ use crate::trials::{IsDropped, Runner};
 use raftbox_check::{Breach, BreachKind, Caveat, Ruling};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
-use raftbox_scenario::judgement::CauseKey;
+use raftbox_scenario::judgement::{CauseKey, Known};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::simulation::{Record, Simulation};
@@ -20,6 +20,8 @@ pub(crate) struct Wanted {
     pub(crate) property: Option<String>,
     /// Its cause. Programs end for many reasons, which all violate one property.
     pub(crate) cause: Option<CauseKey>,
+    /// The violations to pass over.
+    pub(crate) known: Vec<Known>,
     /// The time by which the run must show it.
     pub(crate) until: Option<Micros>,
     /// Whether it must be the first violation, and come before the row of large steps has ended.
@@ -43,6 +45,7 @@ impl Wanted {
     fn matches(&self, breach: &Breach) -> bool {
         self.property.as_ref().is_none_or(|property| *property == breach.property)
             && self.cause.as_ref().is_none_or(|cause| *cause == CauseKey::of(breach))
+            && !self.known.iter().any(|known| known.is(breach))
             && (!self.is_fair || is_fair(breach))
     }
 
