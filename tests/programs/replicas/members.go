@@ -32,12 +32,16 @@ func send(method, url string, reply any) bool {
 
 func serveMembers() {
 	serve("GET /members", func(int) any { return members })
+	http.HandleFunc("GET /status", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, "election_timeout 1000, voter 1, voter 2, voter 3, non-voter 4")
+	})
 	for _, role := range []string{"voter", "learner"} {
 		serve("PUT /"+role+"/{number}", func(number int) any {
 			members[number] = role
 			return true
 		})
 	}
+	serve("PUT /voters/{all}", func(int) any { return true })
 	serve("DELETE /member/{number}", func(number int) any {
 		if removals++; removals > 1 && os.Args[2] == "refuses" {
 			panic(http.ErrAbortHandler)

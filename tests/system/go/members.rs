@@ -264,3 +264,12 @@ fn a_random_upgrade_finds_a_wrong_version_and_shrinks_to_steps() {
     );
     check(&folder, &["cluster", "small.toml"], 1, &account);
 }
+
+#[test]
+fn a_request_can_have_all_voters_and_a_file_can_forbid_new_numbers() {
+    let tables = "[operator]\nadd_learner = 'PUT /learner/{node}'\npromote = 'PUT /voters/{members}.'\nremove = 'PUT /voters/{members}.'\n\
+        member = 's{node}'\nnew_numbers = false";
+    let folder = File { tables, ..operated(&[ADD, REMOVE, "do = 'members', voters = ['S3']"]) }.write();
+    let texts = ["/voters/s1,s2,s3,s4.", "/voters/s1,s2,s4.", "S3 would need a new number"];
+    check(&folder, &["cluster", "c.toml", "--events"], 3, &texts);
+}

@@ -52,6 +52,9 @@ pub struct Operator {
     /// The kinds of replacements that the server allows.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replace: Option<Vec<Replacement>>,
+    /// With `false`, a machine never gets a server with another number.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub new_numbers: Option<bool>,
     /// The fewest voters that random changes leave.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub min_voters: Option<u32>,
@@ -129,8 +132,21 @@ impl Operator {
     /// Returns the kinds of replacements that it may make.
     #[must_use]
     pub fn replacements(&self) -> &[Replacement] {
-        let usual: &[_] = if self.adds_voters() && self.can(Change::Remove) { &[Replacement::NewName] } else { &[] };
+        let renames = self.adds_voters() && self.can(Change::Remove) && self.new_numbers != Some(false);
+        let usual: &[_] = if renames { &[Replacement::NewName] } else { &[] };
         self.replace.as_deref().unwrap_or(usual)
+    }
+
+    /// Whether its request for a removal names the server. One with only the remaining voters does not.
+    #[must_use]
+    pub fn removes_learners(&self) -> bool {
+        self.remove.as_ref().is_some_and(|request| request.contains("{node"))
+    }
+
+    /// Whether a machine can get another server after a removal.
+    #[must_use]
+    pub fn reuses_machines(&self) -> bool {
+        self.new_numbers != Some(false) || self.renewal() != Replacement::NewName
     }
 
     /// Returns the way in which a machine gets another server after a removal.

@@ -10,8 +10,10 @@ pub const IDS: [&str; 2] = ["{client}", "{id}"];
 pub(super) const NODES: [&str; 2] = ["{node}", "{node0}"];
 /// The placeholder for the number of the server that gets a request of the operator.
 pub const PEER: &str = "{peer}";
+/// The placeholder for a list of servers.
+pub const MEMBERS: &str = "{members}";
 /// The placeholders of a joining server: for the number of a voter, for all members, and for its own first place.
-pub const JOINS: [&str; 3] = [PEER, "{members}", "{role}"];
+pub const JOINS: [&str; 3] = [PEER, MEMBERS, "{role}"];
 
 /// Returns each pair of braces without braces in it, with the text before it.
 fn braces(text: &str) -> impl Iterator<Item = (&str, &str)> {

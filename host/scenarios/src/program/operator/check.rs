@@ -3,7 +3,7 @@
 use super::{Operator, Replacement};
 use crate::mistake::{Checked, unknown, wrong};
 use crate::program::client::has_path;
-use crate::program::placeholder::{self, JOINS, NODES, PEER};
+use crate::program::placeholder::{self, JOINS, MEMBERS, NODES, PEER};
 use crate::step::Task;
 use crate::{Protocol, Scenario};
 use raftbox_event::{Change, NodeId, Standing};
@@ -97,8 +97,10 @@ impl Operator {
         };
         for change in Change::ALL {
             let Some(request) = self.request(change) else { continue };
-            self.check_request(change.key(), request, &[NODES[0], NODES[1], PEER])?;
-            names_a_server(change.key(), request)?;
+            self.check_request(change.key(), request, &[NODES[0], NODES[1], PEER, MEMBERS])?;
+            if change == Change::AddLearner || !request.contains(MEMBERS) {
+                names_a_server(change.key(), request)?;
+            }
         }
         self.list.iter().try_for_each(|list| self.check_request("list", list, &[PEER]))?;
         for (key, text) in [("member", &self.member), ("voter", &self.voter), ("learner", &self.learner)] {
@@ -125,8 +127,14 @@ impl Operator {
     fn check_keys(&self, scenario: &Scenario) -> Checked {
         let has_learners = self.can(Change::AddLearner) || self.can(Change::Demote) || scenario.learners > Some(0);
         let renews = self.adds() && self.can(Change::Remove);
-        let has_new_names =
-            renews && (self.renewal() == Replacement::NewName || self.replacements().contains(&Replacement::NewName));
+        let has_new_names = renews
+            && (self.reuses_machines() && self.renewal() == Replacement::NewName
+                || self.replacements().contains(&Replacement::NewName));
+        let mut texts = self
+            .join
+            .iter()
+            .map(String::as_str)
+            .chain(Change::ALL.into_iter().filter_map(|change| self.request(change)));
         let files = || scenario.program.iter().flat_map(|program| program.files.values());
         let needs_requests = self.replacements().iter().any(|how| *how != Replacement::NewAddress);
         let mistakes = [
@@ -143,9 +151,10 @@ impl Operator {
             ("promote", self.can(Change::Promote) && !has_learners, "no server is ever a learner; add `add_learner`"),
             (
                 "member",
-                self.member.is_some() && !self.join.iter().any(|word| word.contains(JOINS[1])),
-                "`join` has no {members}",
+                self.member.is_some() && !texts.any(|text| text.contains(MEMBERS)),
+                "neither `join` nor a request has {members}",
             ),
+            ("new_numbers", has_new_names && self.new_numbers == Some(false), "`replace` has \"new-name\""),
             (
                 "list",
                 self.list.is_some() && self.voter.is_none(),
@@ -166,7 +175,7 @@ impl Operator {
             (
                 "remove",
                 has_new_names && files().any(|source| NODES.iter().any(|name| source.contains(name))),
-                "a new server gets a new number, for which `files` has no source; use `args`, or replace = [\"old-name\"] if the server allows it",
+                "a new server gets a new number, for which `files` has no source; use `args`, new_numbers = false, or replace = [\"old-name\"] if the server allows it",
             ),
             (
                 "min_voters",

@@ -72,6 +72,9 @@ impl Members {
             (&mut self.others, Standing::Removed),
         ];
         all.into_iter().for_each(|(set, own)| *set = if own == standing { *set | one } else { *set - one });
+        if !self.table.reuses_machines() {
+            self.others = self.others - one;
+        }
     }
 
     /// Whether a new voter can join. Servers such as etcd allow only one learner, and without `add` it is one at first.
@@ -89,7 +92,7 @@ impl Members {
             (can(Change::Promote), 4, self.learners, Standing::Voter),
             (can(Change::Demote) && has_no_learner && has_spare_voter, 1, self.voters, Standing::Learner),
             (can(Change::Remove) && has_spare_voter, 3, self.voters, Standing::Removed),
-            (can(Change::Remove), 1, self.learners, Standing::Removed),
+            (self.table.removes_learners(), 1, self.learners, Standing::Removed),
         ];
         let possible = choices.into_iter().filter(|(is_possible, _, nodes, _)| *is_possible && !nodes.is_empty());
         let weighted = possible.flat_map(|(_, weight, nodes, standing)| std::iter::repeat_n((nodes, standing), weight));
@@ -109,7 +112,7 @@ impl Members {
         let Some(how) = pick(self.table.replacements().iter().copied(), draw) else { return Vec::new() };
         let keeps_disk = how == Replacement::NewAddress;
         let has_voters = keeps_disk || self.has_room_for_voter() && self.voters.len() >= self.min_voters.max(2);
-        let has_learners = keeps_disk || self.table.can(Change::AddLearner);
+        let has_learners = keeps_disk || self.table.can(Change::AddLearner) && self.table.removes_learners();
         let those = |is_possible, nodes| if is_possible { nodes } else { NodeSet::EMPTY };
         let Some(node) = pick((those(has_voters, self.voters) | those(has_learners, self.learners)).iter(), draw)
         else {

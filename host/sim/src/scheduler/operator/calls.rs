@@ -72,6 +72,20 @@ pub(super) fn fill(text: &str, number: u8, peer: u8) -> String {
     unreachable!("a browser begins no run of programs: {text} {number} {peer}")
 }
 
+#[cfg(not(target_family = "wasm"))]
+impl Operator {
+    /// Replaces `{members}` by the voters after a change.
+    fn with_voters(&self, request: &str, change: Change) -> String {
+        use raftbox_scenario::placeholder::{MEMBERS, replace};
+        let will_vote = change.result() == raftbox_event::Standing::Voter;
+        let voters =
+            self.group.filter(|node| if node == self.node { will_vote } else { self.roster.server(node).votes() });
+        let form = self.table.member.as_deref().unwrap_or("{node}");
+        let names = voters.iter().map(|node| fill(form, self.roster.server(node).number, 0));
+        replace(request, MEMBERS, &Vec::from_iter(names).join(","))
+    }
+}
+
 impl Scheduler {
     /// Returns the next running server among some, the leader first.
     pub(super) fn next_server(&mut self, operator: &mut Operator, among: NodeSet) -> Option<NodeId> {
@@ -108,6 +122,8 @@ impl Scheduler {
             && let Some(server) = self.next_server(operator, members)
         {
             let request = operator.table.request(change).expect("the plan has checked it").to_owned();
+            #[cfg(not(target_family = "wasm"))]
+            let request = operator.with_voters(&request, change);
             self.call(operator, Purpose::Change(change), server, &request);
         }
     }

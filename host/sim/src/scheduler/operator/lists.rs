@@ -20,8 +20,10 @@ impl Operator {
     /// Returns the place that a reply gives the server with a number.
     fn listed(&self, reply: &str, number: u8) -> Standing {
         let texts = [(&self.table.voter, Standing::Voter), (&self.table.learner, Standing::Learner)];
-        let found = texts.iter().find(|(text, _)| text.as_ref().is_some_and(|text| has(reply, &fill(text, number, 0))));
-        found.map_or(Standing::Spare, |(_, standing)| *standing)
+        let filled = texts.into_iter().filter_map(|(text, standing)| Some((fill(text.as_ref()?, number, 0), standing)));
+        // "non-voter 4" contains "voter 4".
+        let longest = filled.rev().filter(|(text, _)| has(reply, text)).max_by_key(|(text, _)| text.len());
+        longest.map_or(Standing::Spare, |(_, standing)| standing)
     }
 
     /// Notes the place that a member lists for the server of an abandoned change. Either result is right, but all must have the same.

@@ -79,6 +79,9 @@ impl Operator {
         match self.table.can(change) {
             false => Err(format!("[operator] has no `{}`", change.key())),
             true if takes_a_vote && self.voters() == 1 => Err(format!("S{node} is the only voter")),
+            true if change == Change::Remove && !takes_a_vote && !self.table.removes_learners() => {
+                Err("`remove` names only the voters, so it cannot remove a learner".into())
+            }
             true => Ok(Move::Change(change)),
         }
     }
@@ -106,6 +109,7 @@ impl Operator {
         };
         let mut adding = changes.iter().map(|change| self.change(node, *change)).collect::<Planned>()?;
         let number = match how {
+            _ if is_used && !table.reuses_machines() => return Err(format!("S{node} would need a new number")),
             Replacement::NewName if is_used && old.number / NUMBER_STEP == NUMBERS_MAX => {
                 return Err(format!("S{node} has had {NUMBERS_MAX} new names"));
             }
