@@ -10,7 +10,7 @@
 //! | `wording` | replies whose text contradicts their status |
 //! | `protocol`, `http` | requests and replies as bytes |
 //! | `errands`, `rpc` | administration, and the state of each server |
-//! | `operator` | one request of the operator, instead of a workload |
+//! | `operator` | one request of the operator or of `[setup]`, instead of a workload |
 //! | `etcd` | revisions, watches and transactions |
 //! | `v0_1_2` | the workload of runs that release 0.1.2 saved |
 
@@ -96,6 +96,12 @@ pub struct Config {
     /// The rule that finds the index in that state.
     #[serde(default)]
     pub applied: Option<String>,
+    /// The operator's request for the members.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub list: Option<String>,
+    /// The request that forms the cluster, instead of a workload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub setup: Option<String>,
 }
 
 impl Config {
@@ -230,6 +236,10 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
             return Ok(Ended::new(ending(result), process.kernel));
         }
         plan.servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
+        if let Some(request) = &config.setup {
+            let result = operator::set_up(&mut process, &config, &plan, request).await;
+            return Ok(Ended::new(ending(result), process.kernel));
+        }
         config.admin.retain(|(request, _)| plan.admin.as_ref().is_none_or(|kept| kept.contains(request)));
         let is_plain = !process.kernel.version.has(Addition::HarderClient);
         let mut client = Client {

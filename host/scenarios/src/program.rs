@@ -121,6 +121,9 @@ pub struct Program {
     /// Whether it syncs before it replies. It must, unless this is `false`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub syncs: Option<bool>,
+    /// The request that `[setup]` sends, instead of running a program.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub request: Option<String>,
 
     // Only `[client]` has the remaining keys. They apply to all built-in clients, also to those of `[[client.other]]`.
     /// Headers of each HTTP request.

@@ -99,6 +99,8 @@ fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings
         admin: keys.admin.iter().map(|admin| (admin.request.clone(), admin.every.0.saturating_mul(1_000))).collect(),
         state: keys.state.clone(),
         applied: scenario.programs().find_map(|(_, program)| program.log.get(APPLIED).cloned()),
+        list: scenario.operator.as_ref().and_then(|operator| operator.list.clone()),
+        setup: source.request.clone(),
         dialect,
         protocol,
         port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(port),

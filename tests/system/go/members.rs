@@ -273,3 +273,14 @@ fn a_request_can_have_all_voters_and_a_file_can_forbid_new_numbers() {
     let texts = ["/voters/s1,s2,s3,s4.", "/voters/s1,s2,s4.", "S3 would need a new number"];
     check(&folder, &["cluster", "c.toml", "--events"], 3, &texts);
 }
+
+#[test]
+fn one_request_sets_the_cluster_up_and_a_list_can_have_any_words() {
+    for (path, code, text) in [("ping/1", 0, "members-agree"), ("typo", 1, "status 404")] {
+        let tables = &format!(
+            "[operator]\nadd_learner = 'PUT /learner/{{node}}'\nlist = 'GET /status'\nvoter = 'voter {{node}}'\nlearner = 'non-voter {{node}}'\n\
+             [setup]\nrequest = 'POST /{path}'"
+        );
+        File { tables, ..operated(&["do = 'members', learners = ['S4']"]) }.gives(code, &[text]);
+    }
+}

@@ -1,24 +1,53 @@
-//! The built-in client on the operator's machine: it sends one request, prints the reply, and exits with 0 if that is a success.
+//! The built-in client on the machine of the operator or of `[setup]`: it sends one request, prints the reply, and exits with 0 if that is a success.
 
 use super::rpc::Rpc;
-use super::{Config, Plan};
+use super::{Config, LOOK, Plan};
 use crate::errno::{Answer, Errno, Stop};
+use crate::net::Host;
 use crate::process::Process;
+use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
 /// Sends the request in the arguments, which follows the name of its machine. The scheduler ends the process if it takes too long.
 pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan, words: &[String]) -> Answer {
     let [server, request] = words else { return Err(Stop::Exit(2)) };
     let server = plan.servers.iter().find(|host| format!("S{}", host.node) == *server).ok_or(Stop::Exit(2))?;
     config.timeout = u64::MAX;
-    let mut call = Rpc::start(process, &config, *server, request)?;
+    let peer = plan.roster.server(server.node).number.to_string();
+    let is_list = config.list.as_ref().is_some_and(|list| unescape(&replace(list, PEER, &peer)) == *request);
+    let (_, succeeds) = ask(process, &config, *server, request, is_list).await?;
+    if succeeds { Ok(()) } else { Err(Stop::Exit(1)) }
+}
+
+/// Sends the request of `[setup]` to the first server, as soon as that listens. It need not be repeatable, so any other failure is final.
+pub(super) async fn set_up(process: &mut Process, config: &Config, plan: &Plan, request: &str) -> Answer {
+    let config = Config { timeout: u64::MAX, ..config.clone() };
     loop {
-        if let Some(usual) = call.reply(process, &config)? {
-            let strict = usual.0.then(|| config.protocol.decode_strictly(&call.received, &config.dialect));
+        match ask(process, &config, plan.servers[0], request, false).await? {
+            (_, true) => return Ok(()),
+            (call, _) if call.end == Some(Errno::Refused) => call.close(process),
+            _ => return Err(Stop::Exit(1)),
+        }
+        process.yield_to_cluster(process.kernel.clock.now + LOOK).await?;
+    }
+}
+
+/// Prints the reply to a request, and returns whether it is a success.
+async fn ask(
+    process: &mut Process,
+    config: &Config,
+    server: Host,
+    request: &str,
+    is_list: bool,
+) -> Answer<(Rpc, bool)> {
+    let mut call = Rpc::start(process, config, server, request)?;
+    loop {
+        if let Some(usual) = call.reply(process, config)? {
+            let strict = usual.0.then(|| config.protocol.decode_strictly(&call.received, &config.dialect, is_list));
             let (succeeds, reply) = strict.flatten().unwrap_or(usual);
             // The advice of the client does not fit: the operator also asks servers that are still starting.
             let reply = if call.end == Some(Errno::Refused) { "connection refused" } else { &reply };
             process.print(format!("{}\n", reply.trim_end()).as_bytes())?;
-            return if succeeds { Ok(()) } else { Err(Stop::Exit(1)) };
+            return Ok((call, succeeds));
         }
         process.yield_to_cluster(u64::MAX).await?;
     }

@@ -266,11 +266,12 @@ impl Protocol {
         })
     }
 
-    /// Does the same for a whole reply to the operator. A success must also pass for the confirmation of a write.
-    pub(super) fn decode_strictly(&self, bytes: &[u8], dialect: &Dialect) -> Option<(bool, String)> {
+    /// Does the same for a whole reply to the operator. A success must also pass for the confirmation of a write, but a list can have any words.
+    pub(super) fn decode_strictly(&self, bytes: &[u8], dialect: &Dialect, is_list: bool) -> Option<(bool, String)> {
         let (succeeds, text) = self.decode(bytes, true)?;
         let status = http::response(bytes, true).ok().flatten().map(|(status, _)| status);
         Some(match status {
+            _ if is_list => (succeeds && dialect.meaning(Action::Write(0), status, &text).is_none(), text),
             Some(202) => (false, format!("status 202 {text}")),
             _ => (succeeds && dialect.reconsider(Action::Write(0), status, &text, Reply::Done) == Reply::Done, text),
         })
@@ -517,13 +518,16 @@ mod tests {
     fn only_a_clear_success_confirms_a_request_of_the_operator() {
         let dialect = Dialect { rejected: vec!["busy".into()], ..Dialect::default() };
         let confirms = |(status, body): (u16, &str)| {
-            http("").decode_strictly(format!("HTTP/1.0 {status} X\r\n\r\n{body}").as_bytes(), &dialect).unwrap().0
+            http("")
+                .decode_strictly(format!("HTTP/1.0 {status} X\r\n\r\n{body}").as_bytes(), &dialect, false)
+                .unwrap()
+                .0
         };
         assert_eq!([(200, ""), (204, ""), (200, r#"{"error":null,"voters":[1]}"#)].map(confirms), [true; 3]);
         let refusals = [(202, ""), (500, ""), (200, "false"), (200, "error: not leader"), (200, "I am busy")];
         assert_eq!(refusals.map(confirms), [false; 5]);
         let redis = Protocol::Redis(String::new(), String::new(), None);
-        let confirms = |reply: &str| redis.decode_strictly(reply.as_bytes(), &dialect).unwrap().0;
+        let confirms = |reply: &str| redis.decode_strictly(reply.as_bytes(), &dialect, false).unwrap().0;
         assert_eq!(["+OK\r\n", "+busy\r\n", "-ERR\r\n"].map(confirms), [true, false, false]);
     }
 

@@ -118,7 +118,9 @@ impl Program {
     fn check(&self, key: ProgramKey, scenario: &Scenario) -> Checked {
         let (top, is_other) = (key.top(), key != key.top());
         let (others, is_client) = (format!("[[{top}.other]]"), top != ProgramKey::Server);
-        let sends_requests = matches!(top, ProgramKey::Client | ProgramKey::Operator);
+        let takes_request = key == ProgramKey::Setup && self.sources().next().is_none();
+        only(takes_request, "a [setup] without a program", &[("request", self.request.is_some())])?;
+        let sends_requests = matches!(top, ProgramKey::Client | ProgramKey::Operator) || self.request.is_some();
         only(sends_requests, "[client]", &[("protocol", self.protocol.is_some())])?;
         if self.sources().count() + usize::from(self.protocol.is_some()) != 1 {
             let table = if is_other { others } else { format!("[{top}]") };
@@ -196,6 +198,7 @@ impl Program {
             "a program in Go or Rust",
             &[("flags", !self.flags.is_empty())],
         )?;
+        only(key != ProgramKey::Setup, "a client", &[("timeout", self.timeout.is_some())])?;
         if key == ProgramKey::Operator {
             let keys = [
                 ("start", self.start.is_some()),

@@ -120,6 +120,9 @@ impl Program {
         if self.timeout.is_some_and(|timeout| timeout.0 == 0) {
             return wrong("timeout", "timeout is 0s; expected a longer time");
         }
+        if self.request.as_ref().is_some_and(|request| protocol != Some(Redis) && !has_path(request)) {
+            return wrong("request", "expected a method and a path, for example \"POST /init\"");
+        }
         let workload = scenario.client.as_ref().and_then(|client| client.workload);
         let is_collection = workload.is_some_and(|workload| workload != Workload::Register);
         for (key, request, count) in [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3)] {

@@ -158,7 +158,7 @@ impl Operator {
 }
 
 impl Scenario {
-    /// Gives the operator the protocol of the client, unless it has a program. A step that sends a request needs an operator.
+    /// Gives the operator and a request of `[setup]` the protocol of the client, unless they have their own. A step that sends a request needs an operator.
     pub(crate) fn complete_operator(&mut self) {
         if self.has_programs() && self.step.iter().any(|step| matches!(step.act, Act::Operate(Task::Send(..)))) {
             self.operator.get_or_insert_default();
@@ -166,6 +166,11 @@ impl Scenario {
         let client = self.built_in_clients().next().map(|client| (client.protocol, client.port));
         if let Some((operator, (protocol, port))) = self.operator.as_mut().zip(client) {
             operator.program.get_or_insert_with(|| Program { protocol, port, ..Program::default() });
+        }
+        if let Some((setup @ Program { request: Some(_), protocol: None, .. }, (protocol, port))) =
+            self.setup.as_mut().zip(client)
+        {
+            (setup.protocol, setup.port) = (protocol, setup.port.or(port));
         }
     }
 

@@ -118,6 +118,7 @@ impl Program {
             ("release", &self.release, &all[..]),
             ("answer", &self.answer, &["{key}"]),
             ("state", &self.state, &[]),
+            ("request", &self.request, &[]),
         ] {
             let text = text
                 .as_deref()

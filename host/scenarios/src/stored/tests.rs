@@ -47,6 +47,9 @@ const CLUSTER: &str = r#"
 /// The same for the keys that only guests take.
 const GUESTS: &str = "faults.walk = true\nfaults.unsafe_replace = true";
 
+/// The same for the keys that a lock, or a program in `[setup]`, rules out.
+const REGISTERS: &str = "program.go = '.'\nsetup.request = 'POST /init'\n[client]\nprotocol = 'http'";
+
 fn read(text: &str) -> Scenario {
     Scenario::read("a", text, None).unwrap_or_else(|mistake| panic!("{mistake}"))
 }
@@ -65,7 +68,7 @@ fn the_cluster_has_each_newer_key() {
         (&["clock."], &keys::<crate::Clocks>() - &keys::<stored::Clocks>()),
         (&["faults."], &keys::<crate::Faults>() - &keys::<stored::Faults>()),
         (
-            &["program.", "program.other.0.", "program.other.1.", "client."],
+            &["program.", "program.other.0.", "program.other.1.", "client.", "setup."],
             &keys::<crate::Program>() - &keys::<stored::Program>(),
         ),
     ];
@@ -73,7 +76,7 @@ fn the_cluster_has_each_newer_key() {
         assert!(!keys.is_empty(), "{tables:?}");
         for key in keys {
             let has = |text| tables.iter().any(|table| crate::mistake::find(text, &format!("{table}{key}")).is_some());
-            let is_there = has(CLUSTER) || has(GUESTS);
+            let is_there = has(CLUSTER) || has(GUESTS) || has(REGISTERS);
             assert!(is_there, "add {key} to CLUSTER, and to `later_keys` in convert.rs");
         }
     }
@@ -82,7 +85,7 @@ fn the_cluster_has_each_newer_key() {
 #[test]
 fn a_scenario_is_the_same_after_a_run_file() {
     let alone = CLUSTER.split("[client]").next().unwrap().replace("{ remove", "{ program.go = '.', remove");
-    let mut all = vec![read(CLUSTER), read(GUESTS), read(&alone)];
+    let mut all = vec![read(CLUSTER), read(GUESTS), read(REGISTERS), read(&alone)];
     for (name, text) in LIBRARY {
         let names = variants(name, text).into_iter().map(|variant| variant.whole).chain([(*name).to_owned()]);
         all.extend(names.map(|name| Scenario::built_in(&name, None).unwrap()));
