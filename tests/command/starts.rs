@@ -132,11 +132,11 @@ fn a_file_that_probably_means_something_else_gets_a_warning() {
         let (said, code) = run(&format!("{plain}{keys}"), flags);
         assert!(code == 0 && said.contains(text), "{text}: {said}");
     }
-    let (said, _) = run(&format!("{plain}program.args = ['{{node}}']\nprogram.log.leader = 'ready'"), "--seeds 0..2");
+    let keys = "program.args = ['{node}']\nprogram.log = { leader = 'ready', snapshot = 'restored' }";
+    let (said, _) = run(&format!("{plain}{keys}"), "--seeds 0..2");
     let warnings = Vec::from_iter(said.lines().filter_map(|line| line.strip_prefix("· warning: no seed has reached ")));
-    assert!(said.starts_with("ok") && said.matches("warning").count() == 2, "{said}");
-    let snapshots = "snapshots installed; for a server of your own, name that line with `log.snapshot`";
-    assert_eq!(warnings, ["changes of leader", snapshots]);
+    assert!(said.starts_with("ok") && said.matches("warning").count() == 3, "{said}");
+    assert_eq!(warnings, ["changes of leader", "snapshots installed"]);
 }
 
 #[test]

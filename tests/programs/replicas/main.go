@@ -9,9 +9,11 @@ import (
 	"log"
 	"net/http"
 	"os"
+	"os/signal"
 	"slices"
 	"strconv"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -73,6 +75,9 @@ func main() {
 	if os.Args[1] == "control" {
 		control()
 		return
+	}
+	if os.Args[2] == "ignores-sigterm" {
+		signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
 	}
 	serveMembers()
 	join()

@@ -76,3 +76,15 @@ fn a_request_that_never_succeeds_is_reported() {
     let (said, code) = run("none", "", &format!("{SET}state = 'GET /typo'"));
     assert!(code == 3 && said.contains("no server has answered `state`"), "{said}");
 }
+
+#[test]
+fn a_shutdown_that_needs_sigkill_is_counted_and_own_servers_need_no_snapshots() {
+    for bug in ["none", "ignores-sigterm"] {
+        let rest = "workload = 'none'\nstate = 'GET /state'\n[faults.terminate]\nevery = '1s'\nlasts = '100ms'";
+        let (said, _) = run(bug, "log.leader = 'my arguments are [1 '", rest);
+        assert!(
+            said.contains("reached: ") && said.contains("SIGKILL") == (bug != "none") && !said.contains("snapshots"),
+            "{said}"
+        );
+    }
+}

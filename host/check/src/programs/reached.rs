@@ -1,8 +1,9 @@
 //! Counts what a cluster of programs has done. A run that passes has tested only that.
 
+use super::exits::KILLED;
 use super::history::word;
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Change, Decision, Event, NodeId, Operation, SERVERS_MAX, printable};
+use raftbox_event::{Cause, Change, Decision, Effect, Event, Input, NodeId, Operation, SERVERS_MAX, Signal, printable};
 use raftbox_observe::facts::{self, RaftFact};
 use raftbox_observe::logs::Reported;
 use raftbox_observe::logs::progress::Report;
@@ -17,6 +18,8 @@ pub(super) struct Reached {
     started: BTreeSet<NodeId>,
     /// The servers that lead.
     leaders: BTreeSet<NodeId>,
+    /// The servers that have got SIGTERM since their start.
+    terminating: BTreeSet<NodeId>,
     last_elected: Option<NodeId>,
     changes: u64,
     /// The installed snapshots by the logs, and by the facts. A server can report one in both ways.
@@ -45,6 +48,7 @@ impl Reached {
                 self.changes += u64::from(self.last_elected.replace(*node).is_some());
             }
         }
+        self.count_kills(event);
         match *event {
             Event::Cause(Cause::Boot { node: node @ ..=SERVERS_MAX, .. }) if !self.started.insert(node) => {
                 self.leaders.remove(&node);
@@ -53,6 +57,21 @@ impl Reached {
             Event::Cause(Cause::Decide { decision: Decision::Chance { .. }, .. }) => self.add("failpoints fired", true),
             _ if let Some((node, operation)) = Operation::of(event) => self.count_operator(node, operation),
             _ => {}
+        }
+    }
+
+    fn count_kills(&mut self, event: &Event<'_>) {
+        let Some(node) = event.node() else { return };
+        match event {
+            Event::Cause(cause) => match cause.input() {
+                Input::Signal { signal: Signal::Terminate, .. } => _ = self.terminating.insert(node),
+                Input::Boot { .. } => _ = self.terminating.remove(&node),
+                _ => {}
+            },
+            Event::Effect(Effect::Exited { code: KILLED, .. }) if self.terminating.remove(&node) => {
+                self.add("shutdowns that needed SIGKILL", true);
+            }
+            Event::Effect(_) => {}
         }
     }
 

@@ -111,8 +111,12 @@ impl Scope {
             // The properties of these three keys are off without a line. With two programs, one of them may never lead.
             let is_needed = matches!(key, "term" | APPLIED) || key == "leader" && !programs.has_matched(key);
             let why = format_args!("`log.{key}` matches no line; compare {rule:?} with the lines that --events prints");
-            let item =
-                Item::counted(has_matched.into()).or_else(if is_needed { Demand::Always } else { Demand::InMany }, why);
+            let demand = match key {
+                _ if is_needed => Demand::Always,
+                "follower" if scenario.nodes == 1 => Demand::Optional,
+                _ => Demand::InMany,
+            };
+            let item = Item::counted(has_matched.into()).or_else(demand, why);
             self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
         }
         self.add_facts(scenario, programs);
@@ -132,14 +136,19 @@ impl Scope {
         self.add_unsent(scenario, *seed, programs);
         programs.loops().for_each(|place| self.add_loop(place, "--set loop_pause=0s"));
         let has_built_in_client = scenario.built_in_clients().next().is_some();
-        for (name, count) in programs.reached() {
+        // A server with its own line for a leader has no known library, and may have no snapshots at all.
+        let has_rule = |wanted| programs.rule_matches().any(|(key, ..)| key == wanted);
+        let may_install = scenario.nodes > 1 && (has_rule("snapshot") || !has_rule("leader"));
+        for (name, count) in
+            programs.reached().into_iter().filter(|(name, count)| name != SNAPSHOTS || *count > 0 || may_install)
+        {
             let item = if has_built_in_client && !UNASKED.contains(&name.as_str()) {
                 let why = format_args!(
                     "{name} never succeeded; check that request in [client] against its replies in --events"
                 );
                 Item::counted(count).or_else(Demand::InFew, why)
             } else {
-                let needs_rule = name == SNAPSHOTS && programs.rule_matches().all(|(key, ..)| key != "snapshot");
+                let needs_rule = name == SNAPSHOTS && !has_rule("snapshot");
                 let hint =
                     if needs_rule { "; for a server of your own, name that line with `log.snapshot`" } else { "" };
                 Item::counted(count).or_else(Demand::Warning, format_args!("no seed has reached {name}{hint}"))
