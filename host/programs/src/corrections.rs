@@ -75,6 +75,8 @@ pub(crate) enum Addition {
     Facts,
     /// A sync waits for the disk also if descriptor 0 is closed. Saved runs keep the wrong result, so that they repeat.
     SyncsWithoutInput,
+    /// `statfs` shows that a fault has filled the disk, and a removed file then makes room.
+    RoomOnFullDisk,
 }
 
 impl Addition {
@@ -96,7 +98,7 @@ impl Addition {
             | Self::AdminWindow
             | Self::ForgottenVersions
             | Self::LoopPauses => Version::V0_1_4,
-            Self::Facts | Self::SyncsWithoutInput => Version::V0_1_5,
+            Self::Facts | Self::SyncsWithoutInput | Self::RoomOnFullDisk => Version::V0_1_5,
         }
     }
 }

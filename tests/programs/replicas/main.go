@@ -79,6 +79,9 @@ func main() {
 	if os.Args[2] == "ignores-sigterm" {
 		signal.Notify(make(chan os.Signal, 1), syscall.SIGTERM)
 	}
+	if os.Args[2] == "ballast" && os.Args[1] == "2" {
+		go useBallast()
+	}
 	serveMembers()
 	join()
 	serve("GET /state", func(int) any { return elements })

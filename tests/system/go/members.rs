@@ -271,7 +271,7 @@ fn a_request_can_have_all_voters_and_a_file_can_forbid_new_numbers() {
         member = 's{node}'\nnew_numbers = false";
     let folder = File { tables, ..operated(&[ADD, REMOVE, "do = 'members', voters = ['S3']"]) }.write();
     let texts = ["/voters/s1,s2,s3,s4.", "/voters/s1,s2,s4.", "S3 would need a new number"];
-    check(&folder, &["cluster", "c.toml", "--events"], 3, &texts);
+    check(&folder, &["cluster", "c.toml", "--events"], 0, &texts);
 }
 
 #[test]
@@ -282,5 +282,15 @@ fn one_request_sets_the_cluster_up_and_a_list_can_have_any_words() {
              [setup]\nrequest = 'POST /{path}'"
         );
         File { tables, ..operated(&["do = 'members', learners = ['S4']"]) }.gives(code, &[text]);
+    }
+}
+
+#[test]
+fn a_full_disk_has_only_the_room_of_removed_files_also_in_a_replay() {
+    let (full, free) = ("room false written false", "room true written true");
+    for (steps, texts) in [(&["do = 'fill', node = 'S2'"][..], [full, free, full]), (&[], [free; 3])] {
+        let folder = File { top: "nodes = 3\nfor = '2s'", bug: "ballast", steps, ..File::default() }.write();
+        check(&folder, &["cluster", "c.toml", "--events", "--out=a.run"], 0, &texts);
+        check(&folder, &["replay", "a.run"], 0, &[]);
     }
 }

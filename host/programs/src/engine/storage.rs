@@ -45,6 +45,8 @@ pub(crate) struct Storage {
     used: u64,
     /// Whether the last write found the disk full.
     is_full: bool,
+    /// The room that removed files have made, since a fault has filled the disk.
+    regained: u64,
 }
 
 impl Storage {
@@ -98,6 +100,7 @@ impl Storage {
             errors: SyncErrors::default(),
             used,
             is_full: false,
+            regained: 0,
         }
     }
 
@@ -158,7 +161,17 @@ impl Storage {
             self.removed.insert(file, self.changes);
             let taken = size - holes(turn, file).within(&(0..size));
             self.used = self.used.checked_sub(taken).expect("each byte of a file was counted");
+            if taken > 0 && self.is_filled(turn) {
+                self.regained += taken;
+            }
         }
+    }
+
+    /// Whether a fault has filled the disk.
+    fn is_filled(&mut self, turn: &mut Turn) -> bool {
+        let is_filled = self.version.has(Addition::RoomOnFullDisk) && turn.finds_disk_full();
+        self.regained = if is_filled { self.regained } else { 0 };
+        is_filled
     }
 
     /// Prepares a change of a file. Returns its number.
@@ -219,7 +232,14 @@ impl Storage {
         };
         let written = turn.write_file(file, at, bytes)?;
         let was_full = std::mem::replace(&mut self.is_full, written == Written::Full);
+        let regained = std::mem::take(&mut self.regained);
         let count = match written {
+            Written::Full if regained > 0 => {
+                let count = longest(bytes.len(), |len| len as u64 <= regained);
+                turn.write_part(file, at, &bytes[..count])?;
+                self.regained = regained - count as u64;
+                count
+            }
             // The write that fills a disk is short, and the next one fails.
             Written::Full if !was_full && bytes.len() > 1 && self.version.has(Addition::DiskSpace) => {
                 turn.write_part(file, at, &bytes[..bytes.len() / 2])?;
@@ -259,7 +279,7 @@ impl Storage {
         if self.version.has(Addition::LinuxFiles) {
             self.free(turn, files);
         }
-        [self.rules.size, self.free_room()]
+        [self.rules.size, if self.is_filled(turn) { self.regained } else { self.free_room() }]
     }
 
     fn free_room(&self) -> u64 {

@@ -146,6 +146,12 @@ impl Injector {
         Draw::new(sites.seed, Concern::Site, key).happens(sites.fires) && sites.is_active(name)
     }
 
+    /// Whether a disk operation would find its disk full.
+    pub(super) fn is_full(&self, site: Site) -> bool {
+        self.full.contains(&site.0)
+            || self.recorded.get(&(Occurrence::Operation, site)) == Some(&Decision::Failed { status: status::FULL })
+    }
+
     /// Decides the fault of a disk operation, if any. `begins` is the offset of a write, and `None` for other operations.
     #[inline]
     pub fn operation(&mut self, site: Site, begins: Option<u64>) -> Option<Decision> {

@@ -307,6 +307,13 @@ impl Turn {
         Some(decision)
     }
 
+    /// Whether a fault has filled the disk. If so, this is a disk operation, so that a replay knows it too.
+    #[doc(hidden)]
+    pub fn finds_disk_full(&mut self) -> bool {
+        let NodeContext { node, boot, calls, .. } = *self.context();
+        self.decider.is_full((node, boot, calls, self.operations)) && self.operation(None).is_some()
+    }
+
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn count_note(&mut self, what: &str, len: usize) -> Result<(), Stop> {
         self.accept(what, len, NOTE_BYTES_MAX)?;
