@@ -124,6 +124,9 @@ pub struct Program {
     /// The request that `[setup]` sends, instead of running a program.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
+    /// The request of the built-in client to delete a key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub delete: Option<String>,
 
     // Only `[client]` has the remaining keys. They apply to all built-in clients, also to those of `[[client.other]]`.
     /// Headers of each HTTP request.

@@ -91,6 +91,7 @@ fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings
         rejected: texts(&keys.rejected),
         unknown: texts(&keys.unknown),
         missing: texts(&keys.missing),
+        delete: source.delete.clone(),
         ..Dialect::default()
     };
     let config = Config {

@@ -82,6 +82,7 @@ func main() {
 	if os.Args[2] == "ballast" && os.Args[1] == "2" {
 		go useBallast()
 	}
+	go serveRegisters()
 	serveMembers()
 	join()
 	serve("GET /state", func(int) any { return elements })

@@ -8,6 +8,7 @@ const SET: &str = "workload = 'set'\nwrite = 'POST /add/{value}'\nread = 'GET /a
 const LOG: &str = "workload = 'log'\nwrite = 'POST /add/{value}'\nread = 'GET /all'\n";
 const QUEUE: &str = "workload = 'queue'\nwrite = 'POST /add/{value}'\nread = 'POST /take'\n";
 const LOCK: &str = "workload = 'lock'\nwrite = 'POST /acquire/{value}'\nrelease = 'POST /release/{value}'\n";
+const MAP: &str = "read = 'GET /kv/{key}'\nwrite = 'PUT /kv/{key}?{value}'\ndelete = 'DELETE /kv/{key}'\nworkers = 9\n";
 const RULE: &str = "log.applied = 'applied {index} {hash}'";
 
 /// Runs two seeds with more keys for the program and the client. The seeds draw the bug from a list of one.
@@ -31,6 +32,7 @@ fn each_bug_is_found_and_the_correct_servers_pass() {
     let asks = format!("{SET}state = 'GET /state'");
     for (program, client, bugs) in [
         ("", SET, &[("loses", "get of \"element 1")][..]),
+        ("", MAP, &[("never-deletes", "delete of"), ("stale", "linearizability")]),
         ("", LOG, &[("reorders", "linearizability")]),
         ("", QUEUE, &[("repeats", "was dequeued twice"), ("loses", "→ nothing")]),
         ("", LOCK, &[("shares", "acquire by")]),

@@ -126,7 +126,7 @@ impl Generator for Collections {
 
     fn entry(&self, Operation { action, .. }: Operation) -> (&'static str, Value) {
         let value = match action {
-            Action::Read => Value::Null,
+            Action::Read | Action::Delete => Value::Null,
             Action::Write(value) | Action::Acquire(value) | Action::Cas(value, _) => json!(value),
         };
         (self.names()[place(action)], value)

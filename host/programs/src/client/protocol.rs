@@ -42,6 +42,9 @@ pub struct Dialect {
     pub rejected: Vec<String>,
     /// Statuses and texts that mean that an operation may have an effect.
     pub unknown: Vec<String>,
+    /// The request to delete a key.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub delete: Option<String>,
     /// The version of the machine. The client of a saved run behaves as it did then.
     #[serde(skip)]
     pub version: Version,
@@ -91,6 +94,7 @@ impl Dialect {
             (&self.rejected, Some(Reply::Rejected)),
             (&self.mismatch, action.is_conditional().then_some(Reply::Mismatch)),
             (&self.missing, (action == Action::Read).then_some(Reply::Value(None))),
+            (&self.missing, (action == Action::Delete).then_some(Reply::Rejected)),
         ];
         // A server can have one status for a missing key and for its errors.
         if action == Action::Read && self.missing.iter().filter(fits).any(|sign| as_status(sign).is_none()) {
@@ -134,6 +138,7 @@ impl Dialect {
 pub(super) enum Action {
     Read,
     Write(u64),
+    Delete,
     /// Replaces the first value by the second one.
     Cas(u64, u64),
     /// Takes a lock for this owner. A compare-and-set releases it.
@@ -162,6 +167,7 @@ impl Operation {
     pub(super) fn name(self) -> &'static str {
         match self.action {
             Action::Read => "read",
+            Action::Delete => "delete",
             Action::Write(_) | Action::Acquire(_) => "write",
             Action::Cas(..) => "cas",
         }
@@ -170,7 +176,7 @@ impl Operation {
     /// Its argument in a history.
     pub(super) fn value(self) -> Value {
         match self.action {
-            Action::Read => Value::Null,
+            Action::Read | Action::Delete => Value::Null,
             Action::Write(new) | Action::Acquire(new) => json!(new),
             Action::Cas(old, new) => json!([old, new]),
         }
@@ -229,6 +235,7 @@ impl Protocol {
         };
         let (request, old, new) = match operation.action {
             Action::Read => (read.as_str(), 0, 0),
+            Action::Delete => (envelope.dialect.delete.as_deref().unwrap_or_default(), 0, 0),
             Action::Write(new) | Action::Acquire(new) => (write.as_str(), 0, new),
             Action::Cas(old, new) => (cas.as_deref().unwrap_or_default(), old, new),
         };
@@ -341,6 +348,7 @@ fn etcd_request(operation: Operation, text: &dyn Fn(u64) -> String) -> (&'static
     let encoded = |value: u64| BASE64_STANDARD.encode(text(value));
     let put = |new| json!({ "key": key, "value": encoded(new) });
     match operation.action {
+        Action::Delete => unreachable!("a client for etcd has no key `delete`"),
         Action::Read => ("/v3/kv/range", json!({ "key": key })),
         Action::Write(new) | Action::Acquire(new) => ("/v3/kv/put", put(new)),
         Action::Cas(old, new) => {

@@ -23,7 +23,9 @@ const SAMPLES: usize = 3;
 const STUCK: u32 = 5;
 
 /// The names of the kinds of operations.
-const KINDS: [&str; 3] = ["read", "write", "cas"];
+const KINDS: [&str; 4] = ["read", "write", "cas", "delete"];
+/// One of this number of operations is a delete, if the file has that request.
+const DELETE_EVERY: u64 = 6;
 
 /// The results of one kind of operation.
 #[derive(Clone, Default)]
@@ -42,6 +44,7 @@ pub(super) struct Registers {
     keys: u32,
     workers: u32,
     has_cas: bool,
+    has_delete: bool,
     is_careful: bool,
     /// Whether it has read the key after the last one, which it never writes.
     has_probed: bool,
@@ -57,7 +60,7 @@ pub(super) struct Registers {
     burst_left: u32,
     /// The number of final steps that have succeeded: a read of each key, a write, a read of it, and a compare-and-set.
     finished: u32,
-    tallies: [Tally; 3],
+    tallies: [Tally; 4],
     /// The numbers that compare-and-sets expect although nobody writes them.
     impossible: BTreeSet<u64>,
     /// The replies that claim success for those compare-and-sets, and for the others, without their digits.
@@ -75,6 +78,7 @@ impl Registers {
             keys: config.keys,
             workers: config.workers,
             has_cas: config.protocol.has_cas(),
+            has_delete: config.dialect.delete.is_some(),
             is_careful: config.dialect.is_careful(),
             has_probed: false,
             padding: config.padding,
@@ -187,6 +191,9 @@ impl Generator for Registers {
         let key = if is_burst { self.burst_key } else { self.key() };
         let [newest, stale] = self.seen[key as usize].map(|value| value.filter(|_| self.has_cas));
         let action = match (self.chance.below(16), newest) {
+            _ if self.has_delete && self.seen[key as usize][0].is_some() && self.chance.below(DELETE_EVERY) == 0 => {
+                Action::Delete
+            }
             (0..4, _) => Action::Read,
             (4..8, Some(old)) if is_burst => Action::Cas(old, self.value),
             (4..8, _) => Action::Read,
@@ -215,13 +222,14 @@ impl Generator for Registers {
         }
         let ended = |kind, has_error| Outcome { kind, value: operation.value(), has_error };
         let (value, seen) = match (reply, operation.action) {
-            (Reply::Value(None), _) => (Value::Null, None),
+            (Reply::Value(None), _) | (Reply::Done, Action::Delete) => (Value::Null, None),
             (Reply::Value(Some(value)), _) => match self.number(value) {
                 Some(0) if self.padding > 0 && self.seen[operation.key as usize][0].is_some() => {
                     let fix = "if the servers store only numbers, set padding = \"0B\"";
                     self.mistake = Some(format!("a read returned 0, which no client wrote; {fix}"));
                     return ended("fail", true);
                 }
+                Some(0) if self.has_delete => (Value::Null, None),
                 Some(number) => (number.into(), Some(number)),
                 // The client has understood these servers before, so the value is damaged.
                 None if self.tallies[0].ok > 0 && !self.is_message(value) => (json!(self.damaged(value)), None),
@@ -236,7 +244,7 @@ impl Generator for Registers {
                 self.tallies[kind].empty += 1;
                 return ended("fail", true);
             }
-            (Reply::Unknown, Action::Write(_) | Action::Cas(..)) => {
+            (Reply::Unknown, Action::Write(_) | Action::Cas(..) | Action::Delete) => {
                 self.tallies[kind].unknown += 1;
                 return ended("info", true);
             }
@@ -252,7 +260,8 @@ impl Generator for Registers {
         }
         // A number 0 is what some servers answer for a missing key.
         let tally = &mut self.tallies[kind];
-        *(if value.is_null() || seen == Some(0) { &mut tally.empty } else { &mut tally.ok }) += 1;
+        let is_empty = operation.action == Action::Read && (value.is_null() || seen == Some(0));
+        *(if is_empty { &mut tally.empty } else { &mut tally.ok }) += 1;
         let values = &mut self.seen[operation.key as usize];
         if values[0] != seen {
             *values = [seen.filter(|number| *number > 0), values[0]];
@@ -280,7 +289,7 @@ impl Generator for Registers {
     }
 
     fn mistake(&self, error: &str) -> Option<String> {
-        let [read, write, cas] = &self.tallies;
+        let [read, write, cas, _] = &self.tallies;
         let last = |tally: &Tally| {
             tally.last.as_ref().map_or_else(|| format!("last error: {error}"), |last| format!("last reply: {last}"))
         };
@@ -308,7 +317,7 @@ impl Generator for Registers {
     }
 
     fn doubt(&self) -> Option<String> {
-        let [read, _, cas] = &self.tallies;
+        let [read, _, cas, _] = &self.tallies;
         let awaits_unused_key = self.finished < self.keys && self.seen[self.finished as usize][0].is_none();
         let fix = "if that means that the key has no value, add it to `missing`";
         Some(match (&self.unreadable, &read.last, &cas.last) {
@@ -329,14 +338,7 @@ impl Generator for Registers {
             let others = others.into_iter().filter(|(count, _)| *count > 0);
             others.fold(format!("{name}: {} ok", tally.ok), |text, (count, word)| format!("{text}, {count} {word}"))
         };
-        Some(
-            KINDS
-                .iter()
-                .zip(&self.tallies)
-                .take(2 + usize::from(self.has_cas))
-                .map(kind)
-                .collect::<Vec<_>>()
-                .join("; "),
-        )
+        let all = KINDS.iter().zip(&self.tallies).zip([true, true, self.has_cas, self.has_delete]);
+        Some(Vec::from_iter(all.filter(|(_, is_used)| *is_used).map(|(one, _)| kind(one))).join("; "))
     }
 }

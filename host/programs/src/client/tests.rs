@@ -28,7 +28,7 @@ fn ending(kind: &str, seed: u64, quirk: impl Fn(u64, Action, &Reply) -> Option<R
             (_, Action::Cas(expected, _)) if *old != [expected] => (Reply::Mismatch, old.clone()),
             (_, Action::Acquire(_)) if !old.is_empty() => (Reply::Mismatch, old.clone()),
             ("register", Action::Write(new) | Action::Cas(_, new)) => (Reply::Done, vec![new]),
-            (_, Action::Cas(..)) => (Reply::Done, Vec::new()),
+            (_, Action::Cas(..) | Action::Delete) => (Reply::Done, Vec::new()),
             (_, Action::Write(new) | Action::Acquire(new)) => (Reply::Done, [&old[..], &[new]].concat()),
         };
         let refusal = quirk(step, action, &reply);

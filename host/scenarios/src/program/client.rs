@@ -125,7 +125,10 @@ impl Program {
         }
         let workload = scenario.client.as_ref().and_then(|client| client.workload);
         let is_collection = workload.is_some_and(|workload| workload != Workload::Register);
-        for (key, request, count) in [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3)] {
+        only(!is_collection, "a client for registers", &[("delete", self.delete.is_some())])?;
+        let requests =
+            [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3), ("delete", &self.delete, 1)];
+        for (key, request, count) in requests {
             let Some(request) = request else { continue };
             only(matches!(protocol, Some(Http | Redis)), "a client for http or redis", &[(key, true)])?;
             let mut needed = ["{key}", "{value}", "{old}"]

@@ -113,6 +113,7 @@ impl Program {
         let all = [IDS[0], IDS[1], "{key}", "{value}", "{old}"];
         for (key, text, known) in [
             ("read", &self.read, &all[..3]),
+            ("delete", &self.delete, &all[..3]),
             ("write", &self.write, &all[..4]),
             ("cas", &self.cas, &all[..]),
             ("release", &self.release, &all[..]),

@@ -48,7 +48,8 @@ const CLUSTER: &str = r#"
 const GUESTS: &str = "faults.walk = true\nfaults.unsafe_replace = true";
 
 /// The same for the keys that a lock, or a program in `[setup]`, rules out.
-const REGISTERS: &str = "program.go = '.'\nsetup.request = 'POST /init'\n[client]\nprotocol = 'http'";
+const REGISTERS: &str =
+    "program.go = '.'\nsetup.request = 'POST /init'\n[client]\nprotocol = 'http'\ndelete = 'DELETE /{key}'";
 
 fn read(text: &str) -> Scenario {
     Scenario::read("a", text, None).unwrap_or_else(|mistake| panic!("{mistake}"))
