@@ -16,6 +16,7 @@
 //! | `pairing` | entries joined to operations |
 //! | `first_values` | values that keys held before the first operation |
 //! | `judgement` | whether a history shows anything, and the result of its check |
+//! | `stale` | the reads that a weaker promise allows |
 //! | `scope` | the parts of a history that are judged, and those that are left out |
 
 mod collections;
@@ -33,6 +34,7 @@ mod reader_tests;
 pub mod recorder;
 #[doc(hidden)]
 pub mod scope;
+pub(crate) mod stale;
 mod times;
 
 use hashbrown::HashTable;

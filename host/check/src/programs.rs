@@ -180,6 +180,14 @@ impl Programs {
         self
     }
 
+    /// Allows stale reads, if there is a time. It lies in the pause before the final reads.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_stale_reads(mut self, pause: Option<Micros>) -> Self {
+        self.history.pause = pause;
+        self
+    }
+
     /// Switches the excuses on or off.
     #[doc(hidden)]
     #[must_use]

@@ -38,8 +38,8 @@ use crate::errno::{Answer, Errno, Stop};
 use crate::net::Host;
 use crate::net::tcp::{Address, SocketId};
 use crate::process::{Ended, Execution, Process};
+use protocol::{Action, Envelope, Operation, Reply};
 pub use protocol::{Dialect, Protocol};
-use protocol::{Envelope, Operation, Reply};
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::{Window, Workload};
@@ -102,6 +102,9 @@ pub struct Config {
     /// The request that forms the cluster, instead of a workload.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub setup: Option<String>,
+    /// Whether a read may return an old value.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stale_reads: bool,
 }
 
 impl Config {
@@ -204,6 +207,8 @@ struct Worker {
     stage: Stage,
     /// The end of the pause, or the timeout.
     until: u64,
+    /// The key that it must read at its server.
+    audit: Option<u32>,
 }
 
 struct Client<'a> {
@@ -212,6 +217,8 @@ struct Client<'a> {
     process: &'a mut Process,
     workload: Box<dyn Generator>,
     errands: Errands,
+    /// If reads may be stale: the keys that it has yet to read after the faults, each with the place of a server. The last is next.
+    audits: Vec<(u32, usize)>,
     etcd: Option<Etcd>,
     /// The id of the last request.
     id: u64,
@@ -242,7 +249,9 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
         }
         config.admin.retain(|(request, _)| plan.admin.as_ref().is_none_or(|kept| kept.contains(request)));
         let is_plain = !process.kernel.version.has(Addition::HarderClient);
+        let (audited, places) = (if config.stale_reads { config.keys } else { 0 }, plan.servers.len());
         let mut client = Client {
+            audits: (0..audited).rev().flat_map(|key| (0..places).map(move |place| (key, place))).collect(),
             workload: match config.kind {
                 _ if is_plain => Box::new(PlainRegisters::new(&config, seed, plan.first_number())),
                 Workload::Register | Workload::None => Box::new(Registers::new(&config, seed, plan.first_number())),
@@ -290,7 +299,8 @@ impl Client<'_> {
     async fn run(&mut self) -> Answer {
         let count = if self.config.kind == Workload::None { 0 } else { self.config.workers as usize };
         let workers = (self.plan.first_number()..).zip(self.plan.places().into_iter().cycle()).take(count);
-        let worker = |(process, server)| Worker { process, server, idle: None, stage: Stage::Pausing, until: 0 };
+        let worker =
+            |(process, server)| Worker { process, server, idle: None, stage: Stage::Pausing, until: 0, audit: None };
         let mut workers: Vec<Worker> = workers.map(worker).collect();
         // The reason must be printed before the run ends.
         let end = START + self.plan.healed + self.plan.settle / 100 * 99;
@@ -431,7 +441,23 @@ impl Client<'_> {
         }
         let (pause, has_burst) = self.workload.pause(self.is_healed());
         worker.until = now + pause;
+        if self.config.stale_reads && now >= START + self.plan.healed {
+            self.audit(worker);
+        }
         Ok(has_burst)
+    }
+
+    /// Lets stale servers catch up for half of `settle`, and then has a worker read the next key at the next server.
+    fn audit(&mut self, worker: &mut Worker) {
+        let (now, members) = (self.process.kernel.clock.now, self.plan.places());
+        let next = std::iter::from_fn(|| self.audits.pop()).find(|(_, place)| members.contains(place));
+        worker.until =
+            if next.is_some() { now } else { worker.until }.max(START + self.plan.healed + self.plan.settle / 2);
+        worker.audit = next.map(|(key, _)| key);
+        if let Some((_, place)) = next {
+            worker.idle.take().into_iter().for_each(|socket| self.process.kernel.network().0.close(socket, now));
+            worker.server = place;
+        }
     }
 
     /// Returns the next reply of a worker, or `Again` if it must wait.
@@ -453,7 +479,10 @@ impl Client<'_> {
                 }
                 &mut Stage::Connecting(socket) => {
                     network.connected(socket)?;
-                    let (operation, last) = self.workload.next(self.is_healed());
+                    let (operation, last) = match worker.audit {
+                        Some(key) => (Operation { key, action: Action::Read }, None),
+                        None => self.workload.next(self.is_healed() && self.audits.is_empty()),
+                    };
                     self.print(worker, "invoke", operation, &self.workload.entry(operation).1, None)?;
                     let (Config { protocol, port, dialect, .. }, text) =
                         (&self.config, &|value| self.workload.text(value));

@@ -162,6 +162,9 @@ pub struct Program {
     /// Requests that administer the cluster during the faults.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub admin: Vec<Admin>,
+    /// Whether a read may return an old value.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub stale_reads: bool,
 }
 
 keywords! {

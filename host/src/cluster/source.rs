@@ -102,6 +102,7 @@ fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings
         applied: scenario.programs().find_map(|(_, program)| program.log.get(APPLIED).cloned()),
         list: scenario.operator.as_ref().and_then(|operator| operator.list.clone()),
         setup: source.request.clone(),
+        stale_reads: keys.stale_reads,
         dialect,
         protocol,
         port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(port),

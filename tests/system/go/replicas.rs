@@ -90,3 +90,11 @@ fn a_shutdown_that_needs_sigkill_is_counted_and_own_servers_need_no_snapshots() 
         );
     }
 }
+
+#[test]
+fn stale_reads_can_be_allowed_and_a_lost_write_still_fails() {
+    for (bug, code, text) in [("stale", 0, "left out: the age of reads"), ("keeps", 1, "linearizability")] {
+        let (said, actual) = run(bug, "", &format!("{MAP}stale_reads = true"));
+        assert!(actual == code && said.contains(text), "{said}");
+    }
+}

@@ -4,7 +4,7 @@ use super::HISTORY;
 use super::disks::Disks;
 use crate::history::judgement::{Doubt, Judgement};
 use crate::history::linearizability::{Options, Verdict as Found};
-use crate::history::{Answer, Call, History, Operation, edn, shown};
+use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
 use crate::linearizability::wrong_answer;
 use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
@@ -38,6 +38,8 @@ pub(super) struct PrintedHistory {
     entries: Vec<Entry>,
     /// The first reason why the history cannot be judged.
     mistake: Option<String>,
+    /// If reads may be stale: a time in the pause before the final ones.
+    pub(super) pause: Option<Micros>,
 }
 
 impl PrintedHistory {
@@ -97,7 +99,7 @@ impl PrintedHistory {
             return Some(unread(Ruling::new(LINEARIZABILITY, Status::Unknown(why.clone()))));
         }
         let (first, last) = (self.entries.first()?, self.entries.last()?);
-        let recorded = match edn::parse_printed(&self.text()) {
+        let mut recorded = match edn::parse_printed(&self.text()) {
             Ok(recorded) => recorded,
             Err(mistake) => {
                 let moment = self.event(mistake.line).unwrap_or(first.moment);
@@ -105,12 +107,19 @@ impl PrintedHistory {
                 return Some(unread(Ruling::new(HISTORY, breach.into())));
             }
         };
+        let all = self.pause.map(|pause| {
+            let (all, pause) =
+                (&mut recorded.history.operations, self.entries.partition_point(|entry| entry.moment.at < pause));
+            let judged = stale::without_allowed_reads(all, pause as u64);
+            std::mem::replace(all, judged)
+        });
+        let has_read = all.iter().flatten().any(|one| matches!(one.answered, Some((_, Answer::Value(Some(_))))));
         let place = |place: u64| self.event(place).map_or_else(|| recorded.place(place), |moment| seconds(moment.at));
         let history = &recorded.history;
         let Judgement { checked, doubt, .. } = recorded.judge(None, Options::default(), &|| false);
         let event = |place: u64| self.event(place).unwrap_or(last.moment);
         let mut contradiction = None;
-        let status = match (checked.report.verdict, doubt) {
+        let status = match (checked.report.verdict, doubt.filter(|doubt| !(has_read && doubt.shows_nothing()))) {
             (Found::Not(found), _) => {
                 let culprit = history.operations.get(found.culprit).and_then(|one| one.answered.as_ref());
                 let moment = culprit.map_or(last.moment, |(place, _)| event(*place));
@@ -136,7 +145,8 @@ impl PrintedHistory {
             }
             operations
         };
-        let (operations, failed) = (with_events(&history.operations), with_events(recorded.failed()));
+        let (operations, failed) =
+            (with_events(all.as_ref().unwrap_or(&history.operations)), with_events(recorded.failed()));
         Some(JudgedHistory { ruling: Ruling::new(LINEARIZABILITY, status), operations, failed, contradiction })
     }
 }

@@ -125,7 +125,11 @@ impl Program {
         }
         let workload = scenario.client.as_ref().and_then(|client| client.workload);
         let is_collection = workload.is_some_and(|workload| workload != Workload::Register);
-        only(!is_collection, "a client for registers", &[("delete", self.delete.is_some())])?;
+        only(
+            !is_collection,
+            "a client for registers",
+            &[("delete", self.delete.is_some()), ("stale_reads", self.stale_reads)],
+        )?;
         let requests =
             [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3), ("delete", &self.delete, 1)];
         for (key, request, count) in requests {
@@ -162,6 +166,7 @@ impl Program {
             ("padding", self.padding.is_some(), any),
             ("workload", self.workload.is_some(), any),
             ("release", self.release.is_some(), own_requests),
+            ("stale_reads", self.stale_reads, own_requests),
             ("state", self.state.is_some(), any),
             ("admin", !self.admin.is_empty(), any),
         ];

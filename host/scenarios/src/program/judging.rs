@@ -32,6 +32,7 @@ impl Plan {
         programs
             .with_servers((1..=scenario.nodes).filter(never_syncs).collect(), are_mixed)
             .with_operator(operator)
+            .with_stale_reads(scenario.has_stale_reads().then_some(scenario.duration.0 + scenario.settle.0 / 4))
             .with_replicas(scenario.progress(), patience)
             .with_excuses(scenario.has_excuses())
     }
@@ -42,6 +43,12 @@ impl Scenario {
     #[must_use]
     pub fn has_excuses(&self) -> bool {
         self.excuses != Some(false)
+    }
+
+    /// Whether a read may return an old value. The built-in client then pauses for the first half of `settle`.
+    #[must_use]
+    pub fn has_stale_reads(&self) -> bool {
+        self.client.as_ref().is_some_and(|client| client.stale_reads)
     }
 
     /// Returns the Raft group of each server. That of `[program]` is "".

@@ -41,7 +41,7 @@ fn later_keys(scenario: &mut Scenario) -> Vec<Keys<'_>> {
 
 /// The same for the table of any program.
 fn later_keys_of_program(program: &mut Program) -> Vec<Keys<'_>> {
-    vec![keys!(program: missing group version upgrade tap syncs request delete)]
+    vec![keys!(program: missing group version upgrade tap syncs request delete stale_reads)]
 }
 
 /// The keys of release 0.1.3. [`AddedKeys`] reads the same JSON, so this list cannot grow.

@@ -48,8 +48,7 @@ const CLUSTER: &str = r#"
 const GUESTS: &str = "faults.walk = true\nfaults.unsafe_replace = true";
 
 /// The same for the keys that a lock, or a program in `[setup]`, rules out.
-const REGISTERS: &str =
-    "program.go = '.'\nsetup.request = 'POST /init'\n[client]\nprotocol = 'http'\ndelete = 'DELETE /{key}'";
+const REGISTERS: &str = "program.go = '.'\nsetup.request = 'POST /init'\n[client]\nprotocol = 'http'\ncount = 2\ndelete = 'DELETE /{key}'\nstale_reads = true";
 
 fn read(text: &str) -> Scenario {
     Scenario::read("a", text, None).unwrap_or_else(|mistake| panic!("{mistake}"))

@@ -120,6 +120,9 @@ impl Scope {
             self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
         }
         self.add_facts(scenario, programs);
+        if scenario.has_stale_reads() {
+            self.add(Topic::LeftOut, "the age of reads", Item::counted(1).because("the file has `stale_reads = true`"));
+        }
         if let Some(breach) = programs.unjudged_standstill() {
             let why = format_args!("{}; if the servers are Raft, add `log.leader`, and this fails", breach.sentence);
             self.add(Topic::LeftOut, "liveness during a fault", Item::counted(1).because(why));

@@ -1,0 +1,73 @@
+//! The weaker promise of servers whose reads may be stale. The usual check judges all operations that this promise does not explain.
+//!
+//! A read may return any value that a write has offered by then, or none. But one of the final reads of each key must be current.
+
+use super::{Answer, Call, Operation, by_key};
+use std::collections::{BTreeMap, BTreeSet};
+
+/// Returns the operations without the allowed reads. The final reads begin after the place `pause`.
+pub(crate) fn without_allowed_reads(all: &[Operation], pause: u64) -> Vec<Operation> {
+    let of_key = |(_, places): (_, Vec<usize>)| allowed(places.iter().map(|place| &all[*place]), pause);
+    let allowed = BTreeSet::from_iter(by_key(all).into_iter().flat_map(of_key));
+    all.iter().filter(|one| !allowed.contains(&one.asked)).cloned().collect()
+}
+
+/// Returns the starts of the allowed reads among the operations on one key.
+fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64) -> Vec<u64> {
+    // For each value, the first start and the last end of its writes. A key has no value at first.
+    let mut written = BTreeMap::from([(None, (0, 0))]);
+    let (mut reads, mut last_write) = (Vec::new(), 0);
+    for Operation { call, asked, answered, .. } in operations {
+        let end = answered.as_ref().map_or(u64::MAX, |(end, _)| *end);
+        let value = match (call, answered) {
+            (_, Some((_, Answer::Swapped(false)))) => continue,
+            (Call::Put(value) | Call::CompareAndSet(_, value), _) => Some(value),
+            (Call::Delete, _) => None,
+            (Call::Get, Some((_, Answer::Value(value)))) => {
+                reads.push((*asked, end, value.as_ref()));
+                continue;
+            }
+            _ => continue,
+        };
+        let (_, last_end) = written.entry(value).or_insert((*asked, end));
+        *last_end = end.max(*last_end);
+        last_write = if end <= pause { *asked } else { last_write };
+    }
+    reads.retain(|(_, end, value)| written.get(value).is_some_and(|(start, _)| start < end));
+    // A value from after the pause says nothing about the writes before it.
+    let is_final = |(asked, _, value): &(u64, u64, Option<&'a Vec<u8>>)| *asked > pause && written[value].0 <= pause;
+    let is_kept = reads.iter().filter(|read| is_final(read)).any(|(.., value)| written[value].1 >= last_write);
+    reads.iter().filter(|read| is_kept || !is_final(read)).map(|(asked, ..)| *asked).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::linearizability::{Options, Verdict, check};
+    use super::super::tests::register;
+    use super::*;
+
+    /// Judges words such as `w1` and `r1`. `r` finds no value, `d` deletes, `c1` swaps 1 for 9, and `|` is the pause.
+    fn passes(words: &str) -> bool {
+        let call = |word: &str| match word.split_at(1) {
+            ("w", value) => (Call::Put(value.into()), Answer::Done),
+            ("c", old) => (Call::CompareAndSet(Some(old.into()), "9".into()), Answer::Swapped(true)),
+            ("d", _) => (Call::Delete, Answer::Done),
+            (_, value) => (Call::Get, Answer::Value((!value.is_empty()).then(|| value.into()))),
+        };
+        let words = Vec::from_iter(["r"].into_iter().chain(words.split(' ')));
+        let mut history = register(&Vec::from_iter(words.iter().copied().map(call)));
+        let pause = 2 * words.iter().position(|word| *word == "|").unwrap() as u64;
+        history.operations = without_allowed_reads(&history.operations, pause);
+        check(&history, Options::default()).verdict == Verdict::Linearizable
+    }
+
+    #[test]
+    fn a_read_may_be_old_but_no_value_is_invented_or_lost() {
+        for words in ["w1 w2 r1 r | r2", "w1 w2 | r1 r2 r w3 r2", "w1 d r1 | r", "| r"] {
+            assert!(passes(words), "{words}");
+        }
+        for words in ["w1 r7 | r1", "r1 w1 | r1", "w1 w2 r2 | r1 w3 r3", "w1 | r", "w1 d | r1", "w1 w2 c1 | r9"] {
+            assert!(!passes(words), "{words}");
+        }
+    }
+}
