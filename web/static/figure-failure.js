@@ -32,7 +32,7 @@ rules.replaceSync(`
 #failure pre { display: grid; font: 13px/1.5 var(--mono); border: 1px solid var(--line); border-radius: 8px; background: var(--paper); overflow-x: auto; }
 #failure pre mark { background: var(--mark); color: inherit; font-weight: 700; }
 #failure .figure > g { transition: transform .3s, opacity .2s; }
-main:has(#failure:not([hidden]) section:not([hidden])) { &:not(.taught *) .stage { grid-column: 1 / -1; } .own { visibility: hidden; } .say:not(:has(.decide)) { padding: 0; } .side:not(.open), .caption, .event, .offers { display: none; } }
+main:has(#failure:not([hidden]) section:not([hidden])) { &:not(.taught *, :has(.side.open)) .stage { grid-column: 1 / -1; } .side .drawer { display: inline-flex; } .own { visibility: hidden; } .say:not(:has(.decide)) { padding: 0; } .side:not(.open), .caption, .event, .offers { display: none; } }
 .presenter #failure .line { font-size: 28px; }
 @media (max-width: 860px) {
   #failure :is(nav, .panes) { padding-inline: 8px; }
@@ -128,9 +128,9 @@ export function failureView(element, violation, beats, account) {
   element.replaceChildren(section, opener);
   new ResizeObserver(draw).observe(section);
   return (/** @type {number} */ now) => {
-    // It opens at the wrong step, and later follows the run to the other ones.
-    const place = events && now !== events ? beats.findLastIndex(({ event }) => event === now - 1) : -1;
-    [chosen, events] = [place < 0 ? chosen : place, now];
+    // It follows the run to the steps before the violation. From there on it has the wrong step.
+    const place = beats.findLastIndex(({ event }) => event === now - 1 && event < violation);
+    if (now !== events) [chosen, events] = [place < 0 ? first : place, now];
     draw();
   };
 }

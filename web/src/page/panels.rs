@@ -137,7 +137,7 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
             <div class="tabs"><div role="tablist" aria-label="Panels">
                 {Panel::ALL.map(|(tab, name)| view! {
                     <button type="button" role="tab" id=format!("tab-{name}") aria-controls="panel"
-                        aria-selected=move || (panel.get() == tab).to_string() on:click=move |_| panel.set(tab)>{move || title(tab, name)}</button>
+                        aria-selected=move || (panel.get() == tab).to_string() on:click=move |_| { panel.set(tab); open.set(true); }>{move || title(tab, name)}</button>
                 }).collect_view()}
             </div><button type="button" class="quiet drawer" aria-label="Close" on:click=move |_| open.set(false)>"✕"</button></div>
             <div class="panel" id="panel" role="tabpanel" tabindex="0">
