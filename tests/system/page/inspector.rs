@@ -93,7 +93,8 @@ fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
             const before = wrong.querySelector('.detailed').checkVisibility();
             wrong.querySelector('button').click();
             const told = wrong.querySelector('.detailed').innerText;
-            const [, server, process] = /^(S\\d).* (P\\d+)'s/.exec($('#account h3').textContent);
+            const [, process] = / (P\\d+)'s/.exec($('#account h3').textContent);
+            const [server] = /S\\d/.exec($('#account li.wrong span').textContent);
             const ring = $('#cluster canvas').ariaLabel;
             const picture = {
                 suspects: ring.match(/S\\d(?=:[^.]*suspect)/g).join() === server,
@@ -134,11 +135,7 @@ fn the_account_of_guests_has_the_lines_of_the_command() {
         fs::write(&file, scenario).unwrap();
         let (said, _) = complete_command(&["run", file.to_str().unwrap(), "--html", document.to_str().unwrap()]);
         page.browser.open(&format!("file://{}", document.display())).unwrap();
-        page.js(
-            "await until('had a cause', () => $('#tab-Checks')?.textContent === 'Cause'); $('#tab-Checks').click()",
-            &json!(null),
-        );
-        page.js("await until('showed the account', () => $('#account h3')?.checkVisibility())", &json!(null));
+        leave_picture(page);
         let lines = page.js(
             "return [...document.querySelectorAll('#account li span')].map((one) => one.textContent)",
             &json!(null),
