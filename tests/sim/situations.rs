@@ -20,8 +20,8 @@ fn there_are_twenty_and_what_breaks_is_what_is_broken() {
     for (name, scenario) in &told {
         let is_broken = scenario.guests().iter().any(Option::is_some);
         let breaks = scenario.expect.as_ref().is_some_and(|expect| !expect.violates.is_empty());
-        // A clock beyond what a lease allows for, a node that only takes longer, and one whose fault needs somebody's hand.
-        let others = ["slow-clock:slow", "figure-7:by-one", "figure-8:own-entry-by-count", "lost-disk:same-name"];
+        // A clock beyond what a lease allows for, a node that only takes longer, and a lost disk.
+        let others = ["slow-clock:slow", "figure-7:by-one", "lost-disk:same-name"];
         assert!(is_broken == breaks || others.contains(&name.as_str()), "{name}");
     }
 }
