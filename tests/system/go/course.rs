@@ -117,7 +117,7 @@ fn each_line_of_an_account_is_true_and_only_a_wrong_step_is_marked() {
         ("snapshot-in-goroutine", "19", "S3 applies index 18", "in deliver\n"),
         ("snapshot-beyond-the-log", "0", "the handler panics", "in termAt ← snapshot.go:"),
         ("snapshot-not-restored", "3", "S2 restarts", "but its service has"),
-        ("own-vote-not-recorded", "5", "granted", "in RequestVote\n"),
+        ("own-vote-not-recorded", "5", "! S2 → S3 RequestVote in term 6", "in RequestVote\n"),
         ("vote-not-restored", "3", "S3 restarts", "in RequestVote\n"),
         ("always-truncates", "2", "its saved state shrinks", "in AppendEntries\n"),
         ("commit-old-term", "0", "! S1 applies index 11", "in deliver\n"),
