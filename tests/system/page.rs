@@ -77,6 +77,12 @@ impl Page<'_> {
         }
     }
 
+    /// Goes from the picture of a failure to the ring and its panels.
+    fn show_cluster(&self) {
+        self.js("await until('showed the picture', () => $('#failure .account')?.checkVisibility())", &json!(null));
+        self.click("#show-cluster");
+    }
+
     /// Shares the run in some way, and waits until the button has answered. Its answer stays only for a moment.
     fn shares(&self, act: impl FnOnce()) {
         let watch = "

@@ -35,7 +35,8 @@ fn a_failure_opens_at_its_wrong_step_and_ends_with_its_harm() {
     with_browser(|page| {
         page.open("scenario=lecture-commits:off&seed=1");
         let script = "const before = Boolean(spoken());
-            await go(2.004);
+            await over();
+            await scrub($('#scrub').max);
             await says('Wrong step');
             const wrong = [spoken(), $('.account').clientWidth > innerWidth - 20, Boolean($('.figure .wrong')), (await saved('#save-figure')).includes('4@2')];
             const steps = document.querySelectorAll('#failure [data-step]').length;
@@ -54,7 +55,7 @@ fn a_failure_opens_at_its_wrong_step_and_ends_with_its_harm() {
             [&found[0], &found[1], &found[2], &found[4]],
             [&json!(false), &json!(true), &json!(false), &json!([false, true])]
         );
-        let leader = "S1: leader, term 4, voted for S1; entries 1 to 3; entry 4 plum from term 2, committed; breaks commit-rule.";
+        let leader = "S1: leader, term 4, voted for S1; entries 1 to 3; entry 4 plum from term 2, committed; 3 of 5 copies: commits.";
         assert!(found[3][0].as_str().unwrap().contains(leader), "{found}");
         assert_eq!(found[3].as_array().unwrap()[1..], [true, true, true]);
     });

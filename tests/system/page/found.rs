@@ -59,6 +59,7 @@ fn a_run_opens_at_its_first_violation_and_contradictions_are_marked_in_the_lanes
         page.wait_for_event(first(&record));
         // The settings of this run are not those of `chaos`.
         page.wait_for("#title", "for = 15s");
+        page.show_cluster();
         page.click("#tab-Clients");
         page.wait_for("#impossible", "no order of the operations explains this answer");
         let listed = page.js("return document.querySelectorAll('#impossible li').length", &json!(null));

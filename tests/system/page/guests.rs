@@ -103,6 +103,7 @@ fn a_guest_that_traps_is_an_event_and_a_broken_property() {
         let (_, record) = tour_of(&guest);
         pick(page, &folder, "#guest", "trap.wasm", &guest);
         assert_eq!(page.other_digest(&first), record.trace.digest().to_string());
+        page.show_cluster();
         page.click("#tab-Checks");
         page.wait_for(
             "#properties",
