@@ -129,11 +129,29 @@ pub fn reply(body: &[u8]) -> String {
     }
 }
 
+// The words for the steps of Raft. They follow the name of a guest or of a server.
+
+pub(crate) fn becomes(role: Role, term: u64) -> String {
+    format!("becomes {} {} term {term}", role.word(), if role == Role::Leader { "of" } else { "in" })
+}
+
+pub(crate) fn votes_for(node: NodeId, term: u64) -> String {
+    if term == 0 { format!("votes for S{node}") } else { format!("votes for S{node} in term {term}") }
+}
+
+pub(crate) fn takes_snapshot(index: u64, term: u64) -> String {
+    format!("takes a snapshot up to {index}@{term}")
+}
+
+pub(crate) fn installs(index: u64, term: u64) -> String {
+    format!("installs a snapshot up to {index}@{term}")
+}
+
 /// The new role of a node, as a sentence.
 #[must_use]
 pub fn role(node: NodeId, role: Role, term: u64, leader: NodeId) -> String {
     match role {
-        Role::Leader => format!("S{node} becomes leader of term {term}"),
+        Role::Leader => format!("S{node} {}", becomes(role, term)),
         Role::Follower | Role::Learner if leader == 0 => {
             format!("S{node} becomes {} in term {term}, leader unknown", role.word())
         }

@@ -3,6 +3,7 @@
 use super::chain::Chain;
 use super::{Action, Lane, Line, Phase, Span};
 use crate::evidence::{Output, Told};
+use crate::phrases::{becomes, installs, takes_snapshot};
 use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
 use raftbox_event::{NodeId, names};
@@ -19,7 +20,7 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
         }
         Change::Term { term, vote: "" } => format!("begins to save term {term}"),
         Change::Term { term, vote } => format!("begins to save its vote for {} in term {term}", name(vote)),
-        Change::Role { role, term, .. } => format!("becomes {} in term {term}", role.word()),
+        Change::Role { role, term, .. } => becomes(role, term),
         Change::Append { index, term, voters: Some(voters), .. } => {
             format!("appends {index}@{term}, with the voters {}", list(voters))
         }
@@ -28,8 +29,8 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
         }
         Change::Append { index, term, .. } => format!("appends {index}@{term}"),
         Change::Truncate { from } => format!("removes its entries from index {from} on"),
-        Change::Snapshot { index, term } => format!("takes a snapshot up to {index}@{term}"),
-        Change::Install { index, term, .. } => format!("installs a snapshot up to {index}@{term}"),
+        Change::Snapshot { index, term } => takes_snapshot(index, term),
+        Change::Install { index, term, .. } => installs(index, term),
         Change::Members { voters, outgoing: "" } => format!("uses the voters {}", list(voters)),
         Change::Members { voters, outgoing } => {
             format!("uses the voters {}, joint with {}", list(voters), list(outgoing))

@@ -1,6 +1,7 @@
 //! Programs in the story: their starts and ends, their output and their connections.
 
 use super::{Story, Topic};
+use crate::phrases::votes_for;
 use crate::signs::Tone;
 use crate::turning::Point;
 use raftbox_abi::note::Role;
@@ -129,7 +130,7 @@ fn tell(reported: &Reported, story: &mut Story) {
     let text = match (meaning, role, leader, vote) {
         _ if !is_new => return,
         (Meaning::Commit, ..) | (_, None, ..) => format!("has committed entry {commit}"),
-        (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => format!("votes for S{vote}{in_term}"),
+        (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => votes_for(vote, term),
         (_, Some(Role::Leader), ..) => {
             let topic = Topic::Leadership { term: (term > 0).then_some(term) };
             story.tell('◆', Tone::Term(term.max(1)), Point::Leads { term }.clause(name)).about(node, topic);

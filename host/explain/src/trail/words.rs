@@ -4,9 +4,11 @@ use super::turns::{Act, Action, Input, Turn, Turns};
 use super::{Describe, Step};
 use crate::evidence::{Category, Told};
 use crate::failure::{self, Line};
-use crate::phrases::{exchange, members, names, reply, request, shortened};
+use crate::phrases::{
+    becomes, exchange, installs, members, names, reply, request, shortened, takes_snapshot, votes_for,
+};
 use crate::timeline::seconds;
-use raftbox_abi::note::{Body, Role};
+use raftbox_abi::note::Body;
 use raftbox_event::Endpoint;
 
 /// The most characters of a guest's description of a message.
@@ -115,10 +117,9 @@ fn note_words(body: &Body) -> Option<String> {
     Some(match *body {
         // The sentence about the restart has this.
         Body::Recovered { .. } => return None,
-        Body::Role { role: Role::Leader, term, .. } => format!("becomes leader of term {term}"),
-        Body::Role { role, term, .. } => format!("becomes {} in term {term}", role.word()),
+        Body::Role { role, term, .. } => becomes(role, term),
         Body::HardState { term, vote: 0 } => format!("writes term {term} without a vote"),
-        Body::HardState { term, vote } => format!("votes for S{vote} in term {term}"),
+        Body::HardState { term, vote } => votes_for(vote, term),
         Body::Append { index, term, .. } => format!("appends {index}@{term}"),
         Body::Truncate { from } => format!("drops its entries from {from} on"),
         Body::Durable { last } => format!("notes the entries up to {last} as durable"),
@@ -127,8 +128,8 @@ fn note_words(body: &Body) -> Option<String> {
         Body::Config { index, ref voters, ref outgoing, ref learners } => {
             format!("adopts the members of entry {index} ({})", members(voters, outgoing, learners))
         }
-        Body::Snapshot { index, term, .. } => format!("takes a snapshot up to {index}@{term}"),
-        Body::Install { index, term, .. } => format!("installs a snapshot up to {index}@{term}"),
+        Body::Snapshot { index, term, .. } => takes_snapshot(index, term),
+        Body::Install { index, term, .. } => installs(index, term),
         Body::Read { client, index, .. } => format!("answers C{client}'s read at index {index}"),
         Body::Lease { until } => format!("holds a lease until {} on its clock", seconds(until)),
         Body::Refused { .. } => "notes a refusal".into(),

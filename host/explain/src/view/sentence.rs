@@ -5,10 +5,11 @@
 
 use super::{Seen, Tables, View};
 use crate::phrases::{attempt, clock, members, milliseconds, ordinal, printable, read_mode, reply, request};
-use crate::phrases::{role, steps_down};
+use crate::phrases::{installs, role, steps_down};
 use crate::refusals::refusal;
 use crate::signs::{Tone, sign};
 use crate::timeline::{Entry, dropped, seconds};
+use crate::turning::{Point, Stop};
 use crate::view::film::beat::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
@@ -105,10 +106,10 @@ impl Scene<'_> {
         let who = self.who();
         match cause.input() {
             Input::Boot { node, survivors } => self.boots(node, survivors),
-            Input::Crash { node } => format!("{} crashes{}", self.named(node), self.unsynced(node)),
-            Input::Pause { node } => format!("{} pauses: it does nothing, and keeps its memory", self.named(node)),
-            Input::Signal { signal, .. } => format!("{who} gets {}", signal.name()),
-            Input::Resume { .. } => format!("{who} resumes"),
+            Input::Crash { node } => Point::Stops(Stop::Crash).clause(self.named(node)) + &self.unsynced(node),
+            Input::Pause { node } => Point::Pauses.clause(self.named(node)) + ": it does nothing, and keeps its memory",
+            Input::Signal { signal, .. } => Point::Signal(signal).clause(who),
+            Input::Resume { .. } => Point::Resumes.clause(who),
             Input::Deliver { message, copy, alterations, .. } => self.arrives(message, copy, alterations.len()),
             Input::Lose { message, keep } => {
                 let why = if self.before.cuts.is_cut(message.from, message.to) { " (the link is cut)" } else { "" };
@@ -326,7 +327,7 @@ impl Scene<'_> {
             Body::Snapshot { index, term, .. } => {
                 format!("{who} has a snapshot up to {index}@{term} on disk")
             }
-            Body::Install { index, term, .. } => format!("{who} installs a snapshot up to {index}@{term}"),
+            Body::Install { index, term, .. } => format!("{who} {}", installs(*index, *term)),
             Body::Read { client, mode, index, .. } => {
                 format!("{who} answers C{client}'s read from its state at entry {index}, {}", read_mode(*mode))
             }

@@ -5,7 +5,7 @@
 use super::script::{Told, Weight, upper};
 use crate::signs::Tone;
 use crate::timeline::{Details, Entry, Sentence, Topic};
-use crate::turning::Stop;
+use crate::turning::{Point, Stop};
 use crate::view::EventRef;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, names, printable};
@@ -71,7 +71,7 @@ fn narrate(sentence: &Sentence) -> Told {
     let weight = if matches!(tone, Tone::Bad | Tone::Good) { Weight::Now } else { Weight::Must };
     let reason = reason(sentence);
     let mark = reason.map(|_| match (sentence.topic, sentence.node) {
-        (Topic::Stops(_), Some(node)) => format!("{} crashes", Endpoint::of_node(node)),
+        (Topic::Stops(_), Some(node)) => Point::Stops(Stop::Crash).clause(Endpoint::of_node(node)),
         _ => sentence.headline().to_owned(),
     });
     let text = format!("{}.", upper(sentence.headline()));
