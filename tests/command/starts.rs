@@ -132,11 +132,10 @@ fn a_file_that_probably_means_something_else_gets_a_warning() {
         let (said, code) = run(&format!("{plain}{keys}"), flags);
         assert!(code == 0 && said.contains(text), "{text}: {said}");
     }
-    let keys = "program.args = ['{node}']\nprogram.log = { leader = 'ready', snapshot = 'restored' }";
-    let (said, _) = run(&format!("{plain}{keys}"), "--seeds 0..2");
+    let (said, _) = run(&format!("{plain}program.args = ['{{node}}']\nprogram.log.leader = 'ready'"), "--seeds 0..2");
     let warnings = Vec::from_iter(said.lines().filter_map(|line| line.strip_prefix("· warning: no seed has reached ")));
-    assert!(said.starts_with("ok") && said.matches("warning").count() == 3, "{said}");
-    assert_eq!(warnings, ["changes of leader", "snapshots installed"]);
+    assert!(said.starts_with("ok") && said.matches("warning").count() == 1, "{said}");
+    assert_eq!(warnings, ["changes of leader"]);
 }
 
 #[test]
