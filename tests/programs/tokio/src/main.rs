@@ -14,6 +14,7 @@ async fn main() -> Result<()> {
     std::env::set_current_dir(std::env::temp_dir())?;
     if std::env::args().any(|arg| arg == "--small") {
         // The account of the standstill must show this thread.
+        #[expect(clippy::disallowed_methods, reason = "raftbox orders this thread")]
         std::thread::spawn(|| std::sync::Barrier::new(2).wait());
     }
     let listener = TcpListener::bind("0.0.0.0:6379").await?;
