@@ -132,10 +132,10 @@ impl ClusterSearch<'_> {
         let (summaries, is_aborted) = (std::slice::from_ref(&summary), matches!(ended, Err(Error::Aborted(_))));
         let junit = execution.reports.write_junit(&about.tool, summaries);
 
-        let is_walk = built.scenario.faults.walk;
+        let walk = examples::of_walks(&summary).filter(|_| built.scenario.faults.walk);
         let mut accounts = match &shown {
             Some(shown) => shown.accounts.clone(),
-            None if is_walk && !self.questions.likelihood => Vec::new(),
+            None if walk.is_some() && !self.questions.likelihood => Vec::new(),
             None if is_aborted || self.is_quiet && !self.questions.likelihood => Vec::new(),
             None => inquirer.explain_search(built, &summary, self.questions)?,
         };
@@ -149,11 +149,13 @@ impl ClusterSearch<'_> {
         let shrunk = match self.shrink {
             _ if is_aborted => Ok(()),
             Some(destination) => destination.shrink(built, &summary, &mut accounts, is_text, inquirer, out),
-            None if is_walk => shrink::print_walks(built, &summary, is_text, inquirer, out).map(|short| {
-                if let Some((header, explained)) = short {
-                    (example, accounts) = (Some(header), Vec::from_iter(explained));
-                }
-            }),
+            None if let (Some(walk), None) = (walk, super::interrupts::received()) => {
+                shrink::print_walk(built, walk, is_text, inquirer, out).map(|short| {
+                    if let Some((header, explained)) = short {
+                        (example, accounts) = (Some(header), Vec::from_iter(explained));
+                    }
+                })
+            }
             None => Ok(()),
         };
         let harm = self.harm.filter(|_| !is_aborted);
@@ -184,7 +186,7 @@ impl ClusterSearch<'_> {
         // The page has the first failing seed, which need not be the shortest run of its cause. A walk's page has the shrunk run.
         if let Some((seed, failures)) = summary.failures.first_key_value()
             && self.paths.html.is_some()
-            && (causes == 0 || !built.scenario.faults.walk)
+            && (causes == 0 || !built.scenario.faults.walk || examples::of_walks(summary).is_none())
             && let Some(breach) = first_breach(failures)
             && accounts.iter().all(|one| (one.seed, one.event) != (*seed, breach.event))
         {

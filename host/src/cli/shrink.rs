@@ -157,26 +157,22 @@ fn print_each(
     Ok(())
 }
 
-/// Shrinks the shortest runs of the first causes of a walk, and prints them. Returns the first result, with its account.
-pub(super) fn print_walks(
+/// Shrinks the walk of a seed that violates a property, and prints it. Returns the result, with its account.
+pub(super) fn print_walk(
     built: &Built,
-    summary: &Summary,
+    (seed, property): (u64, &str),
     is_text: bool,
     inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
 ) -> Result<Option<(Header, Option<Explained>)>, Error> {
-    let mut first = None;
-    for (seed, property) in examples::of_walks(summary).take_while(|_| interrupts::received().is_none()) {
-        let (header, guest) = (built.header(seed), built.changes.guest.as_deref());
-        let Some(reduced) = Reduced::find(inquirer, &header, Some(property), guest, &mut |_| ())? else { continue };
-        match (is_text, reduced.rows.is_empty()) {
-            (true, false) => reduced.tell_steps(inquirer.environment, out)?,
-            (true, true) => reduced.tell(out)?,
-            (false, _) => writeln!(out, "{}", reduced.json())?,
-        }
-        first.get_or_insert_with(|| (shrunk_header(&header, reduced.shrunk.plan), reduced.explained));
+    let (header, guest) = (built.header(seed), built.changes.guest.as_deref());
+    let Some(reduced) = Reduced::find(inquirer, &header, Some(property), guest, &mut |_| ())? else { return Ok(None) };
+    match (is_text, reduced.rows.is_empty()) {
+        (true, false) => reduced.tell_steps(inquirer.environment, out)?,
+        (true, true) => reduced.tell(out)?,
+        (false, _) => writeln!(out, "{}", reduced.json())?,
     }
-    Ok(first)
+    Ok(Some((shrunk_header(&header, reduced.shrunk.plan), reduced.explained)))
 }
 
 /// Writes a run of programs as a cluster file, which finds them from its own folder.

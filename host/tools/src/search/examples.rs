@@ -11,6 +11,8 @@ use std::ops::Range;
 
 /// The most causes of a search that get an account. Each needs a run.
 const EXPLAINED_MAX: usize = 5;
+/// The most events of a walk that is shrunk without being asked for. That repeats it hundreds of times.
+const SHRUNK_EVENTS_MAX: u64 = 1_000_000;
 
 /// Returns the seed whose files a search writes: the first one that failed, or its only one.
 #[must_use]
@@ -40,10 +42,11 @@ pub fn of_run<'a>(scenario: &Scenario, failures: &'a [Failure]) -> impl Iterator
 
 /// Returns the failing walk that is shrunk without being asked for, with its property: the shortest one of the first cause. One bug
 /// breaks many properties, so more would repeat it.
-pub fn of_walks(summary: &Summary) -> impl Iterator<Item = (u64, &str)> {
-    let causes = summary.by_cause().into_iter().map(|cause| (cause.seed, &cause.first));
-    let violations = causes.filter(|(_, first)| first.event.is_some() && first.property != DETERMINISM);
-    violations.map(|(seed, first)| (seed, &*first.property)).take(1)
+#[must_use]
+pub fn of_walks(summary: &Summary) -> Option<(u64, &str)> {
+    let mut causes = summary.by_cause().into_iter().map(|cause| (cause.seed, &cause.first));
+    let (seed, first) = causes.find(|(_, first)| first.event.is_some() && first.property != DETERMINISM)?;
+    (first.event? <= SHRUNK_EVENTS_MAX).then_some((seed, &*first.property))
 }
 
 /// Returns the first seed that violates each property, with that property. Programs fail in many ways with one property, so each of
