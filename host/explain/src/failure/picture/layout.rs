@@ -209,12 +209,14 @@ impl<'a> Layout<'a> {
     }
 
     fn claims(&self) -> BTreeMap<Moment, Vec<Claim>> {
-        // Two more strips follow the lanes. One keeps the order visible, and one has the times or the labels beside the lanes.
-        let (mut all, order, side) = (BTreeMap::<_, Vec<_>>::new(), self.strips.len(), self.strips.len() + 1);
+        // Three more strips follow the lanes. Two keep later arrows and spans visibly after a step. The last has the times or the labels beside the lanes.
+        let (mut all, [order, starts, side]) =
+            (BTreeMap::<_, Vec<_>>::new(), [0, 1, 2].map(|more| self.strips.len() + more));
         let mut claim =
             |moment, strips, before, after| all.entry(moment).or_default().push(Claim { strips, before, after });
         for band @ &Band { strip, events: [from, to], .. } in &self.bands {
             claim((from, 0), strip..=strip, 0, 0);
+            claim((from, 0), starts..=starts, 0, 0);
             claim((from, WORDS), strip..=strip, 0, band.indent() + SMALL.width(&band.words) + 7);
             claim((to, 0), strip..=strip, 0, 0);
         }
@@ -222,6 +224,7 @@ impl<'a> Layout<'a> {
             let (labels, [width, height]) = (self.lanes[&step.line.lane()].start() + 1, step.size());
             claim(moment, labels + 1..=band, DISC + 1, DISC + 1);
             claim(moment, order..=order, 0, 0);
+            claim(moment, starts..=starts, 0, DISC + 1);
             match self.flow {
                 Flow::Right(_) => {
                     claim(moment, labels..=labels, -offset, offset + width + 14);
@@ -248,7 +251,7 @@ impl<'a> Layout<'a> {
 
     /// Places all moments, with some spare room before each step.
     fn place(&mut self, spare: i32) {
-        let (mut free, mut now) = (vec![0; self.strips.len() + 2], -1);
+        let (mut free, mut now) = (vec![0; self.strips.len() + 3], -1);
         for (moment, claims) in self.claims() {
             let needs =
                 claims.iter().flat_map(|claim| free[claim.strips.clone()].iter().map(|free| free + claim.before));
