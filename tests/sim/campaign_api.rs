@@ -28,7 +28,7 @@ fn what_breaks_is_told_with_the_seed_and_how_to_see_it_again() {
     assert!(message.starts_with("1 of 4 seeds of chaos failed:\n  seed 7: liveness by event "), "{message}");
     assert!(message.ends_with("to reproduce it: RAFTBOX_SEED=7 and the same test, with --nocapture"), "{message}");
     let story = campaign.story(7).unwrap();
-    assert!(story.contains("is elected leader") && story.contains("liveness: Violated"), "{story}");
+    assert!(story.contains("leads term") && story.contains("liveness: Violated"), "{story}");
 }
 
 /// The built-in node, which says something of itself.

@@ -198,9 +198,9 @@ fn claimed(told: &Told, picture: &Picture) -> Option<bool> {
         picture.flights.iter().filter(|flight| matches!(flight.shape, Shape::Append(1..)) && flight.text != NOOP);
     let is_named = flies.into_iter().any(|flight| told.text.split([' ', '.', ',']).any(|word| word == flight.text));
     let claims = [
-        node(" is the new leader.").map(Node::leads),
+        node(" leads the cluster.").map(Node::leads),
         node(" crashes.").map(|node| !node.state.is_up()),
-        node(" is back.").map(|node| node.state.is_up()),
+        node(" restarts.").map(|node| node.state.is_up()),
         node(" pauses.").map(|node| node.state == State::Paused),
         told.text.starts_with("The network splits").then_some(picture.sides.len() > 1),
         (told.text == "The network heals.").then_some(picture.sides.is_empty()),

@@ -32,13 +32,13 @@ fn is_true(sentence: &str, subject: Option<&Node>, picture: &Picture) -> Option<
     let (first, rest) = sentence.split_once(' ')?;
     Some(match (named(first), rest) {
         (Some(node), "hears no leader" | "asks again" | "asks for votes at once") => asks(node),
-        (Some(node), "is the new leader" | "leads them" | "doesn't know it yet") => node.leads(),
+        (Some(node), "leads the cluster" | "leads them" | "doesn't know it yet") => node.leads(),
         (Some(node), _) if rest.starts_with("leads term") => node.leads() && rest.ends_with(&format!(" {}", node.term)),
         (Some(node), _) if rest.starts_with("hasn't committed") => node.leads() && node.commit < node.last,
         (Some(_), _) if rest.starts_with("denies ") => asks(named(rest.split(' ').nth(1)?)?),
         (Some(node), "crashes" | "fails") => !node.state.is_up(),
         (Some(node), "pauses") => node.state == State::Paused,
-        (Some(node), "is back" | "resumes") => node.state == State::Up,
+        (Some(node), "restarts" | "resumes") => node.state == State::Up,
         (Some(node), "steps down") => !node.leads(),
         _ => match sentence {
             "Nobody got enough votes" => asks(subject?),

@@ -317,6 +317,6 @@ mod tests {
         let role = Body::Role { role: raftbox_abi::note::Role::Leader, term: 3, leader: 2 };
         let kind = Note { group: 0, body: role }.encode(&mut body);
         let event = Event::Effect(Effect::Note { node: 2, kind, body: &body });
-        assert_eq!(lines(&[(5, event)]), ["    0.000005  S2       ◆ role       S2 becomes leader of term 3"]);
+        assert_eq!(lines(&[(5, event)]), ["    0.000005  S2       ◆ role       S2 leads term 3"]);
     }
 }

@@ -131,8 +131,26 @@ pub fn reply(body: &[u8]) -> String {
 
 // The words for the steps of Raft. They follow the name of a guest or of a server.
 
+/// A term that is not known is 0.
 pub(crate) fn becomes(role: Role, term: u64) -> String {
-    format!("becomes {} {} term {term}", role.word(), if role == Role::Leader { "of" } else { "in" })
+    match (role, term) {
+        (Role::Leader, 0) => "leads the cluster".into(),
+        (Role::Leader, _) => format!("leads term {term}"),
+        (_, 0) => format!("becomes {}", role.word()),
+        _ => format!("becomes {} in term {term}", role.word()),
+    }
+}
+
+pub(crate) fn appends(index: u64, term: u64) -> String {
+    format!("appends {index}@{term}")
+}
+
+pub(crate) fn deletes(from: u64) -> String {
+    format!("deletes its entries from {from} on")
+}
+
+pub(crate) fn commits(index: u64) -> String {
+    format!("commits the entries up to {index}")
 }
 
 pub(crate) fn votes_for(node: NodeId, term: u64) -> String {
@@ -143,21 +161,22 @@ pub(crate) fn takes_snapshot(index: u64, term: u64) -> String {
     format!("takes a snapshot up to {index}@{term}")
 }
 
+pub(crate) const INSTALLS: &str = "installs a snapshot";
+
 pub(crate) fn installs(index: u64, term: u64) -> String {
-    format!("installs a snapshot up to {index}@{term}")
+    format!("{INSTALLS} up to {index}@{term}")
 }
 
 /// The new role of a node, as a sentence.
 #[must_use]
 pub fn role(node: NodeId, role: Role, term: u64, leader: NodeId) -> String {
     match role {
-        Role::Leader => format!("S{node} {}", becomes(role, term)),
+        Role::Leader | Role::Candidate => format!("S{node} {}", becomes(role, term)),
         Role::Follower | Role::Learner if leader == 0 => {
             format!("S{node} becomes {} in term {term}, leader unknown", role.word())
         }
         Role::Follower | Role::Learner => format!("S{node} becomes {} of S{leader} in term {term}", role.word()),
         Role::PreCandidate => format!("S{node} starts a pre-vote for term {}", term.saturating_add(1)),
-        Role::Candidate => format!("S{node} becomes candidate in term {term}"),
     }
 }
 

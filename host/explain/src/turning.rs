@@ -3,6 +3,7 @@
 //! This file alone decides which events those are. The [story](crate::timeline) tells them to users, and the
 //! [markers](crate::view::marker) and the [film](crate::view::film) tell them to learners.
 
+use crate::phrases::becomes;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::{Cause, Decision, Effect, Event, Input, NodeId, Signal};
 use raftbox_observe::Observed;
@@ -95,8 +96,7 @@ impl Point<'_> {
             Self::Pauses => "pauses",
             Self::Resumes => "resumes",
             Self::Signal(signal) => &format!("gets {}", signal.name()),
-            Self::Leads { term: 0 } => "leads the cluster",
-            Self::Leads { term } => &format!("leads term {term}"),
+            Self::Leads { term } => &becomes(Role::Leader, *term),
             _ => "changes its state",
         };
         format!("{who} {words}")

@@ -3,7 +3,7 @@
 use super::chain::Chain;
 use super::{Action, Lane, Line, Phase, Span};
 use crate::evidence::{Output, Told};
-use crate::phrases::{becomes, installs, takes_snapshot};
+use crate::phrases::{appends, becomes, commits, deletes, installs, takes_snapshot};
 use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
 use raftbox_event::{NodeId, names};
@@ -22,13 +22,13 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
         Change::Term { term, vote } => format!("begins to save its vote for {} in term {term}", name(vote)),
         Change::Role { role, term, .. } => becomes(role, term),
         Change::Append { index, term, voters: Some(voters), .. } => {
-            format!("appends {index}@{term}, with the voters {}", list(voters))
+            format!("{}, with the voters {}", appends(index, term), list(voters))
         }
         Change::Append { index, term, kind: EntryKind::Config, .. } => {
-            format!("appends {index}@{term}, a change of the members")
+            appends(index, term) + ", a change of the members"
         }
-        Change::Append { index, term, .. } => format!("appends {index}@{term}"),
-        Change::Truncate { from } => format!("removes its entries from index {from} on"),
+        Change::Append { index, term, .. } => appends(index, term),
+        Change::Truncate { from } => deletes(from),
         Change::Snapshot { index, term } => takes_snapshot(index, term),
         Change::Install { index, term, .. } => installs(index, term),
         Change::Members { voters, outgoing: "" } => format!("uses the voters {}", list(voters)),
@@ -38,7 +38,7 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
         Change::Vote { term, candidate } => format!("grants {} its vote in term {term}", name(candidate)),
         Change::Ack { term, index } => format!("acknowledges index {index} in term {term}"),
         Change::Heard { from, term, .. } => format!("gets a reply of {} in term {term}", name(from)),
-        Change::Commit { index } => format!("commits up to index {index}"),
+        Change::Commit { index } => commits(index),
         Change::Apply { index, .. } => format!("applies index {index}"),
         Change::Override { .. } => "replaces its state".into(),
     }

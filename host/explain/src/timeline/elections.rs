@@ -5,7 +5,7 @@
 //! its leader when a message arrives intact that the other node sent as leader.
 
 use super::{EventRef, Story, Topic, seconds};
-use crate::phrases::{members, node_names, steps_down};
+use crate::phrases::{installs, members, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
 use crate::signs::Tone;
 use crate::turning::Point;
@@ -178,9 +178,9 @@ impl Elections {
             Point::Stands { term } => self.stands(node, term, story.at),
             Point::Leads { term } => {
                 let campaign = self.campaigns.remove(&node).unwrap_or_default();
-                let mut text = format!("S{node} is elected leader of term {term}");
+                let mut text = point.clause(format_args!("S{node}"));
                 if !campaign.votes.is_empty() {
-                    text += &format!(" by {}", node_names(campaign.votes.iter()));
+                    text += &format!(", elected by {}", node_names(campaign.votes.iter()));
                     text += &format!(" in {}", seconds(story.at - campaign.since));
                 }
                 tell_leadership(story, node, term, text);
@@ -254,7 +254,7 @@ impl Elections {
     /// The turn is over, so its snapshots are installed.
     fn tell_installed(&mut self, story: &mut Story) {
         for Installed { node, index, term, moment } in std::mem::take(&mut self.installed) {
-            let text = format!("S{node} installs the leader's snapshot up to {index}@{term}");
+            let text = format!("S{node} {}", installs(index, term));
             story.tell_of(moment, '▲', Tone::Term(term), text);
         }
     }

@@ -1,7 +1,7 @@
 //! Programs in the story: their starts and ends, their output and their connections.
 
 use super::{Story, Topic};
-use crate::phrases::votes_for;
+use crate::phrases::{becomes, commits, votes_for};
 use crate::signs::Tone;
 use crate::turning::Point;
 use raftbox_abi::note::Role;
@@ -129,7 +129,7 @@ fn tell(reported: &Reported, story: &mut Story) {
     let in_term = if term == 0 { String::new() } else { format!(" in term {term}") };
     let text = match (meaning, role, leader, vote) {
         _ if !is_new => return,
-        (Meaning::Commit, ..) | (_, None, ..) => format!("has committed entry {commit}"),
+        (Meaning::Commit, ..) | (_, None, ..) => commits(commit),
         (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => votes_for(vote, term),
         (_, Some(Role::Leader), ..) => {
             let topic = Topic::Leadership { term: (term > 0).then_some(term) };
@@ -137,7 +137,7 @@ fn tell(reported: &Reported, story: &mut Story) {
             return;
         }
         (_, _, Some(leader), _) => format!("follows S{leader}{in_term}"),
-        (_, Some(role), ..) => format!("is a {}{in_term}", role.word()),
+        (_, Some(role), ..) => becomes(role, term),
     };
     story.tell('·', Tone::Plain, format!("{name} {text}")).about(node, Topic::State);
 }

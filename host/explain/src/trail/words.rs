@@ -5,7 +5,8 @@ use super::{Describe, Step};
 use crate::evidence::{Category, Told};
 use crate::failure::{self, Line};
 use crate::phrases::{
-    becomes, exchange, installs, members, names, reply, request, shortened, takes_snapshot, votes_for,
+    appends, becomes, commits, deletes, exchange, installs, members, names, reply, request, shortened, takes_snapshot,
+    votes_for,
 };
 use crate::timeline::seconds;
 use raftbox_abi::note::Body;
@@ -120,10 +121,10 @@ fn note_words(body: &Body) -> Option<String> {
         Body::Role { role, term, .. } => becomes(role, term),
         Body::HardState { term, vote: 0 } => format!("writes term {term} without a vote"),
         Body::HardState { term, vote } => votes_for(vote, term),
-        Body::Append { index, term, .. } => format!("appends {index}@{term}"),
-        Body::Truncate { from } => format!("drops its entries from {from} on"),
+        Body::Append { index, term, .. } => appends(index, term),
+        Body::Truncate { from } => deletes(from),
         Body::Durable { last } => format!("notes the entries up to {last} as durable"),
-        Body::Commit { index } => format!("commits the entries up to {index}"),
+        Body::Commit { index } => commits(index),
         Body::Apply { index, term, .. } => format!("applies {index}@{term}"),
         Body::Config { index, ref voters, ref outgoing, ref learners } => {
             format!("adopts the members of entry {index} ({})", members(voters, outgoing, learners))

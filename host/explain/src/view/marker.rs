@@ -1,7 +1,7 @@
 //! The markers of the timeline: elections, commits, faults, repairs, violations, and clients without an answer.
 
 use super::{EventRef, Seen, View, in_order};
-use crate::phrases::clock;
+use crate::phrases::{clock, commits};
 use crate::turning::Point;
 use raftbox_abi::client::{Attempt, Reply};
 use raftbox_abi::note::Body;
@@ -123,12 +123,8 @@ impl Ticks {
                     self.add(Kind::Client, moment, format!("C{client}'s operation {operation} is rejected"));
                 }
             }
-            (_, Some(Body::Commit { index })) if *index > before.commit => {
-                let text = match before.commit.saturating_add(1) {
-                    first if first == *index => format!("entry {index} is committed"),
-                    first => format!("entries {first} to {index} are committed"),
-                };
-                self.add(Kind::Commit, moment, text);
+            (Event::Effect(Effect::Note { node, .. }), Some(Body::Commit { index })) if *index > before.commit => {
+                self.add(Kind::Commit, moment, format!("S{node} {}", commits(*index)));
             }
             _ => {}
         }

@@ -146,11 +146,11 @@ impl Claimed<'_> {
                 ("appends #@#", Body::Append { index, term, .. })
                 | ("applies #@#", Body::Apply { index, term, .. })
                 | ("installs a snapshot up to #@#", Body::Install { index, term, .. }) => [*index, *term] == numbers,
-                ("drops its entries from # on", Body::Truncate { from: own })
+                ("deletes its entries from # on", Body::Truncate { from: own })
                 | ("notes the entries up to # as durable", Body::Durable { last: own })
                 | ("commits the entries up to #", Body::Commit { index: own })
                 | ("adopts the members of entry #", Body::Config { index: own, .. })
-                | ("becomes leader of term #", Body::Role { role: Role::Leader, term: own, .. })
+                | ("leads term #", Body::Role { role: Role::Leader, term: own, .. })
                 | ("becomes candidate in term #", Body::Role { role: Role::Candidate, term: own, .. }) => [*own] == numbers,
                 ("answers C#'s read at index #", Body::Read { client, index, .. }) => [(*client).into(), *index] == numbers,
                 ("holds a lease until #.# s", Body::Lease { until }) => [until / 1_000_000, until / 1_000 % 1_000] == numbers,
@@ -241,11 +241,11 @@ impl Claimed<'_> {
 const PHRASES: &str = "gets \"#\" from S#|sent at #.# s|before S# last started|gets C#'s request|sends \"#\" to S#|\
     sends S# an acknowledgement of index # in term #|sends S# a granted vote in term #|\
     writes file # from its start|votes for S# in term #|writes term # without a vote|takes a snapshot up to #@#|appends #@#|applies #@#|\
-    installs a snapshot up to #@#|drops its entries from # on|notes the entries up to # as durable|commits the entries up to #|\
-    adopts the members of entry #|becomes leader of term #|becomes candidate in term #|answers C#'s read at index #|\
+    installs a snapshot up to #@#|deletes its entries from # on|notes the entries up to # as durable|commits the entries up to #|\
+    adopts the members of entry #|it leads term #|leads term #|becomes candidate in term #|answers C#'s read at index #|\
     holds a lease until #.# s|it loses #@#, which was on its disk|it loses #@#|it loses its vote for S# in term #|it loses term #| \
     never appended #@#| had not synced #@#| had saved a vote for it| had saved no vote for it|\
-    its log ends with #@#, and that of S# with #@#|the log of S# ended with #@#|its log ends with #@#|it is in term #|it leads term #|entry # is of term #|\
+    its log ends with #@#, and that of S# with #@#|the log of S# ended with #@#|its log ends with #@#|it is in term #|entry # is of term #|\
     its commit index is #|has committed up to #@#| of S# in term #, with| in term #, with| a log up to #@# and commit index #|it waits to commit entry #|\
     its # later starts end in the same way";
 

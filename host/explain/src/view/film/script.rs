@@ -19,6 +19,7 @@ pub(super) mod writes;
 use super::beat::{Beat, What};
 use super::pace::Claim;
 use super::subject::{Evidence, Subject};
+use crate::phrases::INSTALLS;
 use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
 use crate::view::{EventRef, Recording, in_order};
@@ -337,7 +338,7 @@ impl Writer<'_> {
             What::Installs { index } => Some(
                 Told::new(
                     Weight::May,
-                    format!("S{node} installs a snapshot."),
+                    format!("S{node} {INSTALLS}."),
                     "The log entries that it missed are gone.",
                     format!(
                         "A log can't grow forever. So a node saves its data as a snapshot, and deletes the entries \

@@ -6,6 +6,7 @@ use super::beat::What;
 use super::script::{Told, Weight, kind};
 use super::subject::Subject;
 use super::tally::Tally;
+use crate::turning::Point;
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
 use crate::view::{Recording, View};
@@ -164,7 +165,7 @@ pub(super) fn state(recording: &Recording, view: &View) -> Told {
     let leads = view.leader().and_then(|leader| Some((leader, view.node(leader)?.noted.term)));
     let text = match leads {
         _ if recording.tables().programs.is_some() => String::new(),
-        Some((leader, term)) => format!("S{leader} leads term {term}."),
+        Some((leader, term)) => Point::Leads { term }.clause(format_args!("S{leader}")) + ".",
         None => "Nobody leads.".into(),
     };
     Told { moment: view.after.unwrap_or_default(), ..Told::new(Weight::May, text, "", "") }

@@ -107,7 +107,7 @@ impl Writer<'_> {
                 let more = "It starts from what is on its disk.";
                 let because = "A node saves its term, its vote and its log before it answers anybody. So a crash costs \
                                time, but no data (paper, figure 2).";
-                Told::new(Weight::Now, format!("S{node} is back."), more, because)
+                Told::new(Weight::Now, Point::RESTARTS.clause(Endpoint::Node(*node)) + ".", more, because)
                     .mark(Point::RESTARTS.clause(Endpoint::Node(*node)))
             }
             Fault::Paused(node) => {

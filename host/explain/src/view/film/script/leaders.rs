@@ -3,6 +3,7 @@
 use super::{Told, Weight, Writer, kind};
 use crate::phrases::{self, names, node_names};
 use crate::refusals;
+use crate::turning::Point;
 use crate::view::entry::NOOP;
 use crate::view::film::beat::Reason;
 use crate::view::film::tally::Tally;
@@ -28,7 +29,7 @@ impl Writer<'_> {
         voted.shared_sort();
         let more = match (rival, after) {
             (Some(rival), _) => format!("S{rival} doesn't know it yet."),
-            (None, Some(after)) => format!("It took {}.", seconds(after)),
+            (None, Some(after)) => format!("The change took {}.", seconds(after)),
             // More votes may be on their way.
             (None, None) => match &voted[..] {
                 [] => String::new(),
@@ -38,10 +39,8 @@ impl Writer<'_> {
         };
         let because = "A candidate needs the votes of a majority, and each node votes once in a term. So a term has at most \
                        one leader (paper, 5.2).";
-        Some(
-            Told::new(Weight::Must, format!("S{node} is the new leader."), more, because)
-                .mark(format!("S{node} leads")),
-        )
+        let text = Point::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
+        Some(Told::new(Weight::Must, text, more, because).mark(format!("S{node} leads")))
     }
 
     pub(super) fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> Told {
