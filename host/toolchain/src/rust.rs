@@ -102,6 +102,11 @@ const TARGETS: [&str; 10] = [
 
 /// Runs a command, and returns its output. Its error messages become the failure.
 fn run(command: &mut Command) -> Result<String, Failure> {
+    run_or(command, &|failure| failure)
+}
+
+/// Does the same. `explain` gets a failure of the command itself, but not its end by a signal.
+fn run_or(command: &mut Command, explain: &dyn Fn(Failure) -> Failure) -> Result<String, Failure> {
     let name = command.get_program().to_string_lossy().into_owned();
     let missing = |error| Failure(format!("cannot run `{name}`: {error}; install Rust from https://rustup.rs"));
     let output = command.output().map_err(missing)?;
@@ -112,8 +117,9 @@ fn run(command: &mut Command) -> Result<String, Failure> {
     warnings.iter().filter(|_| output.status.success()).for_each(|warning| eprintln!("{warning}"));
     match errors.trim().trim_start_matches("error: ") {
         _ if output.status.success() => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
-        "" => Err(Failure(format!("`{name}` failed; its errors are above"))),
-        errors => Err(Failure(errors.into())),
+        _ if output.status.code().is_none() => Err(Failure(format!("a signal ended `{name}`"))),
+        "" => Err(explain(Failure(format!("`{name}` failed; its errors are above")))),
+        errors => Err(explain(Failure(errors.into()))),
     }
 }
 

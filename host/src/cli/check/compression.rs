@@ -2,7 +2,7 @@
 
 use flate2::read::MultiGzDecoder;
 use raftbox_event::units::Size;
-use std::io::Read as _;
+use std::io::{ErrorKind, Read as _};
 
 /// The most bytes of an unpacked history. A small file can unpack to a thousand times its size.
 pub(super) const UNPACKED_MAX: Size = Size(1 << 30);
@@ -23,7 +23,11 @@ pub(super) fn unpack(mut bytes: Vec<u8>, most: Size) -> Result<Vec<u8>, String> 
     if bytes.starts_with(b"\x1f\x8b") {
         let packed = std::mem::take(&mut bytes);
         let read = MultiGzDecoder::new(&packed[..]).take(most.0 + 1).read_to_end(&mut bytes);
-        if read.map_err(|error| format!("cannot unpack this gzip file: {error}"))? as u64 > most.0 {
+        let why = |error: std::io::Error| match error.kind() {
+            ErrorKind::OutOfMemory => format!("this gzip file does not fit into memory; raftbox unpacks up to {most}"),
+            _ => format!("cannot unpack this gzip file: {error}"),
+        };
+        if read.map_err(why)? as u64 > most.0 {
             return Err(format!("this gzip file holds more than {most}; unpack it with `gzip -d`"));
         }
     }

@@ -89,8 +89,8 @@ impl Rust {
             .arg(work.join("target"));
         cargo.envs([("RUSTC_BOOTSTRAP", "1"), ("CARGO_INCREMENTAL", "0"), ("RUSTC_WRAPPER", "")]);
         cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")).env("__CARGO_DEFAULT_LIB_METADATA", "raftbox");
-        let built = run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") });
-        built.map_err(|failure| self.unfit(&format!("its standard library does not build with threads: {failure}")))?;
+        let unfit = |failure| self.unfit(&format!("its standard library does not build with threads: {failure}"));
+        super::run_or(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") }, &unfit)?;
         let files = files_below(&work.join("target").join(TARGET).join("release/deps"));
         Ok(files.into_iter().filter(|file| file.extension().is_some_and(|end| end == "rlib")).collect())
     }
