@@ -76,6 +76,7 @@ pub struct Evidence {
     pub(crate) has_programs: bool,
     /// Whether the servers can run different versions.
     pub(crate) has_versions: bool,
+    pub(crate) can_allow_stale_reads: bool,
     pub(crate) story: Vec<Told>,
     pub(crate) output: Vec<Output>,
     /// The events that the clues of the failure name, each with its fact if it has one, and the machine of each ID in the facts up to there.
@@ -145,8 +146,13 @@ impl Evidence {
         describe: Describe<'_>,
     ) -> Self {
         let (servers, has_programs) = (plan.scenario.nodes, plan.scenario.has_programs());
-        let mut all =
-            Self { servers, has_programs, has_versions: !plan.scenario.version_names().is_empty(), ..Self::default() };
+        let mut all = Self {
+            servers,
+            has_programs,
+            has_versions: !plan.scenario.version_names().is_empty(),
+            can_allow_stale_reads: plan.scenario.can_allow_stale_reads(),
+            ..Self::default()
+        };
         let (mut timeline, mut files) = (Timeline::of(&plan.scenario), Files::new(plan.scenario.disk.stale_cache));
         let mut programs = has_programs.then(|| plan.program_checks());
         let mut recorder =

@@ -202,6 +202,9 @@ pub struct FailureAccount {
     /// Says whether a client has seen harm, if the violation is a step inside the cluster.
     #[doc(hidden)]
     pub harm: Option<String>,
+    /// The key with which the file could allow this behaviour.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    hint: Option<String>,
     /// The faults without which a run has passed, if such runs were tried.
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.
@@ -272,7 +275,7 @@ impl FailureAccount {
         }
         // A cluster recovers as a whole, unless it is one node that never led again.
         let server = server.filter(|_| property != LIVENESS || machines.len() == 1 && breach.term.is_none());
-        let Chain { mut lines, suspect, spans, samples, .. } = chain;
+        let Chain { mut lines, suspect, spans, samples, hint, .. } = chain;
         lines.sort_by_key(|line| line.event);
         Self {
             server: server.map(|node| Endpoint::of_node(node).to_string()),
@@ -280,6 +283,7 @@ impl FailureAccount {
             headline: printable(&headline).into_owned(),
             spans,
             samples,
+            hint,
             suspect: suspect.or(server),
             has_programs: evidence.has_programs,
             ..Self::of_lines(breach.clone(), claim(property), lines, None)

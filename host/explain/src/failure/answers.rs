@@ -36,6 +36,11 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
     missed.iter().for_each(|asked| chain.add_operation(asked, server));
     chain.suspect = repeats.last().map(|(node, _)| *node);
     let is_lost = add_loss(chain, &missed, end);
+    let is_old = culprit.operation.call == Call::Get && (source.is_some() || culprit.finds().is_none());
+    if is_old && !is_lost && evidence.servers > 1 && evidence.can_allow_stale_reads {
+        chain.hint =
+            Some("if your servers may answer a read with an old value, set `stale_reads = true` in [client]".into());
+    }
     chain.add(evidence.trail.lines.iter().cloned());
     if !is_lost {
         chain.add(evidence.trigger(culprit).into_iter().chain(repeats.into_iter().map(|(_, line)| line)));

@@ -31,6 +31,7 @@ pub(super) struct Chain<'a> {
     is_wrong_step: bool,
     /// The server whose faults are worth a trial.
     pub(super) suspect: Option<NodeId>,
+    pub(super) hint: Option<String>,
     pub(super) lines: Vec<Line>,
     pub(super) spans: Vec<Span>,
     pub(super) samples: Samples,
@@ -53,7 +54,7 @@ pub(super) fn quoted(Output { moment, node, text }: &Output) -> Line {
 impl<'a> Chain<'a> {
     pub(super) fn new(evidence: &'a Evidence, is_wrong_step: bool) -> Self {
         let (lines, spans, samples) = Default::default();
-        Self { evidence, end: evidence.end, is_wrong_step, suspect: None, lines, spans, samples }
+        Self { evidence, end: evidence.end, is_wrong_step, suspect: None, hint: None, lines, spans, samples }
     }
 
     /// Adds some lines. An event keeps its first one.

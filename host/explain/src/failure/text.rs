@@ -47,8 +47,13 @@ impl FailureAccount {
         }
         let lab = self.lab.clone().unwrap_or_default();
         all.extend([("seen at", lab.place), ("suspect", lab.suspect), ("later", self.later.join(", "))]);
-        let known =
-            [("harm", &self.harm), ("source", &self.no_source), ("needed", &self.needed), ("certain", &self.certain)];
+        let known = [
+            ("harm", &self.harm),
+            ("hint", &self.hint),
+            ("source", &self.no_source),
+            ("needed", &self.needed),
+            ("certain", &self.certain),
+        ];
         all.extend(known.map(|(word, text)| (word, text.clone().unwrap_or_default())));
         all.retain(|(_, text)| !text.is_empty());
         all

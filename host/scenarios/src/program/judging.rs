@@ -1,9 +1,9 @@
 //! Sets up the checks of a cluster of programs, and the readers of their logs.
 
 use super::{BUILT_IN, Program};
-use crate::Scenario;
 use crate::plan::Plan;
 use crate::step::{Act, Name};
+use crate::{Protocol, Scenario, Workload};
 use raftbox_check::programs::{Operating, Programs, Starts};
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::logs::progress::{self, Progress};
@@ -49,6 +49,15 @@ impl Scenario {
     #[must_use]
     pub fn has_stale_reads(&self) -> bool {
         self.client.as_ref().is_some_and(|client| client.stale_reads)
+    }
+
+    /// Whether the file could allow stale reads, and does not.
+    #[must_use]
+    pub fn can_allow_stale_reads(&self) -> bool {
+        self.client.as_ref().is_some_and(|client| {
+            let has_registers = client.workload.unwrap_or_default() == Workload::Register;
+            has_registers && matches!(client.protocol, Some(Protocol::Http | Protocol::Redis)) && !client.stale_reads
+        })
     }
 
     /// Returns the Raft group of each server. That of `[program]` is "".
