@@ -58,7 +58,7 @@ use majority::Majority;
 use members::Members;
 use own_assertions::OwnAssertions;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX};
-use raftbox_observe::client_line::ClientLine;
+use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, has_unreadable_value};
 use raftbox_observe::members::NodeSet;
@@ -188,6 +188,13 @@ impl Programs {
         self
     }
 
+    /// Whether the servers have refused each default request of the built-in client to delete.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn refuses_deletes(&self) -> bool {
+        self.reached.can_delete == Some(false)
+    }
+
     /// Switches the excuses on or off.
     #[doc(hidden)]
     #[must_use]
@@ -289,6 +296,9 @@ impl Programs {
         {
             match report {
                 ClientLine::Mistake(why) => self.history.give_up(&why),
+                ClientLine::Request { name, succeeds, .. } if name == DEFAULT_DELETE => {
+                    *self.reached.can_delete.get_or_insert(false) |= succeeds;
+                }
                 ClientLine::Request { name, succeeds, .. } => self.reached.add(&name, succeeds),
                 ClientLine::Check { property, holds, text } => {
                     self.client_checks.reported(self.last, property, holds, &text);

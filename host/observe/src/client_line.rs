@@ -13,6 +13,8 @@ pub const REPLIES: &str = "client-replies";
 /// The properties that the client checks by itself, each with its claim.
 pub const CHECKS: &[(&str, &str)] =
     &[etcd::CLAIMS[0], etcd::CLAIMS[1], etcd::CLAIMS[2], (REPLIES, "The built-in client understands each reply")];
+/// The name of the request with which the client learns whether it can delete.
+pub const DEFAULT_DELETE: &str = "default delete";
 
 const MISTAKE: &str = "mistake in [client]: ";
 const SENDS: &str = "admin sends to ";

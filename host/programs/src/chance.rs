@@ -37,6 +37,8 @@ pub(crate) enum Purpose {
     Failpoint = 14,
     /// The watches and transactions of the built-in client.
     Etcd = 15,
+    /// Its readers.
+    Readers = 16,
 }
 
 /// A stream of random numbers.

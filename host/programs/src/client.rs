@@ -6,6 +6,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
+//! | `worker`, `readers` | the connections that send them, and those that read at one server each |
 //! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
 //! | `wording` | replies whose text contradicts their status |
 //! | `protocol`, `http` | requests and replies as bytes |
@@ -22,12 +23,14 @@ mod http;
 mod lock;
 mod operator;
 mod protocol;
+mod readers;
 mod registers;
 mod rpc;
 #[cfg(test)]
 mod tests;
 mod v0_1_2;
 mod wording;
+mod worker;
 mod workload;
 
 use crate::chance::Chance;
@@ -36,18 +39,18 @@ use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
 use crate::net::Host;
-use crate::net::tcp::{Address, SocketId};
 use crate::process::{Ended, Execution, Process};
-use protocol::{Action, Envelope, Operation, Reply};
 pub use protocol::{Dialect, Protocol};
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::{Window, Workload};
+use readers::{Contact, Readers};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::collections::BTreeMap;
 use v0_1_2::PlainRegisters;
 use wording::Successes;
+use worker::{Task, Worker};
 use workload::Generator;
 use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
 
@@ -62,6 +65,9 @@ const SERVED_MAX: u64 = raftbox_scenario::CLIENTS_MAX as u64;
 
 /// The time between two looks at the operator or at the fault window, in nanoseconds.
 const LOOK: u64 = 100_000_000;
+
+/// The most attempts to delete a key with the default request.
+const DELETE_TRIALS: u32 = 3;
 
 /// The settings of a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -112,6 +118,22 @@ impl Config {
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         [MARK, json!(self).to_string().as_bytes()].concat()
+    }
+
+    /// Whether it tries the default request to delete. Own requests can give a key another name, which that one would miss.
+    fn tries_to_delete(&self) -> bool {
+        let has_default = match &self.protocol {
+            Protocol::Redis(read, write, _) => [read, write] == Protocol::REDIS,
+            protocol => matches!(protocol, Protocol::Etcd),
+        };
+        let Dialect { delete, version, .. } = &self.dialect;
+        has_default && delete.is_none() && self.kind == Workload::Register && version.has(Addition::DefaultDeletes)
+    }
+
+    /// Whether each of these servers gets a reader. A client with one worker never has two operations at a time.
+    fn has_readers(&self, servers: usize) -> bool {
+        let has_reads = matches!(self.kind, Workload::Register | Workload::Set | Workload::Log);
+        has_reads && servers > 1 && self.workers > 1 && self.dialect.version.has(Addition::Readers)
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
@@ -179,43 +201,16 @@ impl Plan {
     }
 }
 
-/// A request that waits for its reply.
-struct Request {
-    operation: Operation,
-    /// Its place among the final operations, if it is one of them.
-    last: Option<u32>,
-    /// The highest revision of etcd at its start.
-    floor: u64,
-    unsent: Vec<u8>,
-    received: Vec<u8>,
-}
-
-enum Stage {
-    Pausing,
-    Connecting(SocketId),
-    Asking(SocketId, Request),
-}
-
-/// A worker has one connection, and one operation at a time.
-struct Worker {
-    /// Its number in the history.
-    process: u64,
-    /// Its server, as a place in the plan.
-    server: usize,
-    /// Its connection during a pause.
-    idle: Option<SocketId>,
-    stage: Stage,
-    /// The end of the pause, or the timeout.
-    until: u64,
-    /// The key that it must read at its server.
-    audit: Option<u32>,
-}
-
 struct Client<'a> {
     config: Config,
     plan: Plan,
     process: &'a mut Process,
     workload: Box<dyn Generator>,
+    readers: Readers,
+    /// The number of workers and readers.
+    processes: u64,
+    /// The attempts to delete that remain.
+    delete_trials: u32,
     errands: Errands,
     /// If reads may be stale: the keys that it has yet to read after the faults, each with the place of a server. The last is next.
     audits: Vec<(u32, usize)>,
@@ -257,6 +252,9 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
                 Workload::Register | Workload::None => Box::new(Registers::new(&config, seed, plan.first_number())),
                 _ => Box::new(Collections::new(&config, &plan, seed)),
             },
+            readers: Readers::new(seed, if config.kind == Workload::Register { config.keys } else { 1 }),
+            processes: 0,
+            delete_trials: if config.tries_to_delete() { DELETE_TRIALS } else { 0 },
             errands: Errands::new(&config, &plan, seed, process.kernel.clock.now),
             etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None && !is_plain)
                 .then(|| Etcd::new(&config, &plan, seed)),
@@ -298,10 +296,13 @@ fn describe(errno: Errno) -> &'static str {
 impl Client<'_> {
     async fn run(&mut self) -> Answer {
         let count = if self.config.kind == Workload::None { 0 } else { self.config.workers as usize };
-        let workers = (self.plan.first_number()..).zip(self.plan.places().into_iter().cycle()).take(count);
-        let worker =
-            |(process, server)| Worker { process, server, idle: None, stage: Stage::Pausing, until: 0, audit: None };
-        let mut workers: Vec<Worker> = workers.map(worker).collect();
+        let workers = self.plan.places().into_iter().cycle().take(count).map(|place| (place, Task::Workload));
+        let servers = self.plan.servers.len();
+        let readers = (0..servers).filter(|_| self.config.has_readers(servers));
+        let all = workers.chain(readers.map(|place| (place, Task::Reader(Contact::Value))));
+        let mut workers =
+            Vec::from_iter((self.plan.first_number()..).zip(all).map(|(process, job)| Worker::new(process, job)));
+        self.processes = workers.len() as u64;
         // The reason must be printed before the run ends.
         let end = START + self.plan.healed + self.plan.settle / 100 * 99;
         // The time at which the operations have ended.
@@ -311,14 +312,10 @@ impl Client<'_> {
             for worker in &mut workers {
                 has_burst |= self.advance(worker)?;
             }
-            if has_burst {
-                let now = self.process.kernel.clock.now;
-                workers
-                    .iter_mut()
-                    .filter(|worker| matches!(worker.stage, Stage::Pausing))
-                    .for_each(|worker| worker.until = now);
-            }
             let now = self.process.kernel.clock.now;
+            if has_burst {
+                workers.iter_mut().for_each(|worker| worker.hurry(now));
+            }
             if self.workload.is_done() || count == 0 && self.is_healed() {
                 // An operation that is under way is left without a result.
                 workers.clear();
@@ -339,7 +336,7 @@ impl Client<'_> {
             let healed = Some(START + self.plan.healed).filter(|healed| count == 0 && now < *healed);
             let look = self.plan.roster.is_busy.then_some(now + LOOK);
             let others = self.etcd.iter().map(Etcd::until).chain([self.errands.until()]).chain(healed).chain(look);
-            let until = workers.iter().map(|worker| worker.until).chain(others).fold(end, u64::min);
+            let until = workers.iter().map(|worker| worker.until(now)).chain(others).fold(end, u64::min);
             let seed = self.process.choices.seed();
             self.process.yield_to_cluster(until).await?;
             if let Some(roster) = self.process.kernel.machine.as_ref().and_then(|machine| machine.roster()) {
@@ -348,6 +345,7 @@ impl Client<'_> {
             }
             if self.process.choices.seed() != seed {
                 self.workload.reseed(self.process.choices.seed());
+                self.readers.reseed(self.process.choices.seed());
                 self.errands.reseed(self.process.choices.seed());
                 self.etcd.iter_mut().for_each(|etcd| etcd.reseed(self.process.choices.seed()));
             }
@@ -392,149 +390,5 @@ impl Client<'_> {
     fn is_healed(&self) -> bool {
         let Plan { healed, settle, roster, .. } = &self.plan;
         self.process.kernel.clock.now >= START + healed + if roster.is_busy { settle / 4 } else { 0 }
-    }
-
-    /// Does all that a worker can do without waiting. Returns whether a burst begins.
-    fn advance(&mut self, worker: &mut Worker) -> Answer<bool> {
-        let now = self.process.kernel.clock.now;
-        let (reply, text) = match self.poll(worker) {
-            Ok((Reply::Unclear, text)) => {
-                let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
-                self.unclear.get_or_insert_with(|| format!("cannot tell whether the reply {text} is a success; {fix}"));
-                (Reply::Unknown, text)
-            }
-            Ok(reply) => reply,
-            Err(Stop::Failed(Errno::Again)) if now < worker.until => return Ok(false),
-            Err(Stop::Failed(errno)) => (Reply::Unknown, describe(errno).into()),
-            Err(stop) => return Err(stop),
-        };
-        match std::mem::replace(&mut worker.stage, Stage::Pausing) {
-            Stage::Pausing => {}
-            Stage::Connecting(socket) => worker.idle = Some(socket),
-            Stage::Asking(socket, Request { operation, last, floor, received, .. }) => {
-                worker.idle = Some(socket);
-                let server = self.plan.servers[worker.server].node;
-                if let Some(etcd) = &mut self.etcd {
-                    etcd.reply(server, operation, &|value| self.workload.text(value), floor, &received);
-                } else if self.config.dialect.is_careful()
-                    && let Some((_, body)) = self.config.protocol.decode(&received, true)
-                {
-                    self.successes.take(self.workload.entry(operation).0, operation.action, &reply, &body);
-                }
-                let outcome = self.workload.complete(operation, last, &reply, &text);
-                self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(&text))?;
-                // The write can still happen, so the worker continues as another process.
-                worker.process += if outcome.kind == "info" { u64::from(self.config.workers) } else { 0 };
-            }
-        }
-        if !matches!(reply, Reply::Value(_) | Reply::Done) {
-            let server = self.plan.servers[worker.server].node;
-            self.error = format!("s{server}:{}: {text}", self.config.port);
-            if self.is_healed() && self.process.kernel.version.has(Addition::HarderClient) {
-                self.errors.insert(server, text);
-            }
-        }
-        if let Reply::Rejected | Reply::Unknown = reply {
-            self.workload.calm_down();
-            worker.idle.take().into_iter().for_each(|socket| self.process.kernel.network().0.close(socket, now));
-            worker.server = self.plan.next_place(worker.server);
-        }
-        let (pause, has_burst) = self.workload.pause(self.is_healed());
-        worker.until = now + pause;
-        if self.config.stale_reads && now >= START + self.plan.healed {
-            self.audit(worker);
-        }
-        Ok(has_burst)
-    }
-
-    /// Lets stale servers catch up for half of `settle`, and then has a worker read the next key at the next server.
-    fn audit(&mut self, worker: &mut Worker) {
-        let (now, members) = (self.process.kernel.clock.now, self.plan.places());
-        let next = std::iter::from_fn(|| self.audits.pop()).find(|(_, place)| members.contains(place));
-        worker.until =
-            if next.is_some() { now } else { worker.until }.max(START + self.plan.healed + self.plan.settle / 2);
-        worker.audit = next.map(|(key, _)| key);
-        if let Some((_, place)) = next {
-            worker.idle.take().into_iter().for_each(|socket| self.process.kernel.network().0.close(socket, now));
-            worker.server = place;
-        }
-    }
-
-    /// Returns the next reply of a worker, or `Again` if it must wait.
-    fn poll(&mut self, worker: &mut Worker) -> Answer<(Reply, String)> {
-        let Host { node: number, ip } = self.plan.servers[worker.server];
-        loop {
-            let (network, clock) = self.process.kernel.network();
-            let now = clock.now;
-            match &mut worker.stage {
-                Stage::Pausing if now < worker.until => return Err(Errno::Again.into()),
-                Stage::Pausing => {
-                    // An idle connection is readable if the server has closed it.
-                    if let Some(closed) = worker.idle.take_if(|socket| network.is_ready(*socket, false)) {
-                        network.close(closed, now);
-                    }
-                    let dial = || network.dial(Address::default(), Address { ip, port: self.config.port }, now);
-                    worker.stage = Stage::Connecting(worker.idle.take().map_or_else(dial, Ok)?);
-                    worker.until = now.saturating_add(self.config.timeout);
-                }
-                &mut Stage::Connecting(socket) => {
-                    network.connected(socket)?;
-                    let (operation, last) = match worker.audit {
-                        Some(key) => (Operation { key, action: Action::Read }, None),
-                        None => self.workload.next(self.is_healed() && self.audits.is_empty()),
-                    };
-                    self.print(worker, "invoke", operation, &self.workload.entry(operation).1, None)?;
-                    let (Config { protocol, port, dialect, .. }, text) =
-                        (&self.config, &|value| self.workload.text(value));
-                    self.id += 1;
-                    let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.id]));
-                    let unsent = protocol.request(operation, text, Envelope { host, ids, dialect });
-                    let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
-                    worker.stage =
-                        Stage::Asking(socket, Request { operation, last, floor, unsent, received: Vec::new() });
-                }
-                Stage::Asking(socket, request) if !request.unsent.is_empty() => {
-                    let sent = network.send(*socket, &request.unsent, clock)?;
-                    request.unsent.drain(..sent);
-                }
-                Stage::Asking(socket, request) => {
-                    let bytes = network.receive(*socket, REPLY_BYTES_MAX, now)?;
-                    request.received.extend(&bytes);
-                    match self.config.protocol.reply(
-                        request.operation,
-                        &request.received,
-                        bytes.is_empty(),
-                        &self.config.dialect,
-                    ) {
-                        Some(reply) => return Ok(reply),
-                        None if bytes.is_empty() => return Err(Errno::Reset.into()),
-                        None if request.received.len() > REPLY_BYTES_MAX => {
-                            if self.config.dialect.is_careful() {
-                                self.unclear =
-                                    Some("cannot read a reply of more than 1 MiB; set a shorter `for`".into());
-                            }
-                            return Ok((Reply::Unknown, "the reply has more than 1 MiB".into()));
-                        }
-                        None => {}
-                    }
-                }
-            }
-        }
-    }
-
-    fn print(
-        &mut self,
-        worker: &Worker,
-        kind: &str,
-        operation: Operation,
-        value: &Value,
-        error: Option<&String>,
-    ) -> Answer {
-        let (process, name, key) = (worker.process, self.workload.entry(operation).0, operation.key());
-        let error = error.map_or_else(String::new, |error| format!(r#", "error": {}"#, json!(error)));
-        let line = format!(
-            r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{error}}}"#
-        );
-        self.process.print((line + "\n").as_bytes())
     }
 }

@@ -77,6 +77,12 @@ pub(crate) enum Addition {
     SyncsWithoutInput,
     /// `statfs` shows that a fault has filled the disk, and a removed file then makes room.
     RoomOnFullDisk,
+    /// The built-in client has a reader at each server.
+    Readers,
+    /// It deletes keys of Redis and etcd without being asked to.
+    DefaultDeletes,
+    /// The operator says why it takes a reply with a good status for a refusal.
+    NamedRefusals,
 }
 
 impl Addition {
@@ -98,7 +104,12 @@ impl Addition {
             | Self::AdminWindow
             | Self::ForgottenVersions
             | Self::LoopPauses => Version::V0_1_4,
-            Self::Facts | Self::SyncsWithoutInput | Self::RoomOnFullDisk => Version::V0_1_5,
+            Self::Facts
+            | Self::SyncsWithoutInput
+            | Self::RoomOnFullDisk
+            | Self::Readers
+            | Self::DefaultDeletes
+            | Self::NamedRefusals => Version::V0_1_5,
         }
     }
 }

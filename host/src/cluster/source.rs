@@ -77,7 +77,7 @@ fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings
     let (protocol, port) = match source.protocol.expect("a program without a source has a protocol") {
         scenario::Protocol::Etcd => (Protocol::Etcd, 2379),
         scenario::Protocol::Redis => {
-            (Protocol::Redis(or(read, "GET {key}"), or(write, "SET {key} {value}"), cas.clone()), 6379)
+            (Protocol::Redis(or(read, Protocol::REDIS[0]), or(write, Protocol::REDIS[1]), cas.clone()), 6379)
         }
         scenario::Protocol::Http => {
             (Protocol::Http(or(read, "GET /{key}"), or(write, "PUT /{key} {value}"), cas.clone()), 80)

@@ -22,6 +22,8 @@ pub(super) struct Reached {
     terminating: BTreeSet<NodeId>,
     last_elected: Option<NodeId>,
     changes: u64,
+    /// Whether the client's default request to delete has succeeded, if the client has tried it.
+    pub(super) can_delete: Option<bool>,
     /// The installed snapshots by the logs, and by the facts. A server can report one in both ways.
     snapshots: u64,
     install_facts: u64,

@@ -109,6 +109,10 @@ impl Generator for Collections {
         (self.chance.within(PAUSE) / haste, false)
     }
 
+    fn cost_of_read(&self) -> u64 {
+        1 + (self.newest - self.first) / ELEMENTS
+    }
+
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
         self.newest += 1;
         let (count, new) = (self.newest - self.first, self.newest);

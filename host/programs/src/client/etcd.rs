@@ -70,11 +70,12 @@ impl Etcd {
         let Ok(Some((200, body))) = http::response(bytes, true) else { return };
         let body: Value = serde_json::from_str(&body).unwrap_or_default();
         let written = match operation.action {
-            Action::Write(new) => Some(new),
-            Action::Cas(_, new) if body["succeeded"] == true => Some(new),
+            Action::Write(new) => Some(text(new)),
+            Action::Cas(_, new) if body["succeeded"] == true => Some(text(new)),
+            Action::Delete if record::number(&body["deleted"]) == Some(1) => Some(String::new()),
             _ => None,
         };
-        let written = written.map(|new| Change::new(operation.key(), &text(new)));
+        let written = written.map(|new| Change::new(operation.key(), &new));
         self.record.reply(server, operation.name(), floor, &body, &body["kvs"][0], written);
     }
 

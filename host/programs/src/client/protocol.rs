@@ -42,7 +42,7 @@ pub struct Dialect {
     pub rejected: Vec<String>,
     /// Statuses and texts that mean that an operation may have an effect.
     pub unknown: Vec<String>,
-    /// The request to delete a key.
+    /// The request to delete a key, if it is not the default one. With an empty one, the client never deletes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,
     /// The version of the machine. The client of a saved run behaves as it did then.
@@ -200,6 +200,9 @@ pub(super) enum Reply {
 }
 
 impl Protocol {
+    /// The default requests to read and to write in Redis.
+    pub const REDIS: [&str; 2] = ["GET {key}", "SET {key} {value}"];
+
     pub(super) fn has_cas(&self) -> bool {
         matches!(self, Self::Etcd | Self::Redis(_, _, Some(_)) | Self::Http(_, _, Some(_)))
     }
@@ -235,7 +238,7 @@ impl Protocol {
         };
         let (request, old, new) = match operation.action {
             Action::Read => (read.as_str(), 0, 0),
-            Action::Delete => (envelope.dialect.delete.as_deref().unwrap_or_default(), 0, 0),
+            Action::Delete => (envelope.dialect.delete.as_deref().unwrap_or("DEL {key}"), 0, 0),
             Action::Write(new) | Action::Acquire(new) => (write.as_str(), 0, new),
             Action::Cas(old, new) => (cas.as_deref().unwrap_or_default(), old, new),
         };
@@ -280,7 +283,13 @@ impl Protocol {
         Some(match status {
             _ if is_list => (succeeds && dialect.meaning(Action::Write(0), status, &text).is_none(), text),
             Some(202) => (false, format!("status 202 {text}")),
-            _ => (succeeds && dialect.reconsider(Action::Write(0), status, &text, Reply::Done) == Reply::Done, text),
+            _ if !succeeds => (false, text),
+            _ => match dialect.reconsider(Action::Write(0), status, &text, Reply::Done) {
+                Reply::Unclear if dialect.version.has(Addition::NamedRefusals) => {
+                    (false, format!("{} (raftbox reads {} as an error)", text.trim_end(), wording::sign(&text)))
+                }
+                reply => (reply == Reply::Done, text),
+            },
         })
     }
 
@@ -295,6 +304,11 @@ impl Protocol {
         let action = operation.action;
         if let Self::Redis(..) = self {
             let (reply, text) = redis_reply(action, bytes)?;
+            // Redis answers DEL with a number. A server can answer each command that it does not know with OK.
+            if action == Action::Delete && dialect.delete.is_none() && reply == Reply::Done && !bytes.starts_with(b":")
+            {
+                return Some((Reply::Unknown, excerpt(&text)));
+            }
             return Some((dialect.reconsider(action, None, &text, reply), excerpt(&text)));
         }
         let Ok(response) = http::response(bytes, is_closed) else {
@@ -348,7 +362,7 @@ fn etcd_request(operation: Operation, text: &dyn Fn(u64) -> String) -> (&'static
     let encoded = |value: u64| BASE64_STANDARD.encode(text(value));
     let put = |new| json!({ "key": key, "value": encoded(new) });
     match operation.action {
-        Action::Delete => unreachable!("a client for etcd has no key `delete`"),
+        Action::Delete => ("/v3/kv/deleterange", json!({ "key": key })),
         Action::Read => ("/v3/kv/range", json!({ "key": key })),
         Action::Write(new) | Action::Acquire(new) => ("/v3/kv/put", put(new)),
         Action::Cas(old, new) => {
@@ -534,6 +548,8 @@ mod tests {
         assert_eq!([(200, ""), (204, ""), (200, r#"{"error":null,"voters":[1]}"#)].map(confirms), [true; 3]);
         let refusals = [(202, ""), (500, ""), (200, "false"), (200, "error: not leader"), (200, "I am busy")];
         assert_eq!(refusals.map(confirms), [false; 5]);
+        let (_, text) = http("").decode_strictly(b"HTTP/1.0 200 X\r\n\r\nit will shut down", &dialect, false).unwrap();
+        assert_eq!(text, "it will shut down (raftbox reads \"shutdown\" as an error)");
         let redis = Protocol::Redis(String::new(), String::new(), None);
         let confirms = |reply: &str| redis.decode_strictly(reply.as_bytes(), &dialect, false).unwrap().0;
         assert_eq!(["+OK\r\n", "+busy\r\n", "-ERR\r\n"].map(confirms), [true, false, false]);

@@ -24,8 +24,10 @@ const STUCK: u32 = 5;
 
 /// The names of the kinds of operations.
 const KINDS: [&str; 4] = ["read", "write", "cas", "delete"];
-/// One of this number of operations is a delete, if the file has that request.
+/// One of this number of operations is a delete, if the servers have that request.
 const DELETE_EVERY: u64 = 6;
+/// Then every third key is quiet: only one of this number of operations changes it. A later write would hide a wrong restore.
+const QUIET_EVERY: u64 = 12;
 
 /// The results of one kind of operation.
 #[derive(Clone, Default)]
@@ -78,7 +80,7 @@ impl Registers {
             keys: config.keys,
             workers: config.workers,
             has_cas: config.protocol.has_cas(),
-            has_delete: config.dialect.delete.is_some(),
+            has_delete: config.dialect.delete.as_ref().is_some_and(|request| !request.is_empty()),
             is_careful: config.dialect.is_careful(),
             has_probed: false,
             padding: config.padding,
@@ -162,6 +164,10 @@ impl Generator for Registers {
         (self.chance.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE }), starts)
     }
 
+    fn allow_deletes(&mut self) {
+        self.has_delete = true;
+    }
+
     fn calm_down(&mut self) {
         self.burst_left = 0;
     }
@@ -190,10 +196,12 @@ impl Generator for Registers {
         self.burst_left = self.burst_left.saturating_sub(1);
         let key = if is_burst { self.burst_key } else { self.key() };
         let [newest, stale] = self.seen[key as usize].map(|value| value.filter(|_| self.has_cas));
+        let (is_quiet, has_value) = (self.has_delete && key % 3 == 2, self.seen[key as usize][0].is_some());
         let action = match (self.chance.below(16), newest) {
-            _ if self.has_delete && self.seen[key as usize][0].is_some() && self.chance.below(DELETE_EVERY) == 0 => {
-                Action::Delete
-            }
+            _ if is_quiet && self.chance.below(QUIET_EVERY) > 0 => Action::Read,
+            (0..8, _) if is_quiet && has_value => Action::Delete,
+            _ if is_quiet => Action::Write(self.value),
+            _ if self.has_delete && has_value && self.chance.below(DELETE_EVERY) == 0 => Action::Delete,
             (0..4, _) => Action::Read,
             (4..8, Some(old)) if is_burst => Action::Cas(old, self.value),
             (4..8, _) => Action::Read,

@@ -68,6 +68,12 @@ pub(super) fn reports_failure(action: Action, body: &str) -> bool {
     }
 }
 
+/// Names the part of such a body that reports the failure.
+pub(super) fn sign(body: &str) -> String {
+    let phrase = INTERRUPTED.iter().chain(&UNAVAILABLE).chain(&ERRORS).find(|phrase| has(body, &[phrase]));
+    format!("{:?}", phrase.unwrap_or(&"false"))
+}
+
 /// Compares the replies that the client has taken for successes. If they have two forms, one of them can mean no.
 #[derive(Default)]
 pub(super) struct Successes {

@@ -27,6 +27,14 @@ pub(super) trait Generator: Send {
     /// Ends a burst, because a server does not work.
     fn calm_down(&mut self) {}
 
+    /// Lets it delete keys.
+    fn allow_deletes(&mut self) {}
+
+    /// Returns how many times as long as usual a reader pauses.
+    fn cost_of_read(&self) -> u64 {
+        1
+    }
+
     /// Returns the next operation, with its place among the final ones.
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>);
 

@@ -133,7 +133,9 @@ impl Program {
         let requests =
             [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3), ("delete", &self.delete, 1)];
         for (key, request, count) in requests {
-            let Some(request) = request else { continue };
+            let Some(request) = request.as_ref().filter(|request| key != "delete" || !request.is_empty()) else {
+                continue;
+            };
             only(matches!(protocol, Some(Http | Redis)), "a client for http or redis", &[(key, true)])?;
             let mut needed = ["{key}", "{value}", "{old}"]
                 .into_iter()

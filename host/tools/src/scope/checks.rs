@@ -123,6 +123,10 @@ impl Scope {
         if scenario.has_stale_reads() {
             self.add(Topic::LeftOut, "the age of reads", Item::counted(1).because("the file has `stale_reads = true`"));
         }
+        if programs.refuses_deletes() {
+            let why = "the default request failed; if your servers have another one, set `delete` in [client]";
+            self.add(Topic::LeftOut, "deletes", Item::counted(1).because(why));
+        }
         if let Some(breach) = programs.unjudged_standstill() {
             let why = format_args!("{}; if the servers are Raft, add `log.leader`, and this fails", breach.sentence);
             self.add(Topic::LeftOut, "liveness during a fault", Item::counted(1).because(why));

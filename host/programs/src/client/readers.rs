@@ -1,0 +1,76 @@
+//! Decides when the readers ask. Each server has a reader, which never leaves it.
+//!
+//! A read can only be stale if it begins after a write has ended. So a reader keeps its connection open, and asks right after a write at
+//! any server. Such a request even reaches a paused leader together with the news of its successor. While the cluster does not work, a
+//! refused reader asks again soon, to get the first answer of a new leader or a restarted server.
+
+use super::protocol::{Action, Operation};
+use super::workload::PAUSE;
+use crate::chance::{Chance, Purpose};
+
+/// One of this number of reads of the written key is followed by a read of any key.
+const OTHER_KEY: u64 = 4;
+/// A refused reader asks this many times as often as a worker.
+const HASTE: u64 = 4;
+/// A reader waits for a connection for the timeout, halved less than this many times. TCP itself repeats an attempt only after a second.
+const HALVINGS: u64 = 5;
+
+pub(super) struct Readers {
+    chance: Chance,
+    keys: u32,
+    /// The key of the last acknowledged write, and the time of that.
+    pub(super) written: Option<(u32, u64)>,
+    /// Whether the last operation of a worker has failed.
+    pub(super) is_troubled: bool,
+}
+
+impl Readers {
+    pub(super) fn new(seed: u64, keys: u32) -> Self {
+        Self { chance: Chance::new(seed, Purpose::Readers), keys, written: None, is_troubled: false }
+    }
+
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.chance = Chance::new(seed, Purpose::Readers);
+    }
+
+    /// Whether a reader asks now, whose pause has ended at the time `since`.
+    pub(super) fn is_due(&self, since: u64, last: Contact) -> bool {
+        self.written.is_some_and(|(_, at)| at >= since || self.hurries(last))
+    }
+
+    fn hurries(&self, last: Contact) -> bool {
+        matches!(last, Contact::None | Contact::Again) || last == Contact::Refusal && self.is_troubled
+    }
+
+    /// Returns the state of a reader after an attempt, and its pause.
+    pub(super) fn pause(&mut self, last: Contact) -> (Contact, u64) {
+        if last == Contact::Value && self.chance.below(OTHER_KEY) == 0 {
+            return (Contact::Again, PAUSE.0);
+        }
+        (last, self.chance.within(PAUSE) / if self.hurries(last) { HASTE } else { 1 })
+    }
+
+    /// Returns the time that it waits for a connection.
+    pub(super) fn patience(&mut self, timeout: u64) -> u64 {
+        timeout >> self.chance.below(HALVINGS)
+    }
+
+    pub(super) fn next(&mut self, last: Contact) -> Operation {
+        let key = match self.written {
+            Some((key, _)) if last != Contact::Again => key,
+            _ => u32::try_from(self.chance.below(self.keys.into())).expect("it is below a number of 32 bits"),
+        };
+        Operation { key, action: Action::Read }
+    }
+}
+
+/// The result of a reader's last attempt.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Contact {
+    Value,
+    /// It has got a value, and now reads any key.
+    Again,
+    Refusal,
+    /// The server has not replied.
+    None,
+}

@@ -1,0 +1,290 @@
+//! A worker of the built-in client: it connects, sends one operation at a time, and prints it.
+
+use super::protocol::{Action, Envelope, Operation, Reply};
+use super::readers::Contact;
+use super::{Client, Config, Etcd, REPLY_BYTES_MAX, describe, report};
+use crate::clock::START;
+use crate::corrections::Addition;
+use crate::errno::{Answer, Errno, Stop};
+use crate::net::Host;
+use crate::net::tcp::{Address, SocketId};
+use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
+use serde_json::{Value, json};
+
+/// A request that waits for its reply.
+struct Request {
+    operation: Operation,
+    /// Its place among the final operations, if it is one of them.
+    last: Option<u32>,
+    /// The highest revision of etcd at its start.
+    floor: u64,
+    unsent: Vec<u8>,
+    received: Vec<u8>,
+}
+
+enum Stage {
+    Pausing,
+    Connecting(SocketId),
+    Asking(SocketId, Request),
+}
+
+/// The source of a worker's next operation.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Task {
+    Workload,
+    /// It reads this key at its server.
+    Audit(u32),
+    /// It deletes an unused key, to learn whether the servers know the default request. The history lacks that.
+    TryDelete,
+    /// It is one of the [readers](super::readers).
+    Reader(Contact),
+}
+
+/// A worker has one connection, and one operation at a time.
+pub(super) struct Worker {
+    /// Its number in the history.
+    process: u64,
+    /// Its server, as a place in the plan.
+    server: usize,
+    /// Its connection during a pause.
+    idle: Option<SocketId>,
+    stage: Stage,
+    /// The end of the pause, or the timeout.
+    until: u64,
+    task: Task,
+}
+
+impl Worker {
+    pub(super) fn new(process: u64, (server, task): (usize, Task)) -> Self {
+        Self { process, server, idle: None, stage: Stage::Pausing, until: 0, task }
+    }
+
+    fn is_resting_reader(&self) -> bool {
+        matches!((self.task, &self.stage), (Task::Reader(_), Stage::Pausing))
+    }
+
+    /// Returns the next time at which it has something to do. After its pause, a reader waits for the other workers.
+    pub(super) fn until(&self, now: u64) -> u64 {
+        if self.is_resting_reader() && self.until <= now { u64::MAX } else { self.until }
+    }
+
+    /// Ends its pause, because a burst begins.
+    pub(super) fn hurry(&mut self, now: u64) {
+        if matches!(self.stage, Stage::Pausing) && !self.is_resting_reader() {
+            self.until = now;
+        }
+    }
+}
+
+impl Client<'_> {
+    /// Does all that a worker can do without waiting. Returns whether a burst begins.
+    pub(super) fn advance(&mut self, worker: &mut Worker) -> Answer<bool> {
+        let now = self.process.kernel.clock.now;
+        if let (Task::Reader(last), Stage::Pausing) = (worker.task, &worker.stage) {
+            let is_needed = || now < START + self.plan.healed && self.plan.places().contains(&worker.server);
+            if !self.readers.is_due(worker.until, last) || !is_needed() {
+                return Ok(false);
+            }
+        }
+        let (reply, text, contact) = match self.poll(worker) {
+            Ok((Reply::Unclear, text)) => {
+                let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
+                self.unclear.get_or_insert_with(|| format!("cannot tell whether the reply {text} is a success; {fix}"));
+                (Reply::Unknown, text, Contact::Refusal)
+            }
+            Ok((reply @ Reply::Value(_), text)) => (reply, text, Contact::Value),
+            Ok((reply, text)) => (reply, text, Contact::Refusal),
+            Err(Stop::Failed(Errno::Again)) if now < worker.until => return Ok(false),
+            Err(Stop::Failed(errno)) => (Reply::Unknown, describe(errno).into(), Contact::None),
+            Err(stop) => return Err(stop),
+        };
+        match std::mem::replace(&mut worker.stage, Stage::Pausing) {
+            Stage::Pausing => {}
+            Stage::Connecting(socket) => worker.idle = Some(socket),
+            Stage::Asking(socket, request) => {
+                worker.idle = Some(socket);
+                self.complete(worker, &request, &reply, &text)?;
+            }
+        }
+        if let Task::Reader(_) = worker.task {
+            if contact == Contact::None {
+                self.disconnect(worker);
+            }
+            let (contact, pause) = self.readers.pause(contact);
+            worker.task = Task::Reader(contact);
+            worker.until = now + pause * self.workload.cost_of_read();
+            return Ok(false);
+        }
+        Ok(self.go_on(worker, &reply, text))
+    }
+
+    /// Takes the reply to a request.
+    fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> Answer {
+        let Request { operation, last, floor, ref received, .. } = *request;
+        let server = self.plan.servers[worker.server].node;
+        match worker.task {
+            Task::TryDelete => {
+                let succeeds = *reply == Reply::Done;
+                if succeeds {
+                    self.delete_trials = 0;
+                    self.workload.allow_deletes();
+                }
+                let (name, reply) = (DEFAULT_DELETE.into(), text.into());
+                return report(self.process, &ClientLine::Request { name, succeeds, server, reply });
+            }
+            // Followers may refuse all reads, so this says nothing about the cluster file.
+            Task::Reader(_) if !matches!(reply, Reply::Value(_)) => {
+                return self.print(worker, "fail", operation, &Value::Null, Some(text));
+            }
+            _ => {}
+        }
+        if let Some(etcd) = &mut self.etcd {
+            etcd.reply(server, operation, &|value| self.workload.text(value), floor, received);
+        } else if self.config.dialect.is_careful()
+            && let Some((_, body)) = self.config.protocol.decode(received, true)
+        {
+            self.successes.take(self.workload.entry(operation).0, operation.action, reply, &body);
+        }
+        if *reply == Reply::Done {
+            self.readers.written = Some((operation.key, self.process.kernel.clock.now));
+        }
+        let outcome = self.workload.complete(operation, last, reply, text);
+        self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(text))?;
+        // The write can still happen, so the worker continues as another process.
+        worker.process += if outcome.kind == "info" { self.processes } else { 0 };
+        Ok(())
+    }
+
+    /// Chooses the server, the task and the time of a worker's next operation. Returns whether a burst begins.
+    fn go_on(&mut self, worker: &mut Worker, reply: &Reply, text: String) -> bool {
+        let now = self.process.kernel.clock.now;
+        if !matches!(reply, Reply::Value(_) | Reply::Done) && worker.task != Task::TryDelete {
+            let server = self.plan.servers[worker.server].node;
+            self.error = format!("s{server}:{}: {text}", self.config.port);
+            if self.is_healed() && self.process.kernel.version.has(Addition::HarderClient) {
+                self.errors.insert(server, text);
+            }
+        }
+        self.readers.is_troubled = matches!(reply, Reply::Rejected | Reply::Unknown);
+        if self.readers.is_troubled {
+            self.workload.calm_down();
+            self.disconnect(worker);
+            worker.server = self.plan.next_place(worker.server);
+        }
+        let (pause, has_burst) = self.workload.pause(self.is_healed());
+        (worker.task, worker.until) = (Task::Workload, now + pause);
+        if self.config.stale_reads && now >= START + self.plan.healed {
+            self.audit(worker);
+        } else if *reply == Reply::Done && self.delete_trials > 0 && !self.is_healed() {
+            // This server has just taken a write, so a refusal is about the request itself.
+            self.delete_trials -= 1;
+            (worker.task, worker.until) = (Task::TryDelete, now);
+        }
+        has_burst
+    }
+
+    fn disconnect(&mut self, worker: &mut Worker) {
+        let (network, clock) = self.process.kernel.network();
+        worker.idle.take().into_iter().for_each(|socket| network.close(socket, clock.now));
+    }
+
+    /// Lets stale servers catch up for half of `settle`, and then has a worker read the next key at the next server.
+    fn audit(&mut self, worker: &mut Worker) {
+        let (now, members) = (self.process.kernel.clock.now, self.plan.places());
+        let next = std::iter::from_fn(|| self.audits.pop()).find(|(_, place)| members.contains(place));
+        worker.until =
+            if next.is_some() { now } else { worker.until }.max(START + self.plan.healed + self.plan.settle / 2);
+        worker.task = next.map_or(Task::Workload, |(key, _)| Task::Audit(key));
+        if let Some((_, place)) = next {
+            self.disconnect(worker);
+            worker.server = place;
+        }
+    }
+
+    /// Returns the next reply of a worker, or `Again` if it must wait.
+    fn poll(&mut self, worker: &mut Worker) -> Answer<(Reply, String)> {
+        let Host { node: number, ip } = self.plan.servers[worker.server];
+        loop {
+            let (network, clock) = self.process.kernel.network();
+            let (now, timeout) = (clock.now, self.config.timeout);
+            match &mut worker.stage {
+                Stage::Pausing if now < worker.until => return Err(Errno::Again.into()),
+                Stage::Pausing => {
+                    // An idle connection is readable if the server has closed it.
+                    if let Some(closed) = worker.idle.take_if(|socket| network.is_ready(*socket, false)) {
+                        network.close(closed, now);
+                    }
+                    let dial = || network.dial(Address::default(), Address { ip, port: self.config.port }, now);
+                    worker.stage = Stage::Connecting(worker.idle.take().map_or_else(dial, Ok)?);
+                    let is_reader = matches!(worker.task, Task::Reader(_));
+                    worker.until = now.saturating_add(if is_reader { self.readers.patience(timeout) } else { timeout });
+                }
+                &mut Stage::Connecting(socket) => {
+                    network.connected(socket)?;
+                    let (operation, last) = match worker.task {
+                        Task::Workload => self.workload.next(self.is_healed() && self.audits.is_empty()),
+                        Task::Audit(key) => (Operation { key, action: Action::Read }, None),
+                        Task::TryDelete => (Operation { key: self.config.keys, action: Action::Delete }, None),
+                        Task::Reader(last) => {
+                            worker.until = now.saturating_add(timeout);
+                            (self.readers.next(last), None)
+                        }
+                    };
+                    self.print(worker, "invoke", operation, &self.workload.entry(operation).1, None)?;
+                    let (Config { protocol, port, dialect, .. }, text) =
+                        (&self.config, &|value| self.workload.text(value));
+                    self.id += 1;
+                    let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.id]));
+                    let unsent = protocol.request(operation, text, Envelope { host, ids, dialect });
+                    let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
+                    worker.stage =
+                        Stage::Asking(socket, Request { operation, last, floor, unsent, received: Vec::new() });
+                }
+                Stage::Asking(socket, request) if !request.unsent.is_empty() => {
+                    let sent = network.send(*socket, &request.unsent, clock)?;
+                    request.unsent.drain(..sent);
+                }
+                Stage::Asking(socket, request) => {
+                    let bytes = network.receive(*socket, REPLY_BYTES_MAX, now)?;
+                    request.received.extend(&bytes);
+                    match self.config.protocol.reply(
+                        request.operation,
+                        &request.received,
+                        bytes.is_empty(),
+                        &self.config.dialect,
+                    ) {
+                        Some(reply) => return Ok(reply),
+                        None if bytes.is_empty() => return Err(Errno::Reset.into()),
+                        None if request.received.len() > REPLY_BYTES_MAX => {
+                            if self.config.dialect.is_careful() {
+                                self.unclear =
+                                    Some("cannot read a reply of more than 1 MiB; set a shorter `for`".into());
+                            }
+                            return Ok((Reply::Unknown, "the reply has more than 1 MiB".into()));
+                        }
+                        None => {}
+                    }
+                }
+            }
+        }
+    }
+
+    fn print(
+        &mut self,
+        worker: &Worker,
+        kind: &str,
+        operation: Operation,
+        value: &Value,
+        error: Option<&str>,
+    ) -> Answer {
+        if worker.task == Task::TryDelete {
+            return Ok(());
+        }
+        let (process, name, key) = (worker.process, self.workload.entry(operation).0, operation.key());
+        let error = error.map_or_else(String::new, |error| format!(r#", "error": {}"#, json!(error)));
+        let line = format!(
+            r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{error}}}"#
+        );
+        self.process.print((line + "\n").as_bytes())
+    }
+}
