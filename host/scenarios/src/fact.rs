@@ -42,6 +42,8 @@ enum Relation {
     HasPrinted,
     /// It has done so in the last turn of the run.
     Prints,
+    /// The program has had a [rare](raftbox_observe::rarity) moment in the last turn of the run.
+    DoesRare,
 }
 
 /// The text of each relation. Those with two characters come first, since their first character alone is a relation
@@ -66,6 +68,7 @@ const BETWEEN: [(&str, Relation); 4] = [
 /// The words of the relations between a program and a text.
 const HAS_PRINTED: &str = " has printed ";
 const PRINTS: &str = " prints ";
+const DOES_RARE: &str = " does something rare";
 
 /// A statement about a run, true or false at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -100,6 +103,13 @@ impl Fact {
     #[doc(hidden)]
     pub fn of_membership(node: NodeId, place: &str) -> Self {
         Self::new(Quantity::Node(OfNode::Membership, node), Relation::Equal, Value::Text(place.into()))
+    }
+
+    /// The fact that a server has just done something rare.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_rare_moment(node: NodeId) -> Self {
+        Self::new(Quantity::Lines(Endpoint::Node(node)), Relation::DoesRare, Value::Number(0))
     }
 
     /// Its quantities. Those of `leader` and `crashed` are of any node.
@@ -137,6 +147,7 @@ impl Fact {
             Relation::More => is > *other,
             Relation::Has | Relation::Reaches | Relation::Misses | Relation::VotedFor => self.relates(facts),
             Relation::HasPrinted | Relation::Prints => self.has_printed(facts),
+            Relation::DoesRare => facts.rare.map(Quantity::Lines) == Some(self.subject.quantity(facts)),
         };
         (is, so)
     }
@@ -179,7 +190,7 @@ impl Fact {
     #[must_use]
     pub fn actual(&self, facts: &Facts) -> String {
         let (is, so) = self.ask(facts);
-        if matches!(self.relation, Relation::Reaches | Relation::Misses | Relation::VotedFor) {
+        if matches!(self.relation, Relation::Reaches | Relation::Misses | Relation::VotedFor | Relation::DoesRare) {
             return so.to_string();
         }
         if self.printed().is_some() {
@@ -202,6 +213,7 @@ impl Fact {
         let is_printed = |quantity| matches!(quantity, Quantity::Lines(_));
         match has_programs || !self.quantities().any(is_printed) {
             true => Ok(()),
+            false if self.relation == Relation::DoesRare => Err(format!("{self}: only programs have this fact")),
             false => Err(format!("{self}: only programs print lines, and these nodes are Raft guests")),
         }
     }
@@ -228,6 +240,9 @@ impl fmt::Display for Fact {
             let verb = if self.relation == Relation::Prints { PRINTS } else { HAS_PRINTED };
             return write!(f, "{}{verb}{text}", self.subject.node());
         }
+        if self.relation == Relation::DoesRare {
+            return write!(f, "{}{DOES_RARE}", self.subject.node());
+        }
         let (sign, _) = RELATIONS.iter().find(|(_, known)| *known == self.relation).expect("the table has all");
         write!(f, "{} {sign} {}", self.subject, self.value)
     }
@@ -246,6 +261,10 @@ impl FromStr for Fact {
             let subject = Subject::lines_of(program.trim()).map_err(wrong)?;
             let value = Operand::Value(Value::Text(printed.trim().into()));
             return Ok(Self::of(subject, if now.is_some() { Relation::Prints } else { Relation::HasPrinted }, value));
+        }
+        if let Some(program) = text.trim().strip_suffix(DOES_RARE) {
+            let subject = Subject::lines_of(program).map_err(wrong)?;
+            return Ok(Self::of(subject, Relation::DoesRare, Operand::Value(Value::Number(0))));
         }
         let at = text.find(['=', '!', '<', '>']);
         let between = BETWEEN.iter().find_map(|(words, relation)| Some((*relation, text.split_once(words)?)));
@@ -309,6 +328,7 @@ mod tests {
             "S2 has printed term=3, I lead",
             "crashed has printed ready",
             "S1 prints it has printed it",
+            "S1 does something rare",
         ];
         for text in written {
             assert_eq!(text.parse::<Fact>().unwrap().to_string(), text);

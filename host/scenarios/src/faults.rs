@@ -6,6 +6,7 @@
 //! | `kill`, `terminate` | a program gets SIGKILL or SIGTERM, and restarts |
 //! | `blackout` | most or all machines of programs crash at once |
 //! | `leader`, `after` | the leader, or a program that has just printed a line, crashes, pauses or is cut off |
+//! | `rare` | a program crashes right after a kind of action that is rare in its run |
 //! | `upgrade` | one more program is replaced by its next version |
 //! | `bridge` | two groups of programs are connected only through one server |
 //! | `pause` | a node takes no turns for a while |
@@ -181,6 +182,8 @@ faults! {
     after: AfterLines,
     /// One more server gets SIGTERM, and starts with the new program.
     upgrade: Recurring,
+    /// A server crashes right after it has done something rare.
+    rare: Recurring,
 }
 
 /// Faults that wait for a line.
@@ -323,7 +326,7 @@ pub(super) const DRIFT_MAX: u32 = 900_000;
 
 impl Faults {
     /// The kinds that only programs have. Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
-    pub const OF_PROGRAMS: &[&str] = &["kill", "terminate", "blackout", "bridge", "leader", "after", "upgrade"];
+    pub const OF_PROGRAMS: &[&str] = &["kill", "terminate", "blackout", "bridge", "leader", "after", "upgrade", "rare"];
 
     /// Switches a kind off, if the scenario has it.
     ///
@@ -343,8 +346,16 @@ impl Faults {
         Ok(())
     }
 
+    /// Whether `crash` is switched off, and with it `rare`.
+    pub(crate) fn forbids_crashes(&self) -> bool {
+        self.without.iter().any(|kind| kind == "crash")
+    }
+
     /// Removes the kinds that are switched off.
     pub fn leave_out_switched_off(&mut self) {
+        if self.forbids_crashes() {
+            self.rare = None;
+        }
         std::mem::take(&mut self.without).iter().for_each(|kind| self.leave_out(kind));
     }
 

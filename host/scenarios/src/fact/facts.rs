@@ -1,8 +1,8 @@
 //! The current values of all quantities, computed from the events of a run.
 
-use super::Fact;
 use super::membership::Membership;
 use super::quantity::{OfNode, Quantity, Value};
+use super::{Fact, Relation};
 use crate::step::Target;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
@@ -16,6 +16,7 @@ use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
 use raftbox_observe::nodes::{Node, Nodes, State};
+use raftbox_observe::rarity::Rarity;
 use raftbox_observe::roster::Roster;
 
 /// Counters of a node.
@@ -62,6 +63,9 @@ pub struct Facts {
     lines: Map<Endpoint, u64>,
     /// The texts that facts ask for, each with the programs that have printed it, and the one that has just done so.
     printed: Vec<(String, Vec<Endpoint>, Option<Endpoint>)>,
+    /// The actions of programs, if a fact asks for a rare one, and the program that has just had one.
+    rarity: Option<Rarity>,
+    pub(super) rare: Option<Endpoint>,
     /// The logs of programs, which take the place of notes.
     logs: Option<Logs>,
     /// The terms that `log.term` has reported beyond those of the roles.
@@ -92,6 +96,8 @@ impl Facts {
             decided: [1; 2],
             lines: Map::default(),
             printed: Vec::new(),
+            rarity: None,
+            rare: None,
             logs: None,
             terms: Map::default(),
             elected: None,
@@ -100,18 +106,20 @@ impl Facts {
         }
     }
 
-    /// Looks for the texts that these facts ask for in the lines that programs print.
+    /// Looks for the lines and the rare moments of programs that these facts ask for.
     #[must_use]
     #[doc(hidden)]
-    pub fn reading<'a>(self, facts: impl Iterator<Item = &'a Fact>) -> Self {
-        let texts = facts.filter_map(Fact::printed).map(|text| (text.to_owned(), Vec::new(), None));
-        let mut printed = Vec::new();
-        texts.for_each(|text| {
-            if !printed.contains(&text) {
-                printed.push(text);
+    pub fn reading<'a>(mut self, facts: impl Iterator<Item = &'a Fact>) -> Self {
+        for fact in facts {
+            if fact.relation == Relation::DoesRare {
+                self.rarity.get_or_insert_default();
+            } else if let Some(text) = fact.printed()
+                && self.printed.iter().all(|(known, ..)| known != text)
+            {
+                self.printed.push((text.to_owned(), Vec::new(), None));
             }
-        });
-        Self { printed, ..self }
+        }
+        self
     }
 
     /// Reads the state of programs from their logs.
@@ -207,6 +215,9 @@ impl Facts {
             if matches!(observed.event, Event::Cause(cause) if !matches!(cause, Cause::Decide { .. })) {
                 self.end_turn();
             }
+            if self.rarity.as_mut().is_some_and(|rarity| rarity.observe(observed.event)) {
+                self.rare = observed.event.node().map(Endpoint::of_node);
+            }
             self.translate(observed);
         }
         self.notes.observe(observed);
@@ -240,10 +251,11 @@ impl Facts {
         }
     }
 
-    /// Makes the lines so far too old for a fact with `prints`.
+    /// Makes the events so far too old for a fact about the last turn.
     #[doc(hidden)]
     pub fn end_turn(&mut self) {
         self.printed.iter_mut().for_each(|(.., now)| *now = None);
+        self.rare = None;
     }
 
     fn prints(&mut self, program: Endpoint, line: &[u8]) {

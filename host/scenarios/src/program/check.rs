@@ -14,7 +14,7 @@ const KEYS: [&str; 23] = [
 ];
 const FIELDS: [&str; 5] = ["group", "hash", "index", "node", "term"];
 /// The random faults that hit one machine.
-const MACHINE_FAULTS: [&str; 16] = [
+const MACHINE_FAULTS: [&str; 17] = [
     "after",
     "blackout",
     "clock",
@@ -25,6 +25,7 @@ const MACHINE_FAULTS: [&str; 16] = [
     "lie",
     "misdirect",
     "pause",
+    "rare",
     "rot",
     "stall",
     "sync_fails",

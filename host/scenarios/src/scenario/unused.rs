@@ -118,6 +118,8 @@ impl Scenario {
             };
             unused.add(self.faults.has(kind) && self.lacks_fault(kind), &format!("faults.{kind}"), &why);
         }
+        let is_idle = self.faults.forbids_crashes() && self.faults.rare.is_some();
+        unused.add(is_idle, "faults.rare.every", "`crash` is switched off, and `rare` with it");
         let has_work = ["members", "replace"].iter().any(|kind| self.faults.has(kind) && !self.lacks_fault(kind))
             || acts().any(|act| matches!(act, Act::Request(..) | Act::Operate(_)))
             || self.operator.as_ref().is_some_and(|operator| operator.list.is_some());

@@ -36,7 +36,7 @@ macro_rules! keys {
 
 /// The keys after release 0.1.3, with one `keys!` for each table. Their order is part of a digest, so a new one goes to the end.
 fn later_keys(scenario: &mut Scenario) -> Vec<Keys<'_>> {
-    vec![keys!(scenario: excuses learners operator known), keys!(scenario.faults: walk upgrade unsafe_replace)]
+    vec![keys!(scenario: excuses learners operator known), keys!(scenario.faults: walk upgrade unsafe_replace rare)]
 }
 
 /// The same for the table of any program.

@@ -23,6 +23,7 @@ const CLUSTER: &str = r#"
     blackout = { every = "3s", lasts = "1s" }
     members = { every = "1s" }
     upgrade = { every = "1s", lasts = "1s" }
+    rare = { every = "1s", lasts = "1s" }
     bridge = { every = "4s", lasts = "1s" }
     leader = { every = "5s", lasts = "1s" }
     after = { every = "6s", lasts = "1s", lines = ["won"] }

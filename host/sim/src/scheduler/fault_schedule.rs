@@ -56,6 +56,7 @@ enum FaultKind {
     Leader = 32,
     After = 33,
     Upgrade = 34,
+    Rare = 35,
 }
 
 impl FaultKind {
@@ -96,6 +97,7 @@ impl FaultKind {
             Self::Leader => "leader",
             Self::After => "after",
             Self::Upgrade => "upgrade",
+            Self::Rare => "rare",
         }
     }
 }
@@ -162,7 +164,7 @@ pub fn onsets(plan: &Plan) -> Onsets {
             FaultKind::Replace if mixed.has_programs() => {
                 steps.rfind(|place| matches!(all[*place].act, Act::Operate(_)))
             }
-            FaultKind::After | FaultKind::Replace => steps.nth(1),
+            FaultKind::After | FaultKind::Rare | FaultKind::Replace => steps.nth(1),
             FaultKind::Wipe | FaultKind::Swap => steps.last(),
             _ => steps.next(),
         };

@@ -207,6 +207,9 @@ impl Scope {
                 _ if kind == "after" && !drawn.is_empty() => {
                     (Demand::InFew, "no server printed any of its `lines` while it waited; check their text".into())
                 }
+                _ if kind == "rare" && !drawn.is_empty() => {
+                    (Demand::InMany, "no server did anything new while it waited; use a shorter `every`".into())
+                }
                 (None, Some(why)) if !drawn.is_empty() => {
                     (Demand::InFew, format!("{why}; change that, or remove the fault"))
                 }

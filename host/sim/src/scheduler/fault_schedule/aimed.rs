@@ -1,9 +1,10 @@
-//! Faults of programs that are aimed: at the leader, at the moment after a line, at a majority, and at all links but those of one server.
+//! Faults of programs that are aimed: at the leader, at the moment after a line or a rare action, at a majority, and at all links but those of one server.
 
 use super::{EFFECTS_MAX, FaultKind, Schedule};
 use raftbox_event::draw::Draw;
 use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Micros, NodeId};
+use raftbox_scenario::fact::Fact;
 use raftbox_scenario::step::{Act, CrashPoint, Step, Target, When};
 use raftbox_scenario::{AfterLines, Faults, Recurring};
 
@@ -17,7 +18,7 @@ pub fn after_line(node: NodeId, line: &str) -> Option<When> {
 
 impl Schedule<'_> {
     pub(super) fn aimed(&mut self) {
-        let Faults { blackout, bridge, leader, after, .. } = self.scenario.faults.clone();
+        let Faults { blackout, bridge, leader, after, rare, .. } = self.scenario.faults.clone();
         let mut each = |kind, fault: Option<Recurring>, steps: fn(&mut Self, [Micros; 2], &mut Draw)| {
             let Some(Recurring { every, lasts }) = fault else { return };
             self.recur(kind, every, |schedule, at, draw| steps(schedule, [at, at + draw.within(lasts.range())], draw));
@@ -25,6 +26,7 @@ impl Schedule<'_> {
         each(FaultKind::Blackout, blackout, Self::blackout);
         each(FaultKind::Bridge, bridge, Self::bridge);
         each(FaultKind::Leader, leader, Self::leader);
+        each(FaultKind::Rare, rare, Self::rare);
         if let Some(after) = after {
             self.recur(FaultKind::After, after.every, |schedule, at, draw| schedule.after(at, &after, draw));
         }
@@ -78,6 +80,18 @@ impl Schedule<'_> {
         };
         self.step(at, fault);
         ends.into_iter().for_each(|act| self.end(end, act));
+    }
+
+    fn rare(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
+        let number = self.number(draw);
+        if !self.exposed(["rare", "crash"]).contains(&number) {
+            return;
+        }
+        let (node, (own, _)) = (Target::Node(number), self.one_and_others(number));
+        // A step waits for a fact only after the step before it. This one changes nothing: no link leads from a server to itself.
+        self.step(at, Act::Heal(own.clone(), own));
+        self.steps.push(Step { when: When::Once(Fact::of_rare_moment(number)), act: Act::Crash(node, None) });
+        self.steps.push(Step { when: When::Then(Span(end - at)), act: Act::Restart(node, None) });
     }
 
     fn after(&mut self, at: Micros, AfterLines { lasts, lines, .. }: &AfterLines, draw: &mut Draw) {
