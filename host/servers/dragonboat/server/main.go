@@ -51,7 +51,7 @@ func main() {
 		// With a read index, this server has everything that was written before.
 		return host.SyncRead(r.Context(), shard, r.PathValue("key"))
 	})
-	handle("PUT /{key}", func(r *http.Request) (any, error) {
+	change := func(r *http.Request) (any, error) {
 		value, err := io.ReadAll(r.Body)
 		if err != nil {
 			return nil, err
@@ -63,7 +63,9 @@ func main() {
 		// Nobody repeats a write, so it needs no session.
 		result, err := host.SyncPropose(r.Context(), host.GetNoOPSession(shard), entry)
 		return result.Value == isSet, err
-	})
+	}
+	handle("PUT /{key}", change)
+	handle("DELETE /{key}", change)
 	handle("POST /transfer/{id}", func(r *http.Request) (any, error) {
 		to, err := strconv.ParseUint(r.PathValue("id"), 10, 64)
 		if err != nil {

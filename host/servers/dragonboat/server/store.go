@@ -12,7 +12,7 @@ import (
 // isSet is the result of a write that has set its value.
 const isSet = 1
 
-// write is an entry of the log. If it has an old value, the key must have that one.
+// write is an entry of the log. If it has an old value, the key must have that one. Without a value, it deletes the key.
 type write struct {
 	Key, Old, Value string
 }
@@ -29,9 +29,10 @@ func newStore(_, _ uint64) statemachine.IStateMachine {
 	return &store{Values: map[string]string{}}
 }
 
-// report prints the line by which raftbox compares the replicas.
+// report prints the line by which raftbox compares the replicas. Its hash covers the values, because equal writes can still leave different ones.
+// fmt prints a map in the order of its keys.
 func (s *store) report() {
-	fmt.Printf("applied %d %08x\n", s.Index, s.Hash)
+	fmt.Printf("applied %d %08x\n", s.Index, crc32.Update(s.Hash, crc32.IEEETable, fmt.Append(nil, s.Values)))
 }
 
 func (s *store) Lookup(key any) (any, error) {
@@ -45,11 +46,15 @@ func (s *store) Update(entry statemachine.Entry) (statemachine.Result, error) {
 		return statemachine.Result{}, err
 	}
 	s.Index, s.Hash = entry.Index, crc32.Update(s.Hash, crc32.IEEETable, entry.Cmd)
-	s.report()
+	defer s.report()
 	if change.Old != "" && change.Old != s.Values[change.Key] {
 		return statemachine.Result{}, nil
 	}
-	s.Values[change.Key] = change.Value
+	if change.Value == "" {
+		delete(s.Values, change.Key)
+	} else {
+		s.Values[change.Key] = change.Value
+	}
 	return statemachine.Result{Value: isSet}, nil
 }
 

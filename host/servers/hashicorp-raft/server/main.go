@@ -51,7 +51,7 @@ func main() {
 			fmt.Fprint(w, store.get(r.PathValue("key")))
 		}
 	})
-	http.HandleFunc("PUT /{key}", func(w http.ResponseWriter, r *http.Request) {
+	change := func(w http.ResponseWriter, r *http.Request) {
 		value, err := io.ReadAll(r.Body)
 		if !succeeds(w, err) {
 			return
@@ -63,7 +63,9 @@ func main() {
 		if result := node.Apply(entry, timeout); succeeds(w, result.Error()) {
 			fmt.Fprint(w, result.Response())
 		}
-	})
+	}
+	http.HandleFunc("PUT /{key}", change)
+	http.HandleFunc("DELETE /{key}", change)
 	http.HandleFunc("POST /transfer/{id}", func(w http.ResponseWriter, r *http.Request) {
 		to := r.PathValue("id")
 		succeeds(w, node.LeadershipTransferToServer(raft.ServerID(to), address(to)).Error())

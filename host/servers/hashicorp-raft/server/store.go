@@ -11,7 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// write is an entry of the log. If it has an old value, the key must have that one.
+// write is an entry of the log. If it has an old value, the key must have that one. Without a value, it deletes the key.
 type write struct {
 	Key, Old, Value string
 }
@@ -28,9 +28,10 @@ type store struct {
 	state state
 }
 
-// report prints the line by which raftbox compares the replicas.
+// report prints the line by which raftbox compares the replicas. Its hash covers the values, because equal writes can still leave different ones.
+// fmt prints a map in the order of its keys.
 func (s *store) report() {
-	fmt.Printf("applied %d %08x\n", s.state.Index, s.state.Hash)
+	fmt.Printf("applied %d %08x\n", s.state.Index, crc32.Update(s.state.Hash, crc32.IEEETable, fmt.Append(nil, s.state.Values)))
 }
 
 func (s *store) get(key string) string {
@@ -48,11 +49,15 @@ func (s *store) Apply(entry *raft.Log) any {
 	s.mutex.Lock()
 	defer s.mutex.Unlock()
 	s.state.Index, s.state.Hash = entry.Index, crc32.Update(s.state.Hash, crc32.IEEETable, entry.Data)
-	s.report()
+	defer s.report()
 	if change.Old != "" && change.Old != s.state.Values[change.Key] {
 		return false
 	}
-	s.state.Values[change.Key] = change.Value
+	if change.Value == "" {
+		delete(s.state.Values, change.Key)
+	} else {
+		s.state.Values[change.Key] = change.Value
+	}
 	return true
 }
 

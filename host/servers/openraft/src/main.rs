@@ -63,7 +63,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
 
     let app = network::routes()
         .merge(members::routes())
-        .route("/kv/{key}", get(read).put(write))
+        .route("/kv/{key}", get(read).put(write).delete(remove))
         .route("/elect", post(elect))
         .with_state(raft.clone());
     let listener = TcpListener::bind("0.0.0.0:7000").await?;
@@ -94,6 +94,10 @@ async fn write(
     value: String,
 ) -> Result<String, StatusCode> {
     execute(&raft, Command::Put { key, value, from }).await
+}
+
+async fn remove(State(raft): State<Raft>, Path(key): Path<String>) -> Result<String, StatusCode> {
+    execute(&raft, Command::Delete { key }).await
 }
 
 async fn execute(raft: &Raft, command: Command) -> Result<String, StatusCode> {

@@ -1,6 +1,7 @@
 //! Keeps the vote, the log and a snapshot in one file, and the values in memory.
 
 use std::collections::BTreeMap;
+use std::hash::Hash;
 use std::io::{self, Cursor};
 use std::ops::RangeBounds;
 use std::sync::{Arc, Mutex};
@@ -24,6 +25,7 @@ type SnapshotData = Box<Cursor<Vec<u8>>>;
 pub enum Command {
     Get { key: String },
     Put { key: String, value: String, from: Option<String> },
+    Delete { key: String },
 }
 
 /// The result of a command.
@@ -52,12 +54,18 @@ impl Values {
                 self.by_key.insert(key, value);
                 Reply::Written
             }
+            Command::Delete { key } => {
+                self.by_key.remove(&key);
+                Reply::Written
+            }
         }
     }
 
-    /// Prints the line by which raftbox compares the replicas.
+    /// Prints the line by which raftbox compares the replicas. Its hash covers the values, because equal commands can still leave different ones.
     fn report(&self, index: u64) {
-        println!("applied {index} {:08x}", self.hash);
+        let mut hasher = crc32fast::Hasher::new_with_initial(self.hash);
+        self.by_key.hash(&mut hasher);
+        println!("applied {index} {:08x}", hasher.finalize());
     }
 }
 

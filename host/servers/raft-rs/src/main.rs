@@ -58,7 +58,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let (sender, mut events) = mpsc::unbounded_channel();
     let app = network::routes()
         .merge(members::routes())
-        .route("/kv/{key}", get(read).put(write))
+        .route("/kv/{key}", get(read).put(write).delete(remove))
         .route("/transfer/{node}", post(transfer))
         .with_state(sender);
     let listener = TcpListener::bind("0.0.0.0:7000").await?;
@@ -226,6 +226,10 @@ async fn write(
     value: String,
 ) -> Result<String, StatusCode> {
     execute(&events, |responder| Event::Request(Command::Put { key, value, from }, responder)).await
+}
+
+async fn remove(State(events): State<Events>, Path(key): Path<String>) -> Result<String, StatusCode> {
+    execute(&events, |responder| Event::Request(Command::Delete { key }, responder)).await
 }
 
 async fn execute(events: &Events, request: impl FnOnce(Responder) -> Event) -> Result<String, StatusCode> {

@@ -1,6 +1,7 @@
 //! Keeps the vote, the log and a snapshot in one file, and the values in memory.
 
 use std::collections::BTreeMap;
+use std::hash::Hash;
 use std::io;
 
 use raft::eraftpb::{ConfState, Entry, EntryType, HardState, Snapshot};
@@ -18,6 +19,7 @@ const FOUNDERS: [u64; 3] = [1, 2, 3];
 pub enum Command {
     Get { key: String },
     Put { key: String, value: String, from: Option<String> },
+    Delete { key: String },
 }
 
 /// The result of a command.
@@ -45,12 +47,18 @@ impl Values {
                 self.by_key.insert(key, value);
                 Reply::Written
             }
+            Command::Delete { key } => {
+                self.by_key.remove(&key);
+                Reply::Written
+            }
         }
     }
 
-    /// Prints the line by which raftbox compares the replicas.
+    /// Prints the line by which raftbox compares the replicas. Its hash covers the values, because equal commands can still leave different ones.
     pub fn report(&self, index: u64) {
-        println!("applied {index} {:08x}", self.hash);
+        let mut hasher = crc32fast::Hasher::new_with_initial(self.hash);
+        self.by_key.hash(&mut hasher);
+        println!("applied {index} {:08x}", hasher.finalize());
     }
 }
 
