@@ -170,7 +170,7 @@ fn the_built_in_client_judges_a_server() {
     let (said, code) = raftbox(&["replay", &saved]);
     assert!(code == 1 && said.contains("✗ linearizability"), "{said}");
     // The server outlives the panics of its tasks, but they are the cause.
-    let (said, code) = cluster("[client]", "args = [\"--small\"]\n[client]", &[]);
+    let (said, code) = cluster("[client]", "args = [\"--small\"]\n[client]\ndelete = ''", &[]);
     let account = said.split_once("Account of seed").unwrap_or_default().1;
     assert!(code == 1 && account.contains("panicked at src/main.rs:") && account.contains("is full"), "{said}");
     assert!(account.contains("in Barrier::wait ← "), "{said}");

@@ -82,6 +82,12 @@ func main() {
 	if os.Args[2] == "ballast" && os.Args[1] == "2" {
 		go useBallast()
 	}
+	switch os.Args[2] {
+	case "index-first":
+		go saveInOrder("index", "data")
+	case "data-first":
+		go saveInOrder("data", "index")
+	}
 	go serveRegisters()
 	serveMembers()
 	join()

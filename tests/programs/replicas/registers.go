@@ -9,6 +9,7 @@ import (
 // serveRegisters keeps a map. With "stale", the other servers answer reads from their copies of it.
 func serveRegisters() {
 	values, bug := map[string]string{}, os.Args[2]
+	go serveRedis(values)
 	serve("GET /values", func(int) any { return values })
 	http.HandleFunc("/kv/{key}", func(w http.ResponseWriter, r *http.Request) {
 		mutex.Lock()

@@ -8,7 +8,7 @@ const SET: &str = "workload = 'set'\nwrite = 'POST /add/{value}'\nread = 'GET /a
 const LOG: &str = "workload = 'log'\nwrite = 'POST /add/{value}'\nread = 'GET /all'\n";
 const QUEUE: &str = "workload = 'queue'\nwrite = 'POST /add/{value}'\nread = 'POST /take'\n";
 const LOCK: &str = "workload = 'lock'\nwrite = 'POST /acquire/{value}'\nrelease = 'POST /release/{value}'\n";
-const MAP: &str = "read = 'GET /kv/{key}'\nwrite = 'PUT /kv/{key}?{value}'\ndelete = 'DELETE /kv/{key}'\nworkers = 9\n";
+const MAP: &str = "read = 'GET /kv/{key}'\nwrite = 'PUT /kv/{key}?{value}'\ndelete = 'DELETE /kv/{key}'\n";
 const RULE: &str = "log.applied = 'applied {index} {hash}'";
 
 /// Runs two seeds with more keys for the program and the client. The seeds draw the bug from a list of one.
@@ -19,9 +19,10 @@ fn run(bug: &str, program: &str, client: &str) -> (String, i32) {
 fn command(bug: &str, program: &str, client: &str, words: &[&str]) -> (String, i32) {
     needs_go();
     let (source, folder) = (in_checkout("tests/programs/replicas"), tempfile::tempdir().unwrap());
+    let protocol = if client.starts_with("protocol") { "" } else { "protocol = 'http'" };
     let text = format!(
         "nodes = 3\nfor = '3s'\nsettle = '5s'\ndraw.bug = ['{bug}']\nfaults.bridge = {{ every = '1s', lasts = '300ms' }}\n\
-         [program]\ngo = {source:?}\nargs = ['{{node}}', '{{bug}}']\n{program}\n[client]\nprotocol = 'http'\n{client}"
+         [program]\ngo = {source:?}\nargs = ['{{node}}', '{{bug}}']\n{program}\n[client]\n{protocol}\n{client}"
     );
     std::fs::write(folder.path().join("c.toml"), text).unwrap();
     output(raftbox(words).current_dir(&folder))
@@ -32,7 +33,7 @@ fn each_bug_is_found_and_the_correct_servers_pass() {
     let asks = format!("{SET}state = 'GET /state'");
     for (program, client, bugs) in [
         ("", SET, &[("loses", "get of \"element 1")][..]),
-        ("", MAP, &[("never-deletes", "delete of"), ("stale", "linearizability")]),
+        ("", MAP, &[("never-deletes", "delete of")]),
         ("", LOG, &[("reorders", "linearizability")]),
         ("", QUEUE, &[("repeats", "was dequeued twice"), ("loses", "→ nothing")]),
         ("", LOCK, &[("shares", "acquire by")]),
@@ -96,5 +97,38 @@ fn stale_reads_can_be_allowed_and_a_lost_write_still_fails() {
     for (bug, code, text) in [("stale", 0, "left out: the age of reads"), ("keeps", 1, "linearizability")] {
         let (said, actual) = run(bug, "", &format!("{MAP}stale_reads = true"));
         assert!(actual == code && said.contains(text), "{said}");
+    }
+}
+
+#[test]
+fn the_client_of_redis_deletes_if_the_servers_can() {
+    for (bug, keys, code, deletes, has_note) in [
+        ("none", "", 0, true, false),
+        ("never-deletes", "", 1, true, false),
+        ("lacks-del", "", 0, false, true),
+        ("never-deletes", "delete = ''", 0, false, false),
+        ("none", "read = 'GET a{key}'\nwrite = 'SET a{key} {value}'", 0, false, false),
+    ] {
+        let (said, actual) = run(bug, "", &format!("protocol = 'redis'\n{keys}"));
+        let actual = (actual, said.contains("delete operations"), said.contains("left out: deletes"));
+        assert_eq!(actual, (code, deletes, has_note), "{said}");
+    }
+}
+
+#[test]
+fn a_reader_finds_a_stale_follower_and_the_account_names_the_key_for_that() {
+    // A worker leaves a follower at its first write, and a single worker has no readers.
+    for (workers, code) in [(2, 1), (1, 0)] {
+        let (said, actual) = command("stale", "", &format!("{MAP}workers = {workers}"), &["cluster", "c.toml"]);
+        assert!(actual == code && said.contains("set `stale_reads = true`") == (code == 1), "{said}");
+    }
+}
+
+#[test]
+fn a_crash_finds_the_moment_between_two_rare_saves() {
+    for (bug, kind, code) in [("index-first", "rare", 1), ("data-first", "rare", 0), ("index-first", "crash", 0)] {
+        let rest = format!("workload = 'none'\nstate = 'GET /state'\n[faults.{kind}]\nevery = '100ms'\nlasts = '10ms'");
+        let (said, actual) = run(bug, "", &rest);
+        assert!(actual == code && said.contains("an index without data") == (code == 1), "{bug}, {kind}: {said}");
     }
 }
