@@ -47,6 +47,7 @@ pages! {
         "examples"
         "log-rules"
         "placeholders"
+        "rare-moments"
         "repeat-a-seed-on-another-machine"
         "replies"
         "the-operator"
