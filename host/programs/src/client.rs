@@ -249,7 +249,9 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
             audits: (0..audited).rev().flat_map(|key| (0..places).map(move |place| (key, place))).collect(),
             workload: match config.kind {
                 _ if is_plain => Box::new(PlainRegisters::new(&config, seed, plan.first_number())),
-                Workload::Register | Workload::None => Box::new(Registers::new(&config, seed, plan.first_number())),
+                Workload::Register | Workload::None => {
+                    Box::new(Registers::new(&config, seed, plan.first_number()).with_rushes(config.has_readers(places)))
+                }
                 _ => Box::new(Collections::new(&config, &plan, seed)),
             },
             readers: Readers::new(seed, if config.kind == Workload::Register { config.keys } else { 1 }),

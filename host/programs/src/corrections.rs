@@ -77,7 +77,7 @@ pub(crate) enum Addition {
     SyncsWithoutInput,
     /// `statfs` shows that a fault has filled the disk, and a removed file then makes room.
     RoomOnFullDisk,
-    /// The built-in client has a reader at each server.
+    /// The built-in client has a reader at each of several servers, and sends them rushes of operations.
     Readers,
     /// It deletes keys of Redis and etcd without being asked to.
     DefaultDeletes,

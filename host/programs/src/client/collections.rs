@@ -109,8 +109,8 @@ impl Generator for Collections {
         (self.chance.within(PAUSE) / haste, false)
     }
 
-    fn cost_of_read(&self) -> u64 {
-        1 + (self.newest - self.first) / ELEMENTS
+    fn pause_of_reader(&self, usual: u64) -> u64 {
+        usual * (1 + (self.newest - self.first) / ELEMENTS)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {

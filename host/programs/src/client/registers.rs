@@ -16,6 +16,11 @@ const BURST_PAUSE: (u64, u64) = (0, 200_000);
 const BURST_EVERY: u64 = 40;
 /// The number of operations in a burst, for each worker.
 const BURST: u32 = 4;
+/// A rush begins after one of this number of replies, and lasts for as many successes. Unlike a burst, it uses all keys and outlasts a
+/// fault. So servers form batches, a follower soon needs a snapshot, and a new leader gets writes at once.
+const RUSH: u64 = 80;
+/// It divides the pauses after a success by the first number, and after a failure by the second.
+const RUSH_HASTE: [u64; 2] = [20, 2];
 /// The number of replies with each kind of value that must differ before the difference counts.
 const SAMPLES: usize = 3;
 
@@ -60,6 +65,10 @@ pub(super) struct Registers {
     /// The key of the current burst, and the number of its remaining operations.
     burst_key: u32,
     burst_left: u32,
+    /// The number of successes that remain of a rush, if it has rushes.
+    rush_left: Option<u64>,
+    /// Whether the last reply was a failure.
+    has_failed: bool,
     /// The number of final steps that have succeeded: a read of each key, a write, a read of it, and a compare-and-set.
     finished: u32,
     tallies: [Tally; 4],
@@ -89,6 +98,8 @@ impl Registers {
             unwritten: vec![0; config.keys as usize],
             burst_key: 0,
             burst_left: 0,
+            rush_left: None,
+            has_failed: false,
             finished: 0,
             tallies: Default::default(),
             impossible: BTreeSet::new(),
@@ -96,6 +107,22 @@ impl Registers {
             unreadable: None,
             mistake: None,
         }
+    }
+
+    pub(super) fn with_rushes(self, has_rushes: bool) -> Self {
+        Self { rush_left: has_rushes.then_some(0), ..self }
+    }
+
+    /// Begins or continues a rush after a reply. Returns the divisor of the next pause.
+    fn haste(&mut self) -> u64 {
+        let has_failed = std::mem::take(&mut self.has_failed);
+        let Some(left) = &mut self.rush_left else { return 1 };
+        if *left == 0 {
+            *left = if self.chance.below(RUSH) == 0 { RUSH } else { 0 };
+            return 1;
+        }
+        *left -= u64::from(!has_failed);
+        RUSH_HASTE[usize::from(has_failed)]
     }
 
     /// Returns the number of a value that is whole.
@@ -161,7 +188,12 @@ impl Generator for Registers {
         if starts {
             (self.burst_key, self.burst_left) = (self.key(), BURST * self.workers);
         }
-        (self.chance.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE }), starts)
+        let pause = self.chance.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
+        (if is_healed { pause } else { pause / self.haste() }, starts)
+    }
+
+    fn pause_of_reader(&self, usual: u64) -> u64 {
+        if self.rush_left > Some(0) { usual / RUSH_HASTE[0] } else { usual }
     }
 
     fn allow_deletes(&mut self) {
@@ -169,7 +201,7 @@ impl Generator for Registers {
     }
 
     fn calm_down(&mut self) {
-        self.burst_left = 0;
+        (self.burst_left, self.has_failed) = (0, true);
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {

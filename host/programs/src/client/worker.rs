@@ -112,7 +112,7 @@ impl Client<'_> {
             }
             let (contact, pause) = self.readers.pause(contact);
             worker.task = Task::Reader(contact);
-            worker.until = now + pause * self.workload.cost_of_read();
+            worker.until = now + if contact == Contact::Value { self.workload.pause_of_reader(pause) } else { pause };
             return Ok(false);
         }
         Ok(self.go_on(worker, &reply, text))

@@ -30,9 +30,9 @@ pub(super) trait Generator: Send {
     /// Lets it delete keys.
     fn allow_deletes(&mut self) {}
 
-    /// Returns how many times as long as usual a reader pauses.
-    fn cost_of_read(&self) -> u64 {
-        1
+    /// Returns the pause of a reader after it has got a value.
+    fn pause_of_reader(&self, usual: u64) -> u64 {
+        usual
     }
 
     /// Returns the next operation, with its place among the final ones.
