@@ -22,20 +22,23 @@ pub(super) struct Readers {
     pub(super) written: Option<(u32, u64)>,
     /// Whether the last operation of a worker has failed.
     pub(super) is_troubled: bool,
+    /// The last server at which a worker has failed before its timeout, and the time of that. So this server is not paused.
+    pub(super) refused: Option<(usize, u64)>,
 }
 
 impl Readers {
     pub(super) fn new(seed: u64, keys: u32) -> Self {
-        Self { chance: Chance::new(seed, Purpose::Readers), keys, written: None, is_troubled: false }
+        Self { chance: Chance::new(seed, Purpose::Readers), keys, written: None, is_troubled: false, refused: None }
     }
 
     pub(super) fn reseed(&mut self, seed: u64) {
         self.chance = Chance::new(seed, Purpose::Readers);
     }
 
-    /// Whether a reader asks now, whose pause has ended at the time `since`.
-    pub(super) fn is_due(&self, since: u64, last: Contact) -> bool {
-        self.written.is_some_and(|(_, at)| at >= since || self.hurries(last))
+    /// Whether the reader of a server asks now. Its pause has ended at the time `since`.
+    pub(super) fn is_due(&self, server: usize, since: u64, last: Contact) -> bool {
+        let has_changed = self.refused.is_some_and(|(other, at)| other == server && at >= since);
+        self.written.is_some_and(|(_, at)| at >= since || has_changed || self.hurries(last))
     }
 
     fn hurries(&self, last: Contact) -> bool {

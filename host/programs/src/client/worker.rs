@@ -82,7 +82,7 @@ impl Client<'_> {
         let now = self.process.kernel.clock.now;
         if let (Task::Reader(last), Stage::Pausing) = (worker.task, &worker.stage) {
             let is_needed = || now < START + self.plan.healed && self.plan.places().contains(&worker.server);
-            if !self.readers.is_due(worker.until, last) || !is_needed() {
+            if !self.readers.is_due(worker.server, worker.until, last) || !is_needed() {
                 return Ok(false);
             }
         }
@@ -167,6 +167,9 @@ impl Client<'_> {
         }
         self.readers.is_troubled = matches!(reply, Reply::Rejected | Reply::Unknown);
         if self.readers.is_troubled {
+            if now < worker.until {
+                self.readers.refused = Some((worker.server, now));
+            }
             self.workload.calm_down();
             self.disconnect(worker);
             worker.server = self.plan.next_place(worker.server);
