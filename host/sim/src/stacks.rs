@@ -29,6 +29,8 @@ struct Call {
     /// The number of events in the step before it.
     before: usize,
     kind: CallKind,
+    /// The address of its goroutine, in Go.
+    goroutine: Option<u64>,
     frames: Vec<Frame>,
 }
 
@@ -74,8 +76,8 @@ impl Stacks {
     }
 
     /// Adds a call that comes after a number of events in its step.
-    pub fn add(&self, before: usize, kind: CallKind, frames: Vec<Frame>) {
-        self.calls().push(Call { before, kind, frames });
+    pub fn add(&self, before: usize, kind: CallKind, goroutine: Option<u64>, frames: Vec<Frame>) {
+        self.calls().push(Call { before, kind, goroutine, frames });
     }
 
     /// Notes that the last call writes these bytes to a socket.
@@ -138,8 +140,14 @@ fn stack(calls: &[Call], place: usize, event: &Event<'_>, has_programs: bool) ->
     if !call.frames.is_empty() {
         return Some(Stack { frames: call.frames.clone(), is_earlier: false });
     }
-    // The calls before another send belong to that one.
-    let mut own = earlier.iter().rev().take_while(|one| !matches!(one.kind, CallKind::Send(_)));
-    let last = own.find(|one| one.kind == CallKind::Library && !one.frames.is_empty());
+    // Another goroutine can run between the end of a handler and its answer.
+    let own = earlier.iter().filter(|one| one.goroutine == call.goroutine);
+    let last = last_of_library(own).or_else(|| last_of_library(earlier.iter()));
     Some(Stack { frames: last.filter(|_| call.kind != CallKind::Exit)?.frames.clone(), is_earlier: true })
+}
+
+/// Returns the last call of a library that has a source. The calls before another send belong to that one.
+fn last_of_library<'a>(calls: impl DoubleEndedIterator<Item = &'a Call>) -> Option<&'a Call> {
+    let mut unsent = calls.rev().take_while(|one| !matches!(one.kind, CallKind::Send(_)));
+    unsent.find(|one| one.kind == CallKind::Library && !one.frames.is_empty())
 }

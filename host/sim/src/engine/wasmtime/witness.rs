@@ -41,6 +41,6 @@ impl Witness {
         let (stack, registers) = (WasmBacktrace::force_capture(&*caller), pointer.zip(goroutine).map(Into::into));
         let memory = caller.get_export(MEMORY).and_then(Extern::into_memory);
         let memory = memory.map_or(&[][..], |memory| memory.data(&*caller));
-        self.stacks.add(before, kind, (self.unwinder)(&Paused { stack: &stack, memory, registers }));
+        self.stacks.add(before, kind, goroutine, (self.unwinder)(&Paused { stack: &stack, memory, registers }));
     }
 }
