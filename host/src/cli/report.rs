@@ -172,7 +172,7 @@ impl Report<'_> {
         // Of several violations of a property, the map gets the first one.
         let verdicts =
             self.rulings.iter().rev().map(Ruling::verdict).map(|(name, verdict)| (name.to_owned(), json!(verdict)));
-        let tested = if self.header.plan.scenario.has_programs() { Tested::Programs } else { Tested::Guests };
+        let tested = Tested::of(&self.header.plan.scenario);
         let Tally { acknowledged, failed, unknown } = self.tally;
         let whole = json!({
             "ok": conclusion == Conclusion::Pass,

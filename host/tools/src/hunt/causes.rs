@@ -7,6 +7,7 @@
 use crate::released::failures as released;
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
 use raftbox_check::{LINEARIZABILITY, is_step_rule};
+use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::{CauseKey, Failure};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,6 +38,12 @@ pub enum Tested {
 }
 
 impl Tested {
+    /// Returns the kind of a cluster.
+    #[must_use]
+    pub fn of(scenario: &Scenario) -> Self {
+        if scenario.has_programs() { Self::Programs } else { Self::Guests }
+    }
+
     /// Describes a failure. A test has no events with numbers.
     #[must_use]
     pub fn describe(self, failure: &Failure) -> String {

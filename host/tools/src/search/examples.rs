@@ -35,9 +35,8 @@ pub fn to_explain(summary: &Summary, asked: Option<u64>) -> Vec<(u64, &Breach)> 
 
 /// Returns the violations of one run that get an account: the first one of each cause.
 pub fn of_run<'a>(scenario: &Scenario, failures: &'a [Failure]) -> impl Iterator<Item = &'a Breach> + use<'a> {
-    let tested = if scenario.has_programs() { Tested::Programs } else { Tested::Guests };
     let failures = &failures[failures.iter().take_while(|one| one.breach.is_none()).count()..];
-    tested.with_own_causes(failures).filter_map(|failure| failure.breach.as_ref()).take(EXPLAINED_MAX)
+    Tested::of(scenario).with_own_causes(failures).filter_map(|failure| failure.breach.as_ref()).take(EXPLAINED_MAX)
 }
 
 /// Returns the failing walk that is shrunk without being asked for, with its property: the shortest one of the first cause. One bug
