@@ -76,7 +76,8 @@ pub struct Evidence {
     pub(crate) has_programs: bool,
     /// Whether the servers can run different versions.
     pub(crate) has_versions: bool,
-    pub(crate) can_allow_stale_reads: bool,
+    /// That key of the client, if the client can have it.
+    pub(crate) stale_reads: Option<bool>,
     pub(crate) story: Vec<Told>,
     pub(crate) output: Vec<Output>,
     /// The events that the clues of the failure name, each with its fact if it has one, and the machine of each ID in the facts up to there.
@@ -150,7 +151,7 @@ impl Evidence {
             servers,
             has_programs,
             has_versions: !plan.scenario.version_names().is_empty(),
-            can_allow_stale_reads: plan.scenario.can_allow_stale_reads(),
+            stale_reads: plan.scenario.stale_reads(),
             ..Self::default()
         };
         let (mut timeline, mut files) = (Timeline::of(&plan.scenario), Files::new(plan.scenario.disk.stale_cache));

@@ -202,7 +202,7 @@ pub struct FailureAccount {
     /// Says whether a client has seen harm, if the violation is a step inside the cluster.
     #[doc(hidden)]
     pub harm: Option<String>,
-    /// The key with which the file could allow this behaviour.
+    /// Says how `stale_reads` concerns an old value.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     hint: Option<String>,
     /// The faults without which a run has passed, if such runs were tried.
@@ -283,7 +283,7 @@ impl FailureAccount {
             headline: printable(&headline).into_owned(),
             spans,
             samples,
-            hint,
+            hint: hint.map(str::to_owned),
             suspect: suspect.or(server),
             has_programs: evidence.has_programs,
             ..Self::of_lines(breach.clone(), claim(property), lines, None)

@@ -37,10 +37,13 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
     chain.suspect = repeats.last().map(|(node, _)| *node);
     let is_lost = add_loss(chain, &missed, end);
     let is_old = culprit.operation.call == Call::Get && (source.is_some() || culprit.finds().is_none());
-    if is_old && !is_lost && evidence.servers > 1 && evidence.can_allow_stale_reads {
-        chain.hint =
-            Some("if your servers may answer a read with an old value, set `stale_reads = true` in [client]".into());
-    }
+    chain.hint = match evidence.stale_reads.filter(|_| is_old && !is_lost && evidence.servers > 1) {
+        Some(false) => {
+            Some("if your servers may answer a read with an old value, set `stale_reads = true` in [client]")
+        }
+        Some(true) => Some("`stale_reads` allows old values, but in the end no server returned the latest one"),
+        None => None,
+    };
     chain.add(evidence.trail.lines.iter().cloned());
     if !is_lost {
         chain.add(evidence.trigger(culprit).into_iter().chain(repeats.into_iter().map(|(_, line)| line)));

@@ -31,7 +31,7 @@ pub(super) struct Chain<'a> {
     is_wrong_step: bool,
     /// The server whose faults are worth a trial.
     pub(super) suspect: Option<NodeId>,
-    pub(super) hint: Option<String>,
+    pub(super) hint: Option<&'static str>,
     pub(super) lines: Vec<Line>,
     pub(super) spans: Vec<Span>,
     pub(super) samples: Samples,

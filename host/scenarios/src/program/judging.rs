@@ -51,13 +51,11 @@ impl Scenario {
         self.client.as_ref().is_some_and(|client| client.stale_reads)
     }
 
-    /// Whether the file could allow stale reads, and does not.
+    /// Returns `stale_reads`, if the client can have that key.
     #[must_use]
-    pub fn can_allow_stale_reads(&self) -> bool {
-        self.client.as_ref().is_some_and(|client| {
-            let has_registers = client.workload.unwrap_or_default() == Workload::Register;
-            has_registers && matches!(client.protocol, Some(Protocol::Http | Protocol::Redis)) && !client.stale_reads
-        })
+    pub fn stale_reads(&self) -> Option<bool> {
+        let client = self.client.as_ref().filter(|client| client.workload.unwrap_or_default() == Workload::Register)?;
+        matches!(client.protocol, Some(Protocol::Http | Protocol::Redis)).then_some(client.stale_reads)
     }
 
     /// Returns the Raft group of each server. That of `[program]` is "".

@@ -22,6 +22,7 @@ pub(super) fn describe(misfit: &Misfit) -> String {
         (Kind::Form(_), "program.log" | "program.log.built_in") => {
             "log.built_in = \"off\" switches the built-in rules off"
         }
+        (Kind::Form(_), "client.delete") => "delete = \"\" switches deletes off",
         (Kind::Form(_), "step.after") => {
             return "`after` is a number of events; for a time after the previous step, write `then`".into();
         }

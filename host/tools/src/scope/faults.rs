@@ -208,7 +208,7 @@ impl Scope {
                     (Demand::InFew, "no server printed any of its `lines` while it waited; check their text".into())
                 }
                 _ if kind == "rare" && !drawn.is_empty() => {
-                    (Demand::InMany, "no server did anything new while it waited; use a shorter `every`".into())
+                    (Demand::InMany, "no server did anything rare while it waited; use a shorter `every`".into())
                 }
                 (None, Some(why)) if !drawn.is_empty() => {
                     (Demand::InFew, format!("{why}; change that, or remove the fault"))

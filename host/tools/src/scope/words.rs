@@ -56,7 +56,7 @@ impl Scope {
         let left_out =
             self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
         let known = self.of(Topic::Known).map(|(name, Item { count, seed, why, .. })| match seed {
-            None => format!("known: {name} did not occur; if it is mended, remove it from `known`"),
+            None => format!("known: {name} did not occur; remove it if it is fixed, or compare it with the messages of failing seeds"),
             Some(_) if self.runs == 1 => format!("known: {name}: {why}"),
             Some(seed) => format!("known: {name} in {count} of {} seeds, first in seed {seed}: {why}", self.runs),
         });
