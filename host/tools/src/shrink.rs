@@ -312,7 +312,9 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
             self.shorten()?;
             self.reduce_with_other_seeds()?;
         }
-        self.round()
+        self.round()?;
+        // In a run of programs, a step is often needed only for its timing, which has changed.
+        if self.scenario().has_programs() { self.remove_steps(|_, _| false) } else { Ok(()) }
     }
 
     fn scenario(&self) -> &Scenario {
