@@ -104,7 +104,7 @@ impl Generator for Collections {
         value.to_string()
     }
 
-    fn pause(&mut self, is_healed: bool) -> (u64, bool) {
+    fn pause(&mut self, is_healed: bool, _: bool) -> (u64, bool) {
         let haste = if is_healed && self.is_careful { self.lock.haste() } else { 1 };
         (self.chance.within(PAUSE) / haste, false)
     }

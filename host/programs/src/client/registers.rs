@@ -67,8 +67,6 @@ pub(super) struct Registers {
     burst_left: u32,
     /// The number of successes that remain of a rush, if it has rushes.
     rush_left: Option<u64>,
-    /// Whether the last reply was a failure.
-    has_failed: bool,
     /// The number of final steps that have succeeded: a read of each key, a write, a read of it, and a compare-and-set.
     finished: u32,
     tallies: [Tally; 4],
@@ -99,7 +97,6 @@ impl Registers {
             burst_key: 0,
             burst_left: 0,
             rush_left: None,
-            has_failed: false,
             finished: 0,
             tallies: Default::default(),
             impossible: BTreeSet::new(),
@@ -114,8 +111,7 @@ impl Registers {
     }
 
     /// Begins or continues a rush after a reply. Returns the divisor of the next pause.
-    fn haste(&mut self) -> u64 {
-        let has_failed = std::mem::take(&mut self.has_failed);
+    fn haste(&mut self, has_failed: bool) -> u64 {
         let Some(left) = &mut self.rush_left else { return 1 };
         if *left == 0 {
             *left = if self.chance.below(RUSH) == 0 { RUSH } else { 0 };
@@ -183,13 +179,16 @@ impl Generator for Registers {
         format!("{value}{}", "x".repeat(usize::try_from(chance.below(most + 1)).expect("padding is small")))
     }
 
-    fn pause(&mut self, is_healed: bool) -> (u64, bool) {
+    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (u64, bool) {
+        if has_failed {
+            self.burst_left = 0;
+        }
         let starts = self.burst_left == 0 && !is_healed && self.chance.below(BURST_EVERY) == 0;
         if starts {
             (self.burst_key, self.burst_left) = (self.key(), BURST * self.workers);
         }
         let pause = self.chance.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
-        (if is_healed { pause } else { pause / self.haste() }, starts)
+        (if is_healed { pause } else { pause / self.haste(has_failed) }, starts)
     }
 
     fn pause_of_reader(&self, usual: u64) -> u64 {
@@ -198,10 +197,6 @@ impl Generator for Registers {
 
     fn allow_deletes(&mut self) {
         self.has_delete = true;
-    }
-
-    fn calm_down(&mut self) {
-        (self.burst_left, self.has_failed) = (0, true);
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {

@@ -35,7 +35,7 @@ impl Generator for PlainRegisters {
         value.to_string()
     }
 
-    fn pause(&mut self, _: bool) -> (u64, bool) {
+    fn pause(&mut self, _: bool, _: bool) -> (u64, bool) {
         (self.chance.within(PAUSE), false)
     }
 

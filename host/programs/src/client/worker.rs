@@ -170,11 +170,10 @@ impl Client<'_> {
             if now < worker.until {
                 self.readers.refused = Some((worker.server, now));
             }
-            self.workload.calm_down();
             self.disconnect(worker);
             worker.server = self.plan.next_place(worker.server);
         }
-        let (pause, has_burst) = self.workload.pause(self.is_healed());
+        let (pause, has_burst) = self.workload.pause(self.is_healed(), self.readers.is_troubled);
         (worker.task, worker.until) = (Task::Workload, now + pause);
         if self.config.stale_reads && now >= START + self.plan.healed {
             self.audit(worker);

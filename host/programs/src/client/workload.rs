@@ -21,11 +21,8 @@ pub(super) trait Generator: Send {
     /// Returns the text of a value.
     fn text(&self, value: u64) -> String;
 
-    /// Returns the pause of a worker after a reply, and whether all workers start a burst now.
-    fn pause(&mut self, is_healed: bool) -> (u64, bool);
-
-    /// Ends a burst, because a server does not work.
-    fn calm_down(&mut self) {}
+    /// Returns the pause of a worker after a reply, and whether all workers start a burst now. A failure ends a burst.
+    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (u64, bool);
 
     /// Lets it delete keys.
     fn allow_deletes(&mut self) {}
