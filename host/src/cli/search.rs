@@ -132,7 +132,7 @@ impl ClusterSearch<'_> {
         let (summaries, is_aborted) = (std::slice::from_ref(&summary), matches!(ended, Err(Error::Aborted(_))));
         let junit = execution.reports.write_junit(&about.tool, summaries);
 
-        let walk = examples::of_walks(&summary).filter(|_| built.scenario.faults.walk);
+        let walk = examples::of_walks(&built.scenario, &summary);
         let mut accounts = match &shown {
             Some(shown) => shown.accounts.clone(),
             None if walk.is_some() && !self.questions.likelihood => Vec::new(),
@@ -186,7 +186,7 @@ impl ClusterSearch<'_> {
         // The page has the first failing seed, which need not be the shortest run of its cause. A walk's page has the shrunk run.
         if let Some((seed, failures)) = summary.failures.first_key_value()
             && self.paths.html.is_some()
-            && (causes == 0 || !built.scenario.faults.walk || examples::of_walks(summary).is_none())
+            && (causes == 0 || examples::of_walks(&built.scenario, summary).is_none())
             && let Some(breach) = first_breach(failures)
             && accounts.iter().all(|one| (one.seed, one.event) != (*seed, breach.event))
         {

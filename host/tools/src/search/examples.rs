@@ -42,7 +42,10 @@ pub fn of_run<'a>(scenario: &Scenario, failures: &'a [Failure]) -> impl Iterator
 /// Returns the failing walk that is shrunk without being asked for, with its property: the shortest one of the first cause. One bug
 /// breaks many properties, so more would repeat it.
 #[must_use]
-pub fn of_walks(summary: &Summary) -> Option<(u64, &str)> {
+pub fn of_walks<'a>(scenario: &Scenario, summary: &'a Summary) -> Option<(u64, &'a str)> {
+    if !scenario.faults.walk {
+        return None;
+    }
     let mut causes = summary.by_cause().into_iter().map(|cause| (cause.seed, &cause.first));
     let (seed, first) = causes.find(|(_, first)| first.event.is_some() && first.property != DETERMINISM)?;
     (first.event? <= SHRUNK_EVENTS_MAX).then_some((seed, &*first.property))
