@@ -130,6 +130,10 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
         let times = draw.within(Range { low: 3, high: 18 });
         *every = Span((every.0 * times / 6 / 1_000).max(1) * 1_000);
     }
+    // A restart wipes out the bugs that live in memory, so a seed without crashes has none at rare moments either.
+    if gone.contains(&"crash") {
+        gone.push("rare");
+    }
     // A browser runs no programs.
     let is_quiet = !cfg!(target_family = "wasm") && mixed.is_operated() && swarm_operator(mixed, seed);
     for kind in gone.into_iter().filter(|_| !is_quiet) {
@@ -282,6 +286,18 @@ mod tests {
         let busy = impatient.iter().filter(|seed| !quiet.contains(seed)).count();
         assert!((15..35).contains(&impatient.len()) && busy <= 2, "{busy} of {impatient:?}");
         assert_eq!(seeds(&format!("{table}gives_up = false"), gives_up), [0; 0]);
+    }
+
+    #[test]
+    fn a_seed_without_crashes_has_no_rare_ones() {
+        let text = "program.go = '.'\n[faults]\nswarm = true\ncrash = { every = '1s', lasts = '0s' }\nrare = { every = '1s', lasts = '0s' }";
+        let scenario = Scenario::read("a", text, None).unwrap();
+        let has = |seed| {
+            let Faults { crash, rare, .. } = mix(&scenario, seed).faults;
+            (crash.is_some(), rare.is_some())
+        };
+        let mixes = std::collections::BTreeSet::from_iter((0..50).map(has));
+        assert_eq!(mixes, [(false, false), (true, false), (true, true)].into());
     }
 
     #[test]
