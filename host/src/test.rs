@@ -18,6 +18,7 @@ mod judge;
 mod lab;
 mod raft;
 mod runner;
+mod v0_1_4;
 
 pub(crate) use build::{Binary, Language};
 pub(crate) use course::Fewest;

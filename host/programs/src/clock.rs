@@ -12,6 +12,9 @@ pub(crate) const MONOTONIC: u32 = 1;
 pub(crate) const NEVER: u64 = u64::MAX;
 /// The nanoseconds by which [peeks](Clock::peek) can be ahead of the clock.
 const PEEKS: u64 = 256;
+/// Long steps of the clock take at most one of this many parts of the time, after a burst of this many nanoseconds.
+const SHARE: u64 = 4;
+const BURST: u64 = 20_000_000;
 /// The parts of a drift.
 const MILLION: i128 = 1_000_000;
 
@@ -69,6 +72,8 @@ pub(crate) struct Clock {
     pub(crate) has_peeks: bool,
     /// The time of the last peek.
     peek: u64,
+    /// The time at which all long steps so far are paid for.
+    paid: u64,
     steps: Chance,
     sleeps: Chance,
 }
@@ -77,7 +82,7 @@ impl Clock {
     /// Creates the clock of a program that starts now.
     pub(crate) fn new(now: u64, skew: Skew, seed: u64) -> Self {
         let [steps, sleeps] = [Purpose::Clock, Purpose::Sleep].map(|purpose| Chance::new(seed, purpose));
-        Self { now, reads: 0, skew, has_peeks: false, peek: 0, steps, sleeps }
+        Self { now, reads: 0, skew, has_peeks: false, peek: 0, paid: 0, steps, sleeps }
     }
 
     /// Draws the remaining steps with another seed.
@@ -97,11 +102,22 @@ impl Clock {
     }
 
     /// Reads the clock, which moves it by less than `step`.
-    pub(crate) fn read(&mut self, step: u64) -> u64 {
+    fn read(&mut self, step: u64) -> u64 {
         self.reads += 1;
         let least = if self.has_peeks { PEEKS } else { 0 };
         self.now += least + self.steps.below(step.saturating_sub(least));
         assert!(!self.has_peeks || self.now > self.peek, "the clock never shows an earlier time than a peek did");
+        self.now
+    }
+
+    /// Does the same with a `long` step, or with a `short` one if the long ones have had their share of the time.
+    pub(crate) fn read_within_share(&mut self, long: u64, short: u64) -> u64 {
+        let before = self.now;
+        if self.paid > before.saturating_add(BURST * SHARE) {
+            return self.read(short);
+        }
+        let step = self.read(long) - before;
+        self.paid = self.paid.max(before).saturating_add(step.saturating_mul(SHARE));
         self.now
     }
 

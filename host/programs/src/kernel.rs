@@ -77,6 +77,7 @@ pub(crate) struct Kernel {
 
 impl Kernel {
     pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
+        let schedule = if settings.has_schedule_5 { schedule } else { schedule.before_5() };
         Ok(Self {
             clock: Clock::new(START, Skew::default(), seed),
             schedule,
@@ -131,7 +132,7 @@ impl Kernel {
 
     /// Returns the true time after a read of the clock, which moves it.
     pub(crate) fn read_clock(&mut self) -> u64 {
-        self.clock.read(self.schedule.look)
+        self.clock.read_within_share(self.schedule.look, self.schedule.busy_look)
     }
 
     /// Whether the next read of the monotonic clock can show this time.

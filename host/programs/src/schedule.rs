@@ -26,6 +26,9 @@ const MICROSECOND: u64 = 1_000;
 pub struct Schedule {
     /// The most nanoseconds by which a look at the clock moves it.
     pub look: u64,
+    /// The same for a program that looks so often that it would be slower than on a real machine.
+    #[serde(skip)]
+    pub busy_look: u64,
     /// The most nanoseconds by which a sleep lasts longer.
     pub oversleep: u64,
     /// The order of ready goroutines.
@@ -39,7 +42,10 @@ pub struct Schedule {
     /// The most nanoseconds for which a goroutine or thread that never waits is paused at a time.
     #[serde(skip)]
     pub loop_pause: u64,
-    /// The first instructions in such loops that cost no time.
+    /// Whether the program was built for version 4 of the schedule, or an earlier one.
+    #[serde(skip)]
+    pub is_before_5: bool,
+    /// In version 4: the first instructions in loops that cost no time.
     #[serde(skip)]
     pub free_work: u64,
 }
@@ -51,11 +57,13 @@ impl Schedule {
     /// The usual schedule.
     pub const USUAL: Self = Self {
         look: LOOK,
+        busy_look: LOOK,
         oversleep: 0,
         order: Order::Queue,
         interrupt: Strategy::None,
         late: 0,
         loop_pause: 10_000 * MICROSECOND,
+        is_before_5: false,
         free_work: 0,
     };
 
@@ -84,13 +92,19 @@ impl Schedule {
         let time = |span: Option<Span>, drawn: u64| span.map_or(drawn, |span| span.0.saturating_mul(MICROSECOND));
         Self {
             look: time(fixed.look, self.look),
+            busy_look: time(fixed.look, self.busy_look),
             oversleep: time(fixed.oversleep, self.oversleep),
             late: time(fixed.late, self.late),
             loop_pause: time(fixed.loop_pause, self.loop_pause),
-            free_work: self.free_work,
             order: fixed.order.unwrap_or(self.order),
             interrupt: if let Some(Choice::Drawn(strategy)) = fixed.interrupt { strategy } else { self.interrupt },
+            ..self
         }
+    }
+
+    /// Removes the parts that version 5 has added.
+    pub(crate) fn before_5(self) -> Self {
+        Self { busy_look: self.look, is_before_5: true, ..self }
     }
 }
 

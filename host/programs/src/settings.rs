@@ -35,6 +35,9 @@ pub struct Settings {
     /// The version of the machine. A run file stores it once for all programs.
     #[serde(skip)]
     pub version: Version,
+    /// Whether the program runs on version 5 of the schedule. Earlier run files and packs lack this key.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_schedule_5: bool,
     /// Whether the facts of its Raft nodes are dropped, and its lines with `@raft` stay lines.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ignores_facts: bool,
@@ -109,6 +112,7 @@ impl Settings {
             host_name: "localhost".into(),
             is_released_0_1_1: false,
             version: Version::CURRENT,
+            has_schedule_5: true,
             ignores_facts: false,
             work: WORK_MAX,
             timeout: TIMEOUT,

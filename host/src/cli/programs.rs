@@ -90,7 +90,7 @@ pub(super) struct Options {
     late: Option<Span>,
     /// Longest pause of a goroutine or thread in a loop that never waits; 0s switches these pauses off
     ///
-    /// Without this flag, pauses last up to 10ms, and a test that fails after them runs again almost without them.
+    /// Without this flag, pauses last up to 10ms.
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     loop_pause: Option<Span>,
     /// Order in which ready goroutines or threads run [default: from the seed]

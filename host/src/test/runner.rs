@@ -3,9 +3,9 @@
 use super::build::{Binary, Language};
 use super::count::{self, GoCounter};
 use super::go::{self, Start};
-use super::judge::{self, ByOutput, Failed, Judge, PROGRAM, ended};
+use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
 use super::lab::{self, Lab, Steps};
-use super::raft;
+use super::{raft, v0_1_4};
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
 use crate::inputs::Disks;
@@ -14,7 +14,7 @@ use raftbox_check::{OWN_PROPERTIES, assertions};
 use raftbox_course::{Names, Report};
 use raftbox_event::trace::Digest;
 use raftbox_programs::interrupt::{Choice, Plan, Step};
-use raftbox_programs::{Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::sha256;
 use raftbox_scenario::schedule::Overrides;
@@ -260,10 +260,18 @@ impl Runner {
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |judge: &J, settings: &Settings| {
             let program = self.optimized.get().unwrap_or(&self.program);
-            let run = match self.scheduling.fixed.loop_pause {
-                Some(_) => judge.run(program, settings, seed, schedule),
-                None => judge::run_fairly(judge, program, settings, seed, schedule),
+            let mut run = if settings.has_schedule_5 || self.scheduling.fixed.loop_pause.is_some() {
+                judge.run(program, settings, seed, schedule)
+            } else {
+                v0_1_4::run_fairly(judge, program, settings, seed, schedule)
             };
+            // A test that passes may work as much as it likes.
+            if let Ok((run, _)) = &mut run
+                && run.ending == Ending::Exit(0)
+                && settings.has_schedule_5
+            {
+                run.loops.clear();
+            }
             // An empty piece tells the listener that an instance has ended.
             settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
             run

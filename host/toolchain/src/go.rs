@@ -98,7 +98,7 @@ pub struct Toolchain {
 }
 
 /// The newest version of the schedule.
-pub const SCHEDULE: u8 = 4;
+pub const SCHEDULE: u8 = 5;
 
 /// The systems for which Go can list files: that of the tests, and the one that they see.
 const WASI: [&str; 2] = ["wasip1", "wasm"];
@@ -360,6 +360,7 @@ impl Layout {
         let zones = (ZONES.to_owned(), self.root.join("lib/time/zoneinfo.zip"));
         // The test has a timeout of its own, which prints the stacks.
         let mut settings = Settings { timeout: u64::MAX, work: WORK_MAX, ..Settings::new(format!("{name}.test")) };
+        settings.has_schedule_5 = flags.has_schedule_5();
         settings.args.extend(flags.test.iter().cloned());
         settings.mounts = vec![(text(&self.module), self.module.clone()), zones];
         settings.mounts.extend(self.workspace.iter().map(|path| (text(path), path.clone())));

@@ -14,13 +14,12 @@ pub(crate) fn is_used_by(module: &[u8]) -> bool {
 }
 
 /// Returns the pause after a round.
-pub(super) fn pause(caller: &mut Caller<'_>, until_timer: u64, reads_clock: bool) -> wasmtime::Result<Pause> {
+pub(super) fn pause(caller: &mut Caller<'_>, round: Round) -> wasmtime::Result<Pause> {
     let unused = caller.get_fuel()?;
     let Process { kernel, loops, work, .. } = caller.data_mut();
     // In a cluster, a message can arrive at any time.
-    let until_event = if kernel.machine.is_some() { 0 } else { until_timer };
-    let round = Round { now: kernel.clock.now, work: work.lap(unused), until_event, reads_clock };
-    Ok(loops.pause(round, kernel.schedule()))
+    let until_event = if kernel.machine.is_some() { 0 } else { round.until_event };
+    Ok(loops.pause(Round { until_event, ..round }, work.lap(unused), kernel.clock.now, kernel.schedule()))
 }
 
 /// Begins the next round after a pause.
@@ -34,8 +33,9 @@ pub(super) fn resume(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
 
 /// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(RAFTBOX, "loop_round", |mut caller: Caller<'_>, until_timer: u64, reads_clock: u32| {
-        let Pause { nanos, wants_place } = pause(&mut caller, until_timer, reads_clock != 0)?;
+    linker.func_wrap(RAFTBOX, "loop_round", |mut caller: Caller<'_>, until_event: u64, reads_clock: u32| {
+        let round = Round { is_slice: false, until_event, reads_clock: reads_clock != 0 };
+        let Pause { nanos, wants_place } = pause(&mut caller, round)?;
         let process = caller.data_mut();
         let warned = process.loops.take_place().map_or(Ok(()), |place| process.kernel.warn_of_loop(place));
         if wants_place {

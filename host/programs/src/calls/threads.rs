@@ -11,13 +11,14 @@ use crate::process::Process;
 use crate::process::fibers;
 use crate::rewrite::places::AFTER;
 use crate::schedule::interrupt::{Decision, Point, RETURN};
-use crate::schedule::loops::{Pause, place};
+use crate::schedule::loops::{Pause, Round, place};
 use crate::schedule::threads::WaitFor;
 use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
 
 /// The nanoseconds that a slice of time takes, if a thread has not waited during it. So a loop that polls a value ends.
-const SLICE: u64 = 1_000_000;
+const SLICE: u64 = 200_000;
+const SLICE_BEFORE_5: u64 = 1_000_000;
 
 /// Chooses the next thread. If all wait, time passes, or other programs run.
 async fn choose(caller: &mut Caller<'_>) -> Result<Answer> {
@@ -89,17 +90,18 @@ async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
     finish(answer, caller.data_mut())
 }
 
-/// Ends a [round](crate::schedule::loops) of the running thread. It stands still for at least the time `least`.
-async fn end_round(caller: &mut Caller<'_>, least: u64) -> Result<()> {
+/// Ends a [round](crate::schedule::loops) of the running thread.
+async fn end_round(caller: &mut Caller<'_>, is_slice: bool) -> Result<()> {
     let process = caller.data_mut();
-    let (alarm, mut time) = (process.threads.own_alarm(), least);
-    // Without an alarm, a test that pauses would only get older.
+    let (alarm, is_before_5) = (process.threads.own_alarm(), process.kernel.schedule().is_before_5);
+    let slice = if is_before_5 { SLICE_BEFORE_5 } else { SLICE };
+    let mut time = if is_slice { slice } else { 0 };
     if process.threads.count_round()
         && process.kernel.has(Addition::LoopPauses)
-        && (alarm != NEVER || process.kernel.machine.is_some())
+        && (!is_before_5 || alarm != NEVER || process.kernel.machine.is_some())
     {
-        let until_alarm = alarm.saturating_sub(process.kernel.clock.now);
-        let Pause { nanos, wants_place } = loops::pause(caller, until_alarm, false)?;
+        let until_event = alarm.saturating_sub(process.kernel.clock.now);
+        let Pause { nanos, wants_place } = loops::pause(caller, Round { is_slice, until_event, reads_clock: false })?;
         if wants_place {
             let (stack, process) = (WasmBacktrace::force_capture(&*caller), caller.data_mut());
             let lines = process.threads.places.iter().flat_map(|places| places.lines(&stack));
@@ -162,7 +164,7 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
             let answer = block(&mut caller, WaitFor::Futex(address), until).await?;
             finish(answer, caller.data_mut())?;
             let is_timed_out = caller.data_mut().threads.own().is_timed_out;
-            end_round(&mut caller, 0).await.map(|()| u32::from(is_timed_out))
+            end_round(&mut caller, false).await.map(|()| u32::from(is_timed_out))
         })
     })?;
     linker.func_wrap_async(RAFTBOX, "interrupted", |mut caller: Caller<'_>, (): ()| {
@@ -170,7 +172,7 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
     })?;
     linker.func_wrap_async(RAFTBOX, "slice", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
-            if caller.data_mut().threads.own().end_slice() { end_round(&mut caller, SLICE).await } else { Ok(()) }
+            if caller.data_mut().threads.own().end_slice() { end_round(&mut caller, true).await } else { Ok(()) }
         })
     })?;
     linker.func_wrap_async(WASI, "sched_yield", |mut caller: Caller<'_>, (): ()| {

@@ -1,30 +1,21 @@
 //! Pauses for the goroutines and threads of a program that never waits, so that its time moves on.
 //!
-//! Other work takes no time. But the instructions between the *rounds* of a loop cost some, and the process owes that time until it
-//! has passed. Beyond a limit, the loop pauses for the rest of the debt. So the pauses grow until they fit the work, and other
-//! goroutines go on meanwhile. `host/toolchain/go/loops.go` defines the rounds of Go. Those of a thread are its slices of time,
-//! and its waits for a futex.
+//! Each instruction between the *rounds* of a loop costs a nanosecond, and the process owes that time until it has passed. Beyond
+//! [`FREE`], the loop pauses for the rest of the debt, and other goroutines go on meanwhile. `host/toolchain/go/loops.go` defines the
+//! rounds of Go. Those of a thread are its slices of time, and its waits for a futex.
+
+mod v0_1_4;
 
 use super::Schedule;
 use crate::unwind::go::is_standard;
 
-/// The nanoseconds that [`PER`] instructions cost if the loop probably waits for the time to pass. That is about 30 times their real time.
-const COST: u64 = 32;
-/// The same for other loops. A long calculation must not run into a distant timeout, so this is about their real time.
-const COST_OF_CALCULATION: u64 = 1;
-const PER: u64 = 4;
-/// A loop probably waits for a timer that is due within this time.
-const SOON: u64 = 2_000_000_000;
-/// So does one that reads the clock after fewer instructions.
-const TIGHT: u64 = 10_000;
-/// So does one that has run this many instructions, if it reads the clock or a timer is due within this time. That never holds in a
-/// run with free work.
-const LONG: u64 = 300_000_000;
-const LATER: u64 = 60_000_000_000;
 /// The debt that has no consequence, in nanoseconds.
-const FREE: u64 = 300_000_000;
-/// The most instructions that count for one round. Those of a single long call are no loop.
-const ROUND_MAX: u64 = 4_000_000;
+const FREE: u64 = 4_000_000_000;
+/// The most nanoseconds that a round costs. A longer one is a calculation, such as a cipher, for which a real processor needs far fewer
+/// instructions than WebAssembly.
+const ROUND_MAX: u64 = 100_000;
+/// The same for a thread's slice of time, which has thousands of atomic operations.
+const SLICE_MAX: u64 = 4_000_000;
 /// The fewest instructions between two pauses. So an event loop can handle several events.
 const QUANTUM: u64 = 300_000;
 /// The most calls in the place of a loop, and the most that they are chosen from.
@@ -34,19 +25,26 @@ const CALLS_MAX: usize = 32;
 /// A round of a loop.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Round {
-    pub(crate) now: u64,
-    /// The instructions since the last round, or 0 after a wait.
-    pub(crate) work: u64,
-    /// The time until something can happen without the loop.
+    pub(crate) is_slice: bool,
+    /// For schedule 4: the time until something can happen without the loop, and whether it reads the clock.
     pub(crate) until_event: u64,
     pub(crate) reads_clock: bool,
+}
+
+/// The time that a round adds to the debt.
+struct Cost {
+    nanos: u64,
+    /// The debt that has no consequence.
+    free: u64,
+    /// Whether users learn of a pause.
+    is_reported: bool,
 }
 
 /// The consequence of a round.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pause {
     pub(crate) nanos: u64,
-    /// Whether users must learn the place of the loop. That holds once, and never for a calculation.
+    /// Whether users must learn the place of the loop. That holds once.
     pub(crate) wants_place: bool,
 }
 
@@ -68,9 +66,9 @@ pub(crate) struct Loops {
     /// The time that it owes, and when it did.
     debt: u64,
     at: u64,
-    /// The instructions since the last pause, and those of all rounds.
+    /// The instructions since the last pause.
     work: u64,
-    all_work: u64,
+    guess: v0_1_4::Guess,
     /// The lines of the first paused goroutine, while it describes them.
     calls: Option<Vec<String>>,
     /// Its outermost function, which stands for the lines if all are in Go's library.
@@ -79,20 +77,20 @@ pub(crate) struct Loops {
 }
 
 impl Loops {
-    /// Returns the pause after a round.
-    pub(crate) fn pause(&mut self, Round { now, work, until_event, reads_clock }: Round, schedule: &Schedule) -> Pause {
-        self.all_work += work;
-        if self.all_work < schedule.free_work {
-            return Pause { nanos: 0, wants_place: false };
-        }
-        let is_long = self.all_work > LONG && schedule.free_work == 0;
-        let (soon, tight) = if is_long { (LATER, u64::MAX) } else { (SOON, TIGHT) };
-        let cost = if until_event <= soon || reads_clock && work < tight { COST } else { COST_OF_CALCULATION };
+    /// Returns the pause after a round with `work` instructions.
+    pub(crate) fn pause(&mut self, round: Round, work: u64, now: u64, schedule: &Schedule) -> Pause {
+        let cost = if schedule.is_before_5 {
+            self.guess.cost(round, work, schedule.free_work)
+        } else {
+            let nanos = work.min(if round.is_slice { SLICE_MAX } else { ROUND_MAX });
+            Some(Cost { nanos, free: FREE, is_reported: true })
+        };
+        let Some(cost) = cost else { return Pause { nanos: 0, wants_place: false } };
         let rest = self.debt.saturating_sub(now - self.at);
-        (self.debt, self.at) = ((rest + work.min(ROUND_MAX) * cost / PER).min(2 * FREE), now);
+        (self.debt, self.at) = ((rest + cost.nanos).min(2 * cost.free), now);
         self.work += work;
-        let nanos = if self.work < QUANTUM { 0 } else { self.debt.saturating_sub(FREE).min(schedule.loop_pause) };
-        Pause { nanos, wants_place: nanos > 0 && cost == COST && !std::mem::replace(&mut self.is_named, true) }
+        let nanos = if self.work < QUANTUM { 0 } else { self.debt.saturating_sub(cost.free).min(schedule.loop_pause) };
+        Pause { nanos, wants_place: nanos > 0 && cost.is_reported && !std::mem::replace(&mut self.is_named, true) }
     }
 
     /// A pause begins or ends.
@@ -130,25 +128,27 @@ impl Loops {
 mod tests {
     use super::*;
 
-    const LONGEST: u64 = Schedule::USUAL.loop_pause;
-
-    /// Returns the pauses of a loop with this many instructions in all, and in each round.
-    fn pauses(all: u64, work: u64, until_event: u64, reads_clock: bool) -> Vec<u64> {
+    /// Returns the milliseconds of the pauses of a loop with these millions of instructions, `work` in each round, and a timer in some seconds.
+    fn paused(schedule: Schedule, millions: u64, work: u64, timer: u64, reads_clock: bool) -> u64 {
         let (mut loops, mut now) = (Loops::default(), 0);
-        let round = |_| {
-            let pause = loops.pause(Round { now, work, until_event, reads_clock }, &Schedule::USUAL).nanos;
-            now += pause;
-            (pause > 0).then(|| loops.start_anew()).map(|()| pause)
-        };
-        (0..all / work).filter_map(round).collect()
+        let round = Round { is_slice: false, until_event: timer * 1_000_000_000, reads_clock };
+        for _ in 0..millions * 1_000_000 / work {
+            let pause = loops.pause(round, work, now, &schedule).nanos;
+            assert!(pause <= schedule.loop_pause);
+            if pause > 0 {
+                now += pause;
+                loops.start_anew();
+            }
+        }
+        now.div_ceil(1_000_000)
     }
 
     #[test]
-    fn pauses_grow_until_they_pay_for_the_work() {
-        let all = pauses(200_000_000, 10_000, SOON, false);
-        assert!(all[0] < all[1] && all.iter().all(|pause| *pause <= LONGEST), "{all:?}");
-        assert!(all.iter().sum::<u64>().abs_diff(200_000_000 * COST / PER - FREE) < LONGEST);
-        assert!(pauses(200_000_000, ROUND_MAX, SOON, false).ends_with(&[LONGEST]));
+    fn work_beyond_four_seconds_costs_its_time_whatever_the_timers_are() {
+        for timer in [0, 600] {
+            let of = |millions, work| paused(Schedule::USUAL, millions, work, timer, true);
+            assert_eq!([of(4_000, 10_000), of(6_000, 10_000), of(50_000, 1_000_000)], [0, 2_000, 1_000]);
+        }
     }
 
     #[test]
@@ -170,12 +170,13 @@ mod tests {
     }
 
     #[test]
-    fn short_loops_and_calculations_have_no_pause() {
-        assert_eq!(pauses(30_000_000, 10_000, 0, true), [0_u64; 0]);
-        assert_eq!(pauses(1_000_000_000, TIGHT, LATER + 1, false), [0_u64; 0]);
-        assert_eq!(pauses(LONG, TIGHT, SOON + 1, true), [0_u64; 0]);
-        assert_ne!(pauses(2 * LONG, TIGHT, LATER, false), [0_u64; 0], "this loop probably waits");
-        assert_eq!(pauses(1_000_000_000, 200_000_000, 0, false), [0_u64; 0], "five long calls are no loop");
-        assert_ne!(pauses(100_000_000, 1_000, u64::MAX, true), [0_u64; 0], "this loop watches the clock");
+    fn schedule_4_guesses_whether_a_loop_waits() {
+        let of =
+            |millions, work, timer, reads_clock| paused(Schedule::USUAL.before_5(), millions, work, timer, reads_clock);
+        assert!(of(200, 10_000, 2, false).abs_diff(1_300) < 10);
+        assert_eq!([of(30, 10_000, 0, true), of(1_000, 10_000, 61, false), of(300, 10_000, 3, true)], [0; 3]);
+        assert_ne!(of(600, 10_000, 60, false), 0, "this loop probably waits");
+        assert_eq!(of(1_000, 200_000_000, 0, false), 0, "five long calls are no loop");
+        assert_ne!(of(100, 1_000, 600, true), 0, "this loop watches the clock");
     }
 }

@@ -139,6 +139,12 @@ impl Flags {
         self.schedule.is_none_or(|version| version > 3)
     }
 
+    /// Whether the program gets the times and the choices of schedule 5. In a cluster, the version chooses only the library.
+    #[must_use]
+    pub fn has_schedule_5(&self) -> bool {
+        self.is_for_cluster || self.schedule.is_none_or(|version| version > 4)
+    }
+
     /// Splits the arguments of `go test`.
     ///
     /// # Errors

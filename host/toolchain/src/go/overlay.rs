@@ -1,7 +1,7 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
 use super::edits::{
-    self, COPIES, GOB, LIBRARY, LOOPS, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, STEADY, SYSTEM, WATCH, ZONES,
+    self, COPIES, GOB, LIBRARY, LOOPS, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, SLICE, STEADY, SYSTEM, WATCH, ZONES,
 };
 use super::flags::Flags;
 use super::{SCHEDULE, linux_library};
@@ -38,6 +38,7 @@ pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay
         (STEADY, schedule > 2),
         (WATCH, schedule > 2),
         (LOOPS, schedule > 3 || flags.is_for_cluster),
+        (SLICE, flags.has_schedule_5()),
         (GOB, schedule > 2),
         (OS, schedule > 3),
         // Earlier versions of Go have other files for that.

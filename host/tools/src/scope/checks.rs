@@ -82,7 +82,7 @@ impl Scope {
     /// Adds the warning about a loop that never waits. `switch` has the flags that end its pauses.
     pub fn add_loop(&mut self, place: &str, switch: &str) {
         let why = format_args!(
-            "the loop at {} lets no time pass, so raftbox pauses it; let it or its caller sleep. {switch} turns the pauses off, but then a loop that waits may never end",
+            "the loop at {} keeps the processor busy, so raftbox pauses it for the time of its work. {switch} turns the pauses off, but then a loop that waits may never end",
             printable(place)
         );
         self.add(Topic::Loop, place, Item::counted(0).or_else(Demand::Warning, why));
