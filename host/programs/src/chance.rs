@@ -1,5 +1,7 @@
 //! The random numbers of a run. Each purpose has a stream of its own, so that switching one off changes no other.
 
+pub(crate) mod unusual;
+
 use raftbox_event::draw::mix;
 use rand_core::Rng as _;
 use rand_pcg::Pcg64Mcg;
@@ -39,6 +41,8 @@ pub(crate) enum Purpose {
     Etcd = 15,
     /// Its readers.
     Readers = 16,
+    /// The variations.
+    Unusual = 17,
 }
 
 /// A stream of random numbers.

@@ -23,6 +23,7 @@ mod sharing;
 pub use failpoints::has_failpoints;
 pub use monitor::Monitor;
 
+use crate::chance::unusual::Unusual;
 use crate::clock::{Clock, NEVER, START, Skew, WALL};
 use crate::corrections::{Addition, Version};
 use crate::ending::Ending;
@@ -47,6 +48,7 @@ const YIELD: u64 = 20_000;
 pub(crate) struct Kernel {
     pub(crate) clock: Clock,
     schedule: Schedule,
+    pub(crate) unusual: Unusual,
     pub(crate) interrupter: Interrupter,
     /// The time of the next draw of each failpoint.
     cooldowns: BTreeMap<u32, u64>,
@@ -78,9 +80,12 @@ pub(crate) struct Kernel {
 impl Kernel {
     pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
         let schedule = if settings.has_schedule_5 { schedule } else { schedule.before_5() };
+        let (unusual, mut loopback) = (Unusual::new(seed, schedule.vary), Stack::new(LOCALHOST, 1));
+        (loopback.tcp.freed.unusual, loopback.udp.freed.unusual) = (unusual.clone(), unusual.clone());
         Ok(Self {
             clock: Clock::new(START, Skew::default(), seed),
             schedule,
+            unusual,
             interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, schedule.late, seed),
             cooldowns: BTreeMap::new(),
             files: settings.files()?,
@@ -91,7 +96,7 @@ impl Kernel {
             family: Family::new(),
             executables: executables::Executables::default(),
             machine: None,
-            loopback: Stack::new(LOCALHOST, 1),
+            loopback,
             shared_sockets: sharing::Sockets::default(),
             monitor: None,
             deadline: START.saturating_add(settings.timeout),

@@ -1,5 +1,6 @@
 //! The sockets of a machine, as the calls of a program use them. A program without a cluster reaches only its own machine.
 
+mod freed;
 mod ip;
 pub(crate) mod sockets;
 pub(crate) mod tcp;

@@ -13,7 +13,7 @@ pub(crate) mod work;
 use crate::chance::{Chance, Purpose};
 use raftbox_event::units::Span;
 pub use raftbox_scenario::schedule::Order;
-use raftbox_scenario::schedule::{Choice, Overrides, Strategy};
+use raftbox_scenario::schedule::{Choice, Overrides, Strategy, Variation, Variations};
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
@@ -42,6 +42,9 @@ pub struct Schedule {
     /// The most nanoseconds for which a goroutine or thread that never waits is paused at a time.
     #[serde(skip)]
     pub loop_pause: u64,
+    /// The unusual choices.
+    #[serde(skip)]
+    pub vary: Variations,
     /// Whether the program was built for version 4 of the schedule, or an earlier one.
     #[serde(skip)]
     pub is_before_5: bool,
@@ -63,6 +66,7 @@ impl Schedule {
         interrupt: Strategy::None,
         late: 0,
         loop_pause: 10_000 * MICROSECOND,
+        vary: Variations::NONE,
         is_before_5: false,
         free_work: 0,
     };
@@ -83,7 +87,8 @@ impl Schedule {
         let oversleep = one_of(&[0, 50 * MICROSECOND, 1_000 * MICROSECOND]);
         let order = if one_of(&[0, 1, 2, 3]) == 0 { Order::Queue } else { Order::Shuffled };
         let late = one_of(&[0, 0, 20_000 * MICROSECOND]);
-        Self { look, oversleep, order, interrupt: Strategy::of(seed), late, ..Self::USUAL }
+        let vary = Variation::ALL.into_iter().filter(|_| one_of(&[0, 1, 2]) == 0).collect();
+        Self { look, oversleep, order, interrupt: Strategy::of(seed), late, vary, ..Self::USUAL }
     }
 
     /// Replaces the parts that a user has fixed. A list of points is no strategy: the settings of the run have it.
@@ -96,6 +101,7 @@ impl Schedule {
             oversleep: time(fixed.oversleep, self.oversleep),
             late: time(fixed.late, self.late),
             loop_pause: time(fixed.loop_pause, self.loop_pause),
+            vary: fixed.vary.unwrap_or(self.vary),
             order: fixed.order.unwrap_or(self.order),
             interrupt: if let Some(Choice::Drawn(strategy)) = fixed.interrupt { strategy } else { self.interrupt },
             ..self
@@ -104,7 +110,7 @@ impl Schedule {
 
     /// Removes the parts that version 5 has added.
     pub(crate) fn before_5(self) -> Self {
-        Self { busy_look: self.look, is_before_5: true, ..self }
+        Self { busy_look: self.look, vary: Variations::NONE, is_before_5: true, ..self }
     }
 }
 

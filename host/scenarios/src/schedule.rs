@@ -1,8 +1,10 @@
 //! The parts of a program's schedule that a user fixes, with flags or in `[node]`. Each seed draws the other parts.
 
 mod strategy;
+mod variations;
 
 pub use strategy::{Choice, PointId, SITES_EVERY, Strategy};
+pub use variations::{Variation, Variations};
 
 use crate::keyword::keywords;
 use crate::mistake::{Checked, wrong};
@@ -11,7 +13,7 @@ use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
 
 /// The names of the parts, as settings and as flags.
-pub(crate) const KEYS: [&str; 6] = ["interrupt", "late", "look", "loop_pause", "order", "oversleep"];
+pub(crate) const KEYS: [&str; 7] = ["interrupt", "late", "look", "loop_pause", "order", "oversleep", "vary"];
 
 keywords! {
     /// The order in which ready goroutines run.
@@ -39,6 +41,9 @@ pub struct Overrides {
     pub order: Option<Order>,
     /// The interruptions.
     pub interrupt: Option<Choice>,
+    /// The unusual choices.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub vary: Option<Variations>,
 }
 
 impl Overrides {
@@ -56,6 +61,7 @@ impl Overrides {
             ("loop_pause", pause),
             ("order", order),
             ("interrupt", interrupt),
+            ("vary", self.vary.as_ref().map(Variations::to_string)),
         ];
         all.into_iter().filter_map(|(name, value)| Some((name, value?))).collect()
     }
@@ -74,6 +80,7 @@ impl Overrides {
             "oversleep" => self.oversleep = Some(time()?),
             "late" => self.late = Some(time()?),
             "loop_pause" => self.loop_pause = Some(time()?),
+            "vary" => self.vary = Some(value.parse()?),
             "order" => self.order = Some(value.parse()?),
             "interrupt" if let Ok(drawn @ Choice::Drawn(_)) = value.parse() => self.interrupt = Some(drawn),
             "interrupt" => {
@@ -125,12 +132,11 @@ mod tests {
 
     #[test]
     fn each_part_is_read() {
-        let keys =
-            "node = { look = 7, oversleep = '1ms', late = '2s', loop_pause = 0, order = 'queue', interrupt = '1/5' }";
+        let keys = "node = { look = 7, oversleep = '1ms', late = '2s', loop_pause = 0, order = 'queue', interrupt = '1/5', vary = 'ports, listings' }";
         let parts = read(keys).unwrap().schedule().settings().into_iter().map(|(key, value)| format!("{key}={value}"));
         assert_eq!(
             Vec::from_iter(parts).join(" "),
-            "look=7us oversleep=1ms late=2s loop_pause=0s order=queue interrupt=1/5"
+            "look=7us oversleep=1ms late=2s loop_pause=0s order=queue interrupt=1/5 vary=listings,ports"
         );
     }
 
@@ -139,6 +145,7 @@ mod tests {
         for (keys, why) in [
             ("node.order = 'random'", "available: queue, shuffled"),
             ("draw.order = ['queue', 'Shuffled']", "there is no order \"Shuffled\""),
+            ("node.vary = 'port'", "available: listings, ports"),
             ("node.look = 'slow'", "expected a time"),
             ("node.late = true", "expected a time"),
             ("draw.oversleep = ['1 month']", "expected a time"),

@@ -17,7 +17,7 @@ use raftbox_event::units::{Span, seconds};
 use raftbox_event::{Micros, printable};
 use raftbox_programs::interrupt::Choice;
 use raftbox_programs::{Ending, Order, Outcome as Run};
-use raftbox_scenario::schedule::Overrides;
+use raftbox_scenario::schedule::{Overrides, Variations};
 use raftbox_toolchain::census::{Census, LeftOut};
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::{DETERMINISM, Outcome};
@@ -99,6 +99,9 @@ pub(super) struct Options {
     /// Where goroutines or threads are interrupted: none, a rate such as 1/5, priorities, sites or pairs [default: from the seed]
     #[arg(long, value_name = "HOW", help_heading = "Schedule")]
     pub(super) interrupt: Option<Choice>,
+    /// Unusual choices to make: none, or a list of listings, ports, wakeups and weak-cas [default: from the seed]
+    #[arg(long, value_name = "KINDS", help_heading = "Schedule")]
+    vary: Option<Variations>,
 
     /// Save the files that the first failing seed wrote, in a new folder below this one
     #[arg(long, value_name = "FOLDER", value_hint = ValueHint::DirPath, help_heading = "Files to write")]
@@ -136,6 +139,7 @@ impl Options {
                 loop_pause: self.loop_pause,
                 order,
                 interrupt: self.interrupt.clone(),
+                vary: self.vary,
             },
             steps: None,
             is_strict: self.strict_raft,

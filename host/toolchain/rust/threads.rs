@@ -7,6 +7,9 @@ use std::ffi::{CStr, c_char};
 
 /// The most locks that a thread is known to hold at a time.
 const HELD_MAX: usize = 29;
+/// The numbers of two variations.
+const WAKEUPS: u32 = 2;
+const WEAK_CAS: u32 = 3;
 
 #[link(wasm_import_module = "raftbox")]
 unsafe extern "C" {
@@ -14,6 +17,7 @@ unsafe extern "C" {
     safe fn futex_wake(address: *const u32, most: u32) -> u32;
     safe fn thread_point(object: u32, site: u32) -> u32;
     safe fn interrupted();
+    safe fn is_unusual(variation: u32) -> u32;
     safe fn slice();
     safe fn leave();
     safe fn overflow();
@@ -105,6 +109,16 @@ extern "C" fn raftbox_point(object: u32, site: u32) {
     if thread_point(object, site) != 0 {
         interrupted();
     }
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn raftbox_wakes_spuriously() -> bool {
+    is_unusual(WAKEUPS) != 0
+}
+
+#[unsafe(no_mangle)]
+extern "C" fn raftbox_weak_cas_fails() -> bool {
+    is_unusual(WEAK_CAS) != 0
 }
 
 #[unsafe(no_mangle)]

@@ -453,6 +453,7 @@ pub(super) fn fd_readdir(
     let open = process.descriptors.open(fd)?;
     if cookie == 0 {
         open.names = process.kernel.files.names(open.inode)?;
+        process.kernel.unusual.shuffle(&mut open.names);
     }
     let names = std::mem::take(&mut open.names);
     let mut bytes = Vec::new();

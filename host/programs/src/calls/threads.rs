@@ -13,6 +13,7 @@ use crate::rewrite::places::AFTER;
 use crate::schedule::interrupt::{Decision, Point, RETURN};
 use crate::schedule::loops::{Pause, Round, place};
 use crate::schedule::threads::WaitFor;
+use raftbox_scenario::schedule::Variation;
 use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
 
@@ -219,6 +220,10 @@ pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap(RAFTBOX, "thread_point", |mut caller: Caller<'_>, object: u32, site: u32| {
         record_stack(&mut caller, CallKind::Library);
         u32::from(point(&mut caller, object, site) == Some(true))
+    })?;
+    linker.func_wrap(RAFTBOX, "is_unusual", |mut caller: Caller<'_>, number: u32| {
+        let kind = Variation::ALL.get(number as usize);
+        u32::from(kind.is_some_and(|kind| caller.data_mut().kernel.unusual.happens(*kind)))
     })?;
     linker.func_wrap(RAFTBOX, "overflow", |mut caller: Caller<'_>| {
         let (stack, threads) = (WasmBacktrace::force_capture(&caller), &caller.data().threads);

@@ -119,6 +119,7 @@ pub(crate) struct Sockets {
     boot: u32,
     next_id: u32,
     next_port: u16,
+    pub(crate) freed: super::freed::FreedPorts,
     /// The options of a new socket.
     defaults: Options,
     listeners: BTreeMap<SocketId, Listener>,
@@ -152,6 +153,7 @@ impl Sockets {
             boot,
             next_id: 0,
             next_port: 0,
+            freed: Default::default(),
             defaults: Options::default(),
             listeners: BTreeMap::new(),
             listening: BTreeMap::new(),
@@ -320,6 +322,7 @@ impl Sockets {
     pub(crate) fn close(&mut self, socket: SocketId, now: u64) {
         if let Some(listener) = self.listeners.remove(&socket) {
             self.listening.remove(&listener.at);
+            self.freed.add(listener.at.port);
             self.changed.remove(&socket);
             let is_opening =
                 |entry: &Entry| entry.listener == Some(socket) && entry.connection.stage == Stage::Answering;

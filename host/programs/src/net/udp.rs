@@ -39,6 +39,7 @@ struct Socket {
 pub(crate) struct Udp {
     own: Ip,
     opened: u32,
+    pub(crate) freed: super::freed::FreedPorts,
     sockets: BTreeMap<SocketId, Socket>,
     outbox: Vec<(Ip, Vec<u8>)>,
 }
@@ -79,7 +80,10 @@ impl Udp {
         }
         let is_free = |port: &u16| !self.sockets.values().any(|one| one.at.port == *port && overlap(one.at.ip, at.ip));
         let port = match at.port {
-            0 => FREE.skip(self.opened as usize % FREE.len()).chain(FREE).find(is_free),
+            0 => {
+                let next = FREE.skip(self.opened as usize % FREE.len()).chain(FREE);
+                self.freed.take().into_iter().chain(next).find(is_free)
+            }
             port => Some(port).filter(is_free),
         };
         let at = Address { port: port.ok_or(Errno::AddressInUse)?, ..at };
@@ -194,7 +198,9 @@ impl Udp {
     }
 
     pub(crate) fn close(&mut self, id: SocketId) {
-        self.sockets.remove(&id);
+        if let Some(socket) = self.sockets.remove(&id) {
+            self.freed.add(socket.at.port);
+        }
     }
 
     /// Closes all sockets: the program has ended.

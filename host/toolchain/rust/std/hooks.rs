@@ -9,6 +9,7 @@ unsafe extern "C" {
     pub safe fn raftbox_name(name: *const c_char);
     pub safe fn raftbox_next_stack(bytes: usize);
     pub safe fn raftbox_wants(lock: usize);
+    pub safe fn raftbox_wakes_spuriously() -> bool;
     safe fn raftbox_holds(lock: usize);
     safe fn raftbox_releases(lock: usize);
     pub safe fn dup(fd: i32) -> i32;

@@ -54,6 +54,13 @@ impl Sockets {
         None
     }
 
+    fn port_to_bind(&mut self) -> Option<u16> {
+        match self.freed.take() {
+            Some(port) if !self.is_used(Address { port, ip: 0 }, false) => Some(port),
+            _ => self.free_port(),
+        }
+    }
+
     /// Whether something uses an address. A new listener only minds other listeners, and connections that were dialled from
     /// there: Go sets `SO_REUSEADDR` for listeners, and they pass it on to the connections that they accept.
     fn is_used(&self, at: Address, listens: bool) -> bool {
@@ -70,7 +77,7 @@ impl Sockets {
         if at.ip != 0 && !self.is_own(at.ip) {
             return Err(Errno::AddressNotAvailable.into());
         }
-        let port = if at.port == 0 { self.free_port().ok_or(Errno::AddressInUse)? } else { at.port };
+        let port = if at.port == 0 { self.port_to_bind().ok_or(Errno::AddressInUse)? } else { at.port };
         let at = Address { port, ..at };
         if self.is_used(at, reuses) { Err(Errno::AddressInUse.into()) } else { Ok(at) }
     }

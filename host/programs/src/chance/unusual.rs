@@ -1,0 +1,37 @@
+//! Makes the unusual choices of a run. Each [`Variation`] has its own random numbers, so a run without one keeps the others.
+
+use super::{Chance, Purpose};
+use raftbox_scenario::schedule::{Variation, Variations};
+use xxhash_rust::xxh3::xxh3_64_with_seed;
+
+/// One of this many choices of a kind is unusual. The others let a loop that tries again end.
+const ONE_IN: u64 = 3;
+
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Unusual {
+    seed: u64,
+    allowed: Variations,
+    /// The number of choices of each kind so far.
+    counts: [u64; Variation::ALL.len()],
+}
+
+impl Unusual {
+    pub(crate) fn new(seed: u64, allowed: Variations) -> Self {
+        Self { seed, allowed, ..Self::default() }
+    }
+
+    /// Draws whether the next choice of a kind is unusual.
+    pub(crate) fn happens(&mut self, kind: Variation) -> bool {
+        let count = &mut self.counts[kind as usize];
+        *count += 1;
+        self.allowed.has(kind)
+            && Chance::keyed(self.seed, Purpose::Unusual, [kind as u64, *count, 0]).below(ONE_IN) == 0
+    }
+
+    /// Orders the entries of a folder by a hash of their names, as ext4 does. So two listings agree.
+    pub(crate) fn shuffle<T>(&self, entries: &mut [(String, T)]) {
+        if self.allowed.has(Variation::Listings) {
+            entries.sort_by_cached_key(|(name, _)| xxh3_64_with_seed(name.as_bytes(), self.seed));
+        }
+    }
+}

@@ -1,0 +1,24 @@
+//! The ports that a test has freed. Linux chooses ports at random, so the next socket can get the same one.
+
+use super::tcp::FREE;
+use crate::chance::unusual::Unusual;
+use raftbox_scenario::schedule::Variation;
+
+#[derive(Debug, Default)]
+pub(crate) struct FreedPorts {
+    pub(crate) unusual: Unusual,
+    last: Option<u16>,
+}
+
+impl FreedPorts {
+    pub(super) fn add(&mut self, port: u16) {
+        if FREE.contains(&port) {
+            self.last = Some(port);
+        }
+    }
+
+    /// Sometimes returns the last one. A socket may have asked for it by its number since.
+    pub(super) fn take(&mut self) -> Option<u16> {
+        self.last.take_if(|_| self.unusual.happens(Variation::Ports))
+    }
+}
