@@ -7,6 +7,8 @@
 //! | `go` | runs each Go test alone, and finds the failed ones |
 //! | `count` | counts the tests that ran, for the scope |
 //! | `judge` | the interface for those who know more about a failure than its output |
+//! | `needs` | finds the unusual parts of a schedule that a failure needs |
+//! | `v0_1_4` | the second runs of schedule 4 |
 //! | `lab` | the judge for the Raft lab of a course, and raftbox's own faults in it |
 //! | `course` | shrinks those faults, and records a run for the page |
 
@@ -16,6 +18,7 @@ mod course;
 mod go;
 mod judge;
 mod lab;
+mod needs;
 mod raft;
 mod runner;
 mod v0_1_4;
@@ -23,6 +26,7 @@ mod v0_1_4;
 pub(crate) use build::{Binary, Language};
 pub(crate) use course::Fewest;
 pub(crate) use lab::Steps;
+pub(crate) use needs::Need;
 pub(crate) use runner::{Compiled, Reduced, Runner, Scheduling, See};
 
 use crate::environment::{Environment, quoted, spaced};

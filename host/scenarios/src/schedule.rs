@@ -95,7 +95,8 @@ impl Overrides {
 
 impl Scenario {
     /// Returns the parts of the schedule that the settings fix.
-    pub(crate) fn schedule(&self) -> Overrides {
+    #[must_use]
+    pub fn schedule(&self) -> Overrides {
         let mut overrides = Overrides::default();
         for (key, setting) in &self.node {
             // `check_schedule` has refused wrong values, except in stored runs and in a program's own settings. There the seed draws the part.

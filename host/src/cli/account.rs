@@ -69,7 +69,9 @@ impl Inquirer<'_> {
         let Some(mut account) = self.nodes.account(header, breach, failures, self.environment)? else {
             return Ok(None);
         };
-        account.needed = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
+        let faults = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
+        let listings = self.nodes.try_sorted_listings(header, interrupts::ends_search())?;
+        account.needed = listings.into_iter().chain(faults).reduce(|first, second| format!("{first}; {second}"));
         let mut explained = Explained::new(header, account);
         if questions.likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);

@@ -9,7 +9,7 @@ use super::scope::Sign;
 use super::seeds::Execution;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
 use crate::environment::{quoted, spaced};
-use crate::test::{Binary, Compiled, Language, Runner, Scheduling, See, build, count};
+use crate::test::{Binary, Compiled, Language, Need, Runner, Scheduling, See, build, count};
 use crate::{Summary, pack};
 use clap::{ValueEnum, ValueHint};
 use raftbox_course::Report;
@@ -279,7 +279,7 @@ impl<'a> Session<'a> {
             _ => printer.summary(&summary, "", out)?,
         }
         if is_text && self.signal().is_none() {
-            tell_lateness(&runner, &summary, out)?;
+            tell_needs(&runner, &summary, out)?;
         }
         let files = |seed| Ok(runner.files(seed)?);
         let kept = kept::save(options.keep.as_deref(), summary.first(), &files, is_text, out);
@@ -362,18 +362,22 @@ fn watch(runner: &Runner, seed: u64, is_live: bool, see: See<'_>, out: &mut dyn 
     Ok(runner.watch(seed, print, see)?)
 }
 
-/// Names the first causes whose seed fails only with a late goroutine or thread. A test that relies on a short sleep does.
-fn tell_lateness(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
-    const CAUSES_MAX: usize = 5;
+/// Names the first causes that need a late goroutine or an unusual choice. A test that relies on a short sleep does.
+fn tell_needs(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
+    const CAUSES_MAX: usize = 20;
     let task = if runner.binary.language == Language::Go { "goroutine" } else { "thread" };
     let causes = summary.by_cause().into_iter().filter(|cause| cause.first.property != DETERMINISM);
-    for seed in BTreeSet::from_iter(causes.take(CAUSES_MAX).map(|cause| cause.seed)) {
-        if runner.needs_lateness(seed)? {
-            writeln!(
-                out,
-                "note: a {task} was late in seed {seed}, which can happen on a busy machine; --shrink shows where. With --late 0s this seed \
-                 passes, but that can hide a real bug"
-            )?;
+    for (seed, test) in
+        BTreeSet::from_iter(causes.take(CAUSES_MAX).map(|cause| (cause.seed, cause.first.property.clone())))
+    {
+        for need in runner.needs(seed, &test)? {
+            let what = match need {
+                Need::Lateness => format!(
+                    "a {task} was late in seed {seed}, which can happen on a busy machine; --shrink shows where. With --late 0s"
+                ),
+                Need::Variation(kind, others) => format!("in seed {seed}, {}. With --vary {others}", kind.describe()),
+            };
+            writeln!(out, "note: {what} this seed passes {}, but that can hide a real bug", printable(&test))?;
         }
     }
     Ok(())

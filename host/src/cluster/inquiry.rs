@@ -8,13 +8,17 @@ use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::perfetto;
 use raftbox_observe::files::Files;
-use raftbox_programs::WrittenFile;
+use raftbox_programs::{Schedule, WrittenFile};
+use raftbox_scenario::Setting;
 use raftbox_scenario::plan::Header;
+use raftbox_scenario::schedule::Variation::Listings;
+use raftbox_scenario::swarm::mix;
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::Simulation;
 use raftbox_tools::harm::{self, Harm};
+use raftbox_tools::hunt::judge_until;
 use raftbox_tools::likelihood::{self, Likelihood};
 use raftbox_tools::needed::{self, Needed};
 use raftbox_tools::shrink::suspects::{self, Scene};
@@ -61,6 +65,19 @@ impl Nodes {
         let tried =
             on_engines!(self, |start| suspects::try_out(threads, start, header, (&account.breach, &scene), ends));
         Ok(unless_ended(tried, ends)?.map(|tried| tried.to_string()))
+    }
+
+    /// Says so if a failing run of programs passes with sorted listings of folders.
+    pub(crate) fn try_sorted_listings(&self, header: &Header, ends: &AtomicBool) -> Result<Option<String>, Abort> {
+        let (scenario, seed) = (&header.plan.scenario, header.plan.seed);
+        if !scenario.has_programs() || !Schedule::of(seed).with(&mix(scenario, seed).schedule()).vary.has(Listings) {
+            return Ok(None);
+        }
+        let mut sorted = header.clone();
+        sorted.plan.scenario.node.insert("vary".into(), Setting::Text("none".into()));
+        let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &sorted, ends)));
+        let passes = unless_ended(outcome, ends)?.is_some_and(|outcome| outcome.is_well());
+        Ok(passes.then(|| format!("{} (a run with `--set vary=none` has passed)", Listings.describe())))
     }
 
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.

@@ -191,6 +191,12 @@ impl Runner {
         self.with(settings, tests, self.scheduling.clone())
     }
 
+    /// Returns the same program with only one Go test, if that can run alone.
+    pub(super) fn only(&self, test: &str) -> Option<Self> {
+        let Tests::Go(tests) = &self.tests else { return None };
+        Some(self.selecting(&tests.pattern(test)?))
+    }
+
     /// Returns the same program with other steps of raftbox's own faults.
     pub(super) fn with_steps(&self, steps: Steps) -> Self {
         self.with(
@@ -249,7 +255,7 @@ impl Runner {
         self.run_on(Schedule::of(seed).with(&self.scheduling.fixed), judge, seed, settings)
     }
 
-    fn run_on<J: Judge>(
+    pub(super) fn run_on<J: Judge>(
         &self,
         schedule: Schedule,
         judge: &mut J,
@@ -337,18 +343,6 @@ impl Runner {
         run.output.splice(..0, NOTE.bytes());
         settings.listener.iter().for_each(|listener| drop(listener.send(go::without_result(&run.output).into())));
         Ok(Some((run, failed)))
-    }
-
-    /// Whether a failing seed passes if no goroutine or thread is late.
-    pub(crate) fn needs_lateness(&self, seed: u64) -> Result<bool, Abort> {
-        let schedule = Schedule::of(seed).with(&self.scheduling.fixed);
-        if schedule.late == 0 || self.lab.is_some() {
-            return Ok(false);
-        }
-        Ok(self
-            .run_on(Schedule { late: 0, ..schedule }, &mut ByOutput, seed, &self.settings(false))?
-            .failures
-            .is_empty())
     }
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
