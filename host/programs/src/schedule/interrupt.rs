@@ -36,6 +36,9 @@ const HELPERS: [&str; 2] = ["context", "io"];
 /// The action of a thread that returns to a library. A story has it only with an interruption.
 pub(crate) const RETURN: &str = "return";
 
+/// The start of the actions of Go on files.
+pub const FILE_CALL: &str = "os.";
+
 /// The options of a caller for one run.
 #[derive(Clone, Debug, Default)]
 pub struct Plan {
@@ -116,6 +119,8 @@ struct Description {
     site: u64,
     /// Whether its object is a context.
     is_context: bool,
+    /// Whether it is a call on a file. That is a point in basic packages too, so `os.WriteFile` has several steps.
+    is_file: bool,
     /// The line for the story.
     place: String,
 }
@@ -219,7 +224,8 @@ impl Interrupter {
             (Some(false), None) if !self.tells() => String::new(),
             (_, None) => {
                 let is_context = point.action.starts_with(b"Context.");
-                self.described = Some(Description { site: point.site, is_context, place: String::new() });
+                let is_file = point.action.starts_with(FILE_CALL.as_bytes());
+                self.described = Some(Description { site: point.site, is_context, is_file, place: String::new() });
                 return if self.tells() { Decision::Describe } else { Decision::Name };
             }
         };
@@ -228,11 +234,15 @@ impl Interrupter {
 
     /// Takes a call on the stack of a goroutine, the innermost first. Returns whether its caller is wanted too.
     pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> bool {
-        let Some(Description { site, is_context, place }) = &mut self.described else { return false };
+        let Some(Description { site, is_context, is_file, place }) = &mut self.described else { return false };
         let (package, is_quiet) = (sites::package(function), sites::is_quiet(function));
-        let is_named_quiet = self.sites.is_quiet(*site);
-        let is_ignored =
-            *self.ignored.or_insert(*site, || is_named_quiet || is_quiet || package == "context" && !*is_context);
+        let is_ignored = *self.ignored.or_insert(*site, || {
+            if *is_file {
+                self.sites.is_logger(*site) == Some(true)
+            } else {
+                self.sites.is_quiet(*site) || is_quiet || package == "context" && !*is_context
+            }
+        });
         if !is_quiet && self.story.is_some() {
             *place = format!("{}:{line}", file.rsplit('/').next().unwrap_or(file));
         }

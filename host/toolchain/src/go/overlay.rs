@@ -1,7 +1,8 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
 use super::edits::{
-    self, COPIES, GOB, LIBRARY, LOOPS, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, SLICE, STEADY, SYSTEM, WATCH, ZONES,
+    self, COPIES, FILES, GOB, LIBRARY, LOOPS, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, SLICE, STEADY, SYSTEM, WATCH,
+    ZONES,
 };
 use super::flags::Flags;
 use super::{SCHEDULE, linux_library};
@@ -43,6 +44,7 @@ pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay
         (OS, schedule > 3),
         // Earlier versions of Go have other files for that.
         (COPIES, schedule > 3 && root.join("src/internal/syscall/unix/kernel_version_ge.go").exists()),
+        (FILES, schedule > 4),
         (SEED, !has_own_runtime),
     ];
     let optional = optional.map(|(edits, is_wanted)| is_wanted.then_some(edits));

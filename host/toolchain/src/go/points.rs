@@ -3,6 +3,7 @@
 //! A point is a statement at the start of a function. It stays on the line of the function, so stack traces keep their numbers.
 
 use crate::edit::Edit;
+use raftbox_programs::interrupt::FILE_CALL;
 
 /// The methods that change nothing, and read nothing that changes.
 const CONSTANT: [&str; 4] = ["RWMutex.RLocker", "Context.Value", "Context.String", "Context.Done"];
@@ -60,6 +61,21 @@ fn methods(source: &str, hidden_type: &str) -> Option<String> {
     })
 }
 
+/// Makes points of the functions and methods of `os` with some names. All files count as one object.
+fn file_calls(source: &str, names: &str) -> Option<String> {
+    change_functions(source, |head| {
+        let (receiver, rest) = head.strip_prefix('(').and_then(|rest| rest.split_once(") ")).unwrap_or(("", head));
+        let name = names.split(' ').find(|name| rest.split('(').next() == Some(name))?;
+        let (signature, body) = head.split_once(" {")?;
+        let point = point(&format!("{FILE_CALL}{name}"), "&Stdin");
+        Some(match receiver.strip_suffix(" *File") {
+            // Printing changes no run.
+            Some(file) => format!("{signature} {{ if {file} != Stdout && {file} != Stderr {{{point} }};{body}"),
+            None => format!("{signature} {{{point}{body}"),
+        })
+    })
+}
+
 /// Gives each function the prefix `raw`, and adds one with a point under its name.
 fn atomic_functions(source: &str) -> Option<String> {
     change_functions(source, |head| {
@@ -92,6 +108,7 @@ pub(super) fn add(edit: &Edit<'_>, source: &str) -> Option<String> {
         "atomic-points" => atomic_functions(source),
         "raw-calls" => Some(raw_calls(source)),
         "method-points" => methods(source, edit.argument),
+        "file-points" => file_calls(source, edit.argument),
         _ => None,
     }
 }
