@@ -3,10 +3,9 @@
 use std::path::PathBuf;
 
 /// The flags of the build that take a value.
-const BUILD_VALUES: [&str; 16] = [
+const BUILD_VALUES: [&str; 15] = [
     "asmflags",
     "buildmode",
-    "buildvcs",
     "compiler",
     "gccgoflags",
     "gcflags",
@@ -24,7 +23,7 @@ const BUILD_VALUES: [&str; 16] = [
 /// The flags with a value that raftbox handles itself.
 const VALUES: [&str; 4] = ["C", "count", "overlay", "timeout"];
 /// The flags of the build without a value.
-const BUILD_SWITCHES: [&str; 5] = ["a", "modcacherw", "trimpath", "work", "x"];
+const BUILD_SWITCHES: [&str; 6] = ["a", "buildvcs", "modcacherw", "trimpath", "work", "x"];
 /// The flags of the test that take a value.
 const TEST_VALUES: [&str; 13] = [
     "bench",
@@ -65,6 +64,10 @@ const REFUSED: [(&str, &str); 19] = [
     ("mutexprofile", "time is virtual here; run `go test` for profiles"),
     ("trace", "time is virtual here; run `go test` for traces"),
 ];
+
+/// Those among them that are harmless if they are false, and the ways to write that.
+const REFUSED_SWITCHES: [&str; 7] = ["artifacts", "asan", "c", "cover", "json", "msan", "race"];
+const FALSE: [&str; 6] = ["0", "f", "F", "false", "False", "FALSE"];
 
 /// The arguments of `go test`, split.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -197,6 +200,9 @@ impl Flags {
 
     /// Adds a flag to those for the build or for the test.
     fn take(&mut self, arg: &str, name: &str, value: Option<&str>) -> Result<(), String> {
+        if REFUSED_SWITCHES.contains(&name) && value.is_some_and(|value| FALSE.contains(&value)) {
+            return Ok(());
+        }
         if let Some((_, why)) = REFUSED.iter().find(|(refused, _)| *refused == name) {
             return Err(format!("-{name} does not work here: {why}"));
         }
@@ -261,6 +267,9 @@ mod tests {
     fn a_flag_that_cannot_work_is_refused_with_a_reason() {
         assert!(split("-race ./...").unwrap_err().contains("go test -race"));
         assert_eq!(split("-run").unwrap_err(), "-run needs a value");
+        assert!(split("-race=true").is_err() && split("-o=false").is_err());
+        let flags = split("-race=false -cover=0 -buildvcs ./sub -buildvcs=auto").unwrap();
+        assert_eq!([flags.packages.join(" "), flags.build.join(" ")], ["./sub", "-buildvcs -buildvcs=auto"]);
     }
 
     #[test]
