@@ -21,7 +21,8 @@ Examples:
   raftbox go test ./queue -run TestPop -v     the flags of `go test` work as usual
   raftbox go test --faults --seeds 0..200     in the Raft lab of a course: run raftbox's own faults
 
-`-count N` runs N seeds. The exit code is 1 if a test fails or does not compile, and 3 if no test runs.";
+`-count N` runs N seeds, and seed 0 also runs the tests twice in one process.
+The exit code is 1 if a test fails or does not compile, and 3 if no test runs.";
 
 #[derive(clap::Args, Debug)]
 pub(super) struct Args {
@@ -90,9 +91,10 @@ pub(super) fn run(
         if session.signal().is_some() {
             break;
         }
-        let [watch, tap] = [(flags.is_unwatched, " --no-watch"), (no_tap, " --no-tap")]
-            .map(|(is_set, flag)| if is_set { flag } else { "" });
-        let own = format!(" --schedule {schedule}{watch}{tap}");
+        let [watch, tap, count] =
+            [(flags.is_unwatched, " --no-watch"), (no_tap, " --no-tap"), (flags.repeats(), " -count=2")]
+                .map(|(is_set, flag)| if is_set { flag } else { "" });
+        let own = format!(" --schedule {schedule}{watch}{tap}{count}");
         let command = [format!("go test{}", spaced(&package.patterns())), own + &spaced(&flags.words)];
         let built = go_package(&go, &flags, &package, environment, &mut notes(is_text, out));
         match built {

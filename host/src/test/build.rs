@@ -71,6 +71,9 @@ pub(crate) struct Binary {
     /// Whether some seeds also run them in one instance.
     #[serde(default)]
     pub(crate) also_together: bool,
+    /// Whether seed 0 also runs them twice in one instance.
+    #[serde(default)]
+    pub(crate) repeats: bool,
     /// The tests that the build has left out.
     #[serde(default)]
     pub(crate) left_out: LeftOut,
@@ -108,6 +111,7 @@ pub(crate) fn command(
             is_verbose: true,
             runs_apart: false,
             also_together: false,
+            repeats: false,
             left_out: Vec::new(),
         }]
     };
@@ -163,7 +167,20 @@ pub(crate) fn go_package(
         harness::allow_overlap(&mut settings, &module);
     }
     let language = Language::Go;
-    Ok((Binary { name, language, module, settings, is_verbose, runs_apart, also_together, left_out }, uncompiled))
+    Ok((
+        Binary {
+            name,
+            language,
+            module,
+            settings,
+            is_verbose,
+            runs_apart,
+            also_together,
+            repeats: flags.repeats(),
+            left_out,
+        },
+        uncompiled,
+    ))
 }
 
 /// Builds the tests of all Go packages in some flags.
@@ -235,6 +252,7 @@ pub(crate) fn cargo_tests(
             is_verbose: true,
             runs_apart: false,
             also_together: false,
+            repeats: false,
             left_out: artifact.left_out,
         }
     };

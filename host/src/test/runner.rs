@@ -314,10 +314,8 @@ impl Runner {
                 (run, failed, census)
             }
         };
-        let shares = matches!(&self.tests, Tests::Go(tests) if tests.also_run_together(seed, run.time, settings));
-        let is_wanted = shares && failed.is_empty() && self.binary.also_together && self.lab.is_none();
         let together = |settings: &Settings| start(judge, settings).map(|(run, _)| run);
-        let shared = is_wanted.then(|| self.run_together(settings, &together)).transpose()?.flatten();
+        let shared = if failed.is_empty() { self.run_together(seed, run.time, settings, &together)? } else { None };
         let is_shared = shared.is_some();
         if let Some(shared) = shared {
             (run, failed) = shared;
@@ -331,18 +329,36 @@ impl Runner {
         Ok(Judged { failures: failures.collect(), run, census, is_shared, watched: Report::default() })
     }
 
-    /// Runs Go tests in one instance, after each has passed alone. Returns that run if it fails.
-    fn run_together(&self, settings: &Settings, start: Start<'_>) -> Result<Option<(Run, Failed)>, Abort> {
-        const NOTE: &str = "note: each test passes alone, but not with the others in one process, as in `go test`\n";
-        let mut run = start(&Settings { listener: None, ..settings.clone() })?;
-        let mut failed = self.failed(&run, settings, start);
-        if failed.is_empty() {
+    /// Runs Go tests in one instance if the seed does that, after they have passed in this time. Returns that run if it fails.
+    fn run_together(
+        &self,
+        seed: u64,
+        time: u64,
+        settings: &Settings,
+        start: Start<'_>,
+    ) -> Result<Option<(Run, Failed)>, Abort> {
+        let repeats = self.binary.repeats && seed == 0;
+        let shares = matches!(&self.tests, Tests::Go(tests) if tests.also_run_together(seed, time, settings));
+        if !self.binary.also_together || self.lab.is_some() || !shares && !repeats {
             return Ok(None);
         }
-        failed.iter_mut().for_each(|(_, what)| *what += " (with the other tests in one process)");
-        run.output.splice(..0, NOTE.bytes());
-        settings.listener.iter().for_each(|listener| drop(listener.send(go::without_result(&run.output).into())));
-        Ok(Some((run, failed)))
+        let once = (None, "with the other tests in one process", "each test passes alone, but not with the others");
+        let twice =
+            (Some("-test.count=2"), "when the tests run twice in one process", "the tests pass once, but not twice");
+        for (flag, condition, note) in [once].into_iter().chain(repeats.then_some(twice)) {
+            let mut own = Settings { listener: None, ..settings.clone() };
+            own.args.splice(1..1, flag.map(str::to_owned));
+            let mut run = start(&own)?;
+            let mut failed = self.failed(&run, &own, start);
+            if failed.is_empty() {
+                continue;
+            }
+            failed.iter_mut().for_each(|(_, what)| *what += &format!(" ({condition})"));
+            run.output.splice(..0, format!("note: {note} in one process, as in `go test`\n").bytes());
+            settings.listener.iter().for_each(|listener| drop(listener.send(go::without_result(&run.output).into())));
+            return Ok(Some((run, failed)));
+        }
+        Ok(None)
     }
 
     /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
@@ -462,7 +478,8 @@ impl Runner {
         let each =
             |part: &dyn Fn(&Binary) -> String| all.iter().map(|one| part(&one.binary)).collect::<Vec<_>>().join(", ");
         let name = each(&|binary| binary.name.clone());
-        let plan = each(&|binary| binary.settings.args.join("\0")) + &flags;
+        let plan =
+            each(&|binary| binary.settings.args.join("\0") + if binary.repeats { " -count=2" } else { "" }) + &flags;
         let variables = |binary: &Binary| serde_json::json!(binary.settings.environment).to_string();
         let modules = each(&|binary| sha256(&binary.module) + &variables(binary));
         let (run, Settings { args, environment, mounts, .. }) =

@@ -148,6 +148,12 @@ impl Flags {
         self.is_for_cluster || self.schedule.is_none_or(|version| version > 4)
     }
 
+    /// Whether seed 0 also runs the tests twice in one process.
+    #[must_use]
+    pub fn repeats(&self) -> bool {
+        self.has_schedule_5() && self.count.is_some_and(|count| count > 1)
+    }
+
     /// Splits the arguments of `go test`.
     ///
     /// # Errors
