@@ -192,6 +192,22 @@ fn wrong_output(lines: &[&str]) -> Option<String> {
     Some(short(&format!("it printed {:?}, and expects {:?}", got.join("\n").trim(), want.join("\n").trim())))
 }
 
+/// Returns the error and the user's message in the table that an assertion of testify prints, without the diff.
+fn of_testify(lines: &[&str]) -> String {
+    let (mut words, mut is_wanted) = (Vec::new(), false);
+    for (label, text) in lines.iter().map_while(|line| line.split_once('\t')?.1.split_once('\t')) {
+        match (label.trim(), text.trim()) {
+            ("Error:" | "Messages:", _) => is_wanted = true,
+            ("", text) if text != "Diff:" => {}
+            _ => is_wanted = false,
+        }
+        if is_wanted {
+            words.extend(text.split_whitespace());
+        }
+    }
+    words.join(" ")
+}
+
 /// Returns the error among the lines of a test. Go prints errors and log lines alike, so without the sources it is the last message.
 /// A test without an error may have printed its reason.
 fn error(lines: &[&str], is_log: IsLog<'_>) -> Option<String> {
@@ -199,10 +215,8 @@ fn error(lines: &[&str], is_log: IsLog<'_>) -> Option<String> {
         let line = lines[place].strip_prefix("    ")?.trim();
         let (file, rest) = line.split_once(':').filter(|(file, _)| file.ends_with(".go"))?;
         let (number, text) = rest.split_once(':')?;
-        // The assertions of testify continue in the next lines.
-        let mut more = lines[place + 1..].iter().map(|line| line.trim());
-        let more = more.find_map(|line| line.strip_prefix("Error: ")).filter(|_| text.is_empty());
-        Some((is_log(file, number.parse().ok()?), short(&format!("{line} {}", more.unwrap_or_default().trim()))))
+        let more = if text.is_empty() { of_testify(&lines[place + 1..]) } else { String::new() };
+        Some((is_log(file, number.parse().ok()?), short(&format!("{line} {more}"))))
     };
     // The trace of testify names a file too.
     let messages: Vec<_> = (0..lines.len()).filter(|place| !lines[*place].contains('\t')).filter_map(message).collect();
@@ -240,6 +254,10 @@ mod tests {
         assert_eq!(failed(&format!("=== RUN   TestA\n{a}--- FAIL: TestA (0.00s)\n=== RUN   TestB\n{b}")), expected);
         let testify = "--- FAIL: TestA (0.00s)\n    a_test.go:12: \n        \tError Trace:\t/a/a_test.go:12\n        \tError:      \tNot equal\n";
         assert_eq!(failed(testify), ["TestA: a_test.go:12: Not equal"]);
+        let rows =
+            [" \texpected: 1", " \tactual  : 2", " \t", " \tDiff:", " \t-1", "Test: \tTestA", "Messages: \tat x"];
+        let longer = rows.iter().fold(testify.to_owned(), |all, row| all + "        \t" + row + "\n");
+        assert_eq!(failed(&longer), ["TestA: a_test.go:12: Not equal expected: 1 actual : 2 at x"]);
         assert_eq!(failed("--- PASS: TestA (0.00s)\nPASS\n"), [""; 0]);
     }
 
