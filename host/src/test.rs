@@ -148,7 +148,7 @@ impl Test {
                 Compiled::Nothing(tests) => left_out.extend(tests),
             }
         }
-        let census = Census { ran: 0, left_out };
+        let census = Census { left_out, ..Census::of(0) };
         count::scope(&census).exceptions().iter().for_each(|line| eprintln!("warning: {line}"));
         let first =
             runners.first_mut().ok_or_else(|| wrong(format!("{}: there are no tests to run", self.path.display())))?;

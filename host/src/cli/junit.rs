@@ -45,7 +45,7 @@ fn described(found: &Summary) -> String {
     [vec![counts], found.scope().lines()].concat().join("\n")
 }
 
-/// Returns the part for one search: a test case for each property or test that failed, and one for all seeds.
+/// Returns the part for one search: a test case for each test and each failed property, and one for all seeds.
 fn suite(found: &Summary, lack_tests: bool) -> TestSuite {
     let about = &found.about;
     // The flags distinguish several hunts in one job.
@@ -74,6 +74,11 @@ fn suite(found: &Summary, lack_tests: bool) -> TestSuite {
         let mut status = if item.count > 0 { TestCaseStatus::skipped() } else { TestCaseStatus::success() };
         status.set_message(format!("occurred in {} seeds: {}", item.count, item.why));
         suite.add_test_case(case(format!("known: {name}"), status));
+    }
+    for (test, _) in found.scope().of(Topic::TestName) {
+        if !properties.contains_key(&(test, true)) {
+            suite.add_test_case(case(test.to_owned(), TestCaseStatus::success()));
+        }
     }
     for ((property, is_violated), lines) in properties {
         let (kind, what) = if is_violated {

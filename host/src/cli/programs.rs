@@ -221,7 +221,7 @@ impl<'a> Session<'a> {
 
     /// Reports a program that has no test to run.
     fn skip(&mut self, about: About, left_out: LeftOut, remark: &str, out: &mut dyn Write) -> Result<(), Error> {
-        let about = About { scope: count::scope(&Census { ran: 0, left_out }), ..about };
+        let about = About { scope: count::scope(&Census { left_out, ..Census::of(0) }), ..about };
         self.report(self.options.execution.without_program(about)?, remark, out)
     }
 

@@ -13,7 +13,7 @@ const NAMED_MAX: usize = 5;
 const VERBOSE: &str = "-test.v=true";
 
 /// Returns the scope of a seed with these tests.
-pub(crate) fn scope(Census { ran, left_out }: &Census) -> Scope {
+pub(crate) fn scope(Census { ran, names, left_out }: &Census) -> Scope {
     let (mut scope, mut groups) = (Scope::default(), BTreeMap::<Reason, Vec<&str>>::new());
     let why = match left_out.is_empty() {
         true => "no test ran, because nothing is selected; check the packages and the names of the tests",
@@ -22,6 +22,7 @@ pub(crate) fn scope(Census { ran, left_out }: &Census) -> Scope {
         }
     };
     scope.add(Topic::Test, TESTS, Item::counted(*ran).or_else(Demand::Always, why));
+    names.iter().for_each(|name| scope.add(Topic::TestName, name, Item::counted(1)));
     left_out.iter().for_each(|(reason, name)| groups.entry(*reason).or_default().push(name));
     for (reason, mut names) in groups {
         let (item, (kind, remedy)) = (Item::counted(names.len() as u64), reason.describe());

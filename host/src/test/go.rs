@@ -154,7 +154,7 @@ impl Tests {
             let is_selected = !run.output.ends_with(format!("{NO_TESTS}PASS\n").as_bytes());
             let has_passed = is_selected && !self.can_skip && run.output.ends_with(b"PASS\n");
             census.add(if has_passed || !failed.is_empty() || !is_alone || J::has_worked(&notes) {
-                Census::of(1)
+                Census::named(name)
             } else {
                 let again = |settings: &Settings| Ok(start(judge, settings)?.0);
                 self.counters[place].count(&run, name, program, &selecting(settings, pattern), &again)?

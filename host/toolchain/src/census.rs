@@ -59,6 +59,8 @@ pub type LeftOut = Vec<(Reason, String)>;
 pub struct Census {
     /// The number of tests that passed or failed.
     pub ran: u64,
+    /// Their names, at least of those that passed.
+    pub names: Vec<String>,
     /// The others.
     pub left_out: LeftOut,
 }
@@ -67,12 +69,19 @@ impl Census {
     /// Creates a census in which all tests ran.
     #[must_use]
     pub fn of(ran: usize) -> Self {
-        Self { ran: ran as u64, left_out: Vec::new() }
+        Self { ran: ran as u64, ..Self::default() }
+    }
+
+    /// Creates the census of one test that ran.
+    #[must_use]
+    pub fn named(name: &str) -> Self {
+        Self { names: vec![name.to_owned()], ..Self::of(1) }
     }
 
     /// Adds other tests.
     pub fn add(&mut self, other: Self) {
         self.ran += other.ran;
+        self.names.extend(other.names);
         self.left_out.extend(other.left_out);
     }
 }

@@ -54,6 +54,8 @@ pub enum Topic {
     Raft,
     /// A failure that the file accepts, with its reason. It counts the runs that had it.
     Known,
+    /// A test that had a result. A ledger has its name only once for each search, so its count means nothing.
+    TestName,
 }
 
 /// The name of the item that counts tests.

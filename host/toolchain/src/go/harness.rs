@@ -147,10 +147,11 @@ pub fn census(output: &str, wanted: &str) -> Census {
         census.left_out.extend(skipped.map(|name| (Reason::Skipped, name.to_owned())));
         let is_benchmark = line.starts_with("Benchmark") && line.contains('\t') || line.contains(" ns/op");
         census.ran += u64::from(judged.is_some_and(is_name) || is_benchmark);
+        census.names.extend(judged.filter(|name| is_name(name)).map(str::to_owned));
     }
     if output.contains(NO_TESTS) {
         // A test passes if the pattern matches none of its subtests.
-        census.ran = 0;
+        (census.ran, census.names) = (0, Vec::new());
     } else if census == Census::default() && running.is_empty() && output.lines().all(|line| line != "PASS") {
         running.push(wanted);
     }
@@ -164,9 +165,13 @@ mod tests {
 
     #[test]
     fn only_a_test_with_a_result_has_run() {
-        let without = |ran, reason, name: &str| Census { ran, left_out: vec![(reason, name.into())] };
+        let without = |ran, reason, name: &str| Census {
+            names: vec!["TestA".into(); ran],
+            left_out: vec![(reason, name.into())],
+            ..Census::of(ran)
+        };
         let after_start = |rest: &str| census(&format!("=== RUN   TestA\n{rest}"), "all");
-        assert_eq!(after_start("text--- PASS: TestA (0s)\n    --- PASS: TestA/b (0s)\nPASS\n"), Census::of(1));
+        assert_eq!(after_start("text--- PASS: TestA (0s)\n    --- PASS: TestA/b (0s)\nPASS\n"), Census::named("TestA"));
         assert_eq!(after_start("--- SKIP: TestA (0s)\nPASS\n"), without(0, Reason::Skipped, "TestA"));
         assert_eq!(
             after_start("--- PASS: TestA (0s)\n    --- SKIP: TestA/b (0s)\n"),

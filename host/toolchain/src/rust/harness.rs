@@ -263,7 +263,8 @@ impl Tests {
         run: impl Fn(&Settings) -> Result<Outcome, Failure>,
     ) -> Result<(Outcome, Failed, Census), Failure> {
         let mut sum = Outcome::new(Ending::Exit(0), Vec::new(), 0, 0);
-        let (mut results, mut outputs, mut failures, mut passed) = (String::new(), String::new(), Vec::new(), 0);
+        let (mut results, mut outputs, mut failures, mut passed) =
+            (String::new(), String::new(), Vec::new(), Vec::new());
         let mut tell = |text: String| {
             results += &text;
             settings.listener.iter().for_each(|listener| drop(listener.send(text.clone().into())));
@@ -296,7 +297,7 @@ impl Tests {
                 }
                 let has_passed = has_passed == Some(true) && violation.is_none();
                 tell(format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" }));
-                passed += usize::from(has_passed);
+                passed.extend(has_passed.then(|| name.clone()));
                 if !has_passed {
                     let moved = |file: WrittenFile| WrittenFile { path: name.replace("::", ".") + &file.path, ..file };
                     sum.files.extend(one.files.drain(..).map(moved));
@@ -317,11 +318,11 @@ impl Tests {
             }
         }
         let failed = failures.len();
-        tell(format!("{outputs}\n{}\n", result_line(names.len(), passed, failed, ignored.len())));
+        tell(format!("{outputs}\n{}\n", result_line(names.len(), passed.len(), failed, ignored.len())));
         sum.output = results.into();
         // As for cargo, a test that exits with code 0 has run.
         let exited = left_out.iter().filter(|(reason, _)| *reason == Reason::EarlyExit).count();
-        Ok((sum, failures, Census { left_out, ..Census::of(passed + failed + exited) }))
+        Ok((sum, failures, Census { ran: (passed.len() + failed + exited) as u64, names: passed, left_out }))
     }
 
     /// Returns the settings of an instance for these tests. They do not depend on the arguments that have selected them.
@@ -369,8 +370,11 @@ mod tests {
     fn an_early_exit_is_neither_a_pass_nor_a_failure_and_a_late_crash_fails() {
         for seed in [0, 2] {
             let left_out = vec![(Reason::Ignored, "ignored".into()), (Reason::EarlyExit, "exits".into())];
-            assert_eq!(run(seed, &["exits", "ignored", "passes"]), (0, Census { ran: 2, left_out }));
-            assert_eq!(run(seed, &["passes", "crashes_later"]), (1, Census::of(2)));
+            assert_eq!(
+                run(seed, &["exits", "ignored", "passes"]),
+                (0, Census { ran: 2, left_out, ..Census::named("passes") })
+            );
+            assert_eq!(run(seed, &["passes", "crashes_later"]), (1, Census { ran: 2, ..Census::named("passes") }));
             assert_eq!(run(seed, &["exits", "passes", "needs_a_fresh_process"]).0, usize::from(seed == 2));
         }
     }

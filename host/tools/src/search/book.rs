@@ -8,6 +8,7 @@ use crate::hunt::coverage::Covered;
 use crate::hunt::ledger::{self, Before, Entry};
 use crate::hunt::tally::{Saved, Tally};
 use crate::released::failures::{load, store};
+use crate::scope::Topic;
 use raftbox_event::trace::Digest;
 use raftbox_scenario::judgement::{CauseKey, Exit, Failure};
 use raftbox_scenario::released::failures::Broken;
@@ -171,6 +172,10 @@ impl Book {
                 inputs.take_used().into_iter().filter(|path| self.hashed.insert(path.clone()) && !has_reports(path));
             files.extend(new.map(|path| (path.to_string_lossy().into_owned(), hash(inputs, &path))));
         }
+        let mut tally = Cow::Borrowed(&outcome.tally);
+        for (name, _) in summary.tally.recorded.of(Topic::TestName) {
+            tally.to_mut().recorded.remove(Topic::TestName, name);
+        }
         let line = Line {
             files,
             entry: Entry {
@@ -181,7 +186,7 @@ impl Book {
             },
             causes: outcome.failures.iter().map(StoredCause::of).collect(),
             events: outcome.events,
-            counts: outcome.tally.saved(),
+            counts: tally.saved(),
             covered: outcome.tally.coverage.beyond(&summary.tally.coverage),
             search: (summary.seeds == 0).then(|| summary.about.clone()),
             used_budget: false,
