@@ -296,10 +296,11 @@ impl Cargo {
 
     fn command(&self, verb: &str) -> Command {
         let mut cargo = Command::new("cargo");
-        cargo
-            .current_dir(&self.rust.folder)
-            .args([verb, "--target", TARGET])
-            .env("CARGO_TARGET_DIR", self.build.join("target"));
+        cargo.current_dir(&self.rust.folder).args([verb, "--target", TARGET]);
+        // The wrapper compiles a library differently for tests, which cargo does not know.
+        let is_for_tests = verb == "test";
+        cargo.env("CARGO_TARGET_DIR", self.build.join(if is_for_tests { "target" } else { "target/servers" }));
+        cargo.envs(is_for_tests.then_some((wrapper::TESTS, "1")));
         cargo.env("RUSTC_WRAPPER", self.wrapper()).env(wrapper::FOLDER, &self.build);
         // An incremental build gives another program than a fresh one.
         cargo.env("CARGO_INCREMENTAL", "0");
@@ -337,7 +338,7 @@ impl Cargo {
         let mut tree = self.command("tree");
         tree.args(["--prefix=depth", "--color=never", "--edges=normal,no-proc-macro"])
             .args(of_tests.then_some("--edges=dev"));
-        Ok(Limits::find(&run(tree.args(selected(&self.flags, &SELECTING)))?, &self.workspace))
+        Ok(Limits::find(&run(tree.args(selected(&self.flags, &SELECTING)))?, &self.workspace, of_tests))
     }
 
     /// Builds the programs or the tests. Cargo shows its progress if `is_shown`.

@@ -39,6 +39,12 @@ pub(crate) fn wanted(sources: &[(PathBuf, String)], is_own: bool) -> Vec<System>
     systems.into_iter().filter(|(_, has_code)| *has_code && (is_own || !has(&["\"wasi\""]))).map(|it| it.0).collect()
 }
 
+/// Whether a dependency leaves out code on all of WebAssembly, and does not know WASI.
+pub(crate) fn assumes_browser(sources: &[(PathBuf, String)]) -> bool {
+    let has = |word: &str| sources.iter().any(|(_, text)| text.contains(word));
+    (has("not(target_family = \"wasm\")") || has("not(target_arch = \"wasm32\")")) && !has("\"wasi\"")
+}
+
 /// Returns the arguments of rustc for a system.
 fn arguments(args: &[String], system: System, folder: &Path) -> Vec<String> {
     let mut args = crate::wrapper::without(args.to_vec(), "--extern", |name| name.starts_with("libc="));
@@ -78,7 +84,15 @@ pub(crate) fn compile(
     let systems = choices.systems.iter().copied().map(Some).chain([None]);
     let overlays = || choices.overlay.iter().map(Some).chain([None]);
     for (system, overlay) in systems.flat_map(|system| overlays().map(move |overlay| (system, overlay))) {
-        let mut command = rustc(&system.map_or_else(|| args.to_vec(), |it| arguments(args, it, folder)));
+        let mut args = system.map_or_else(|| args.to_vec(), |it| arguments(args, it, folder));
+        // Cargo names the main file of a download by its whole path, which would bypass the overlay.
+        if overlay.is_some()
+            && let Some(root) = args.iter_mut().find(|arg| arg.ends_with(".rs"))
+            && let Ok(relative) = Path::new(root).strip_prefix(std::env::current_dir()?)
+        {
+            *root = relative.to_string_lossy().into_owned();
+        }
+        let mut command = rustc(&args);
         if let Some((folder, more)) = overlay {
             command.current_dir(folder).args(more);
         }

@@ -46,7 +46,7 @@ fn upgrade(name: &str, version: &str, wanted: &str) -> String {
 
 impl Limits {
     /// Reads the output of `cargo tree --prefix depth` for the workspace in a folder.
-    pub(super) fn find(tree: &str, workspace: &Path) -> Self {
+    pub(super) fn find(tree: &str, workspace: &Path, of_tests: bool) -> Self {
         let (mut uses, mut path) = (BTreeMap::<_, Vec<Package<'_>>>::new(), Vec::new());
         let mut folders = BTreeSet::new();
         for line in tree.lines() {
@@ -64,7 +64,7 @@ impl Limits {
         for file in folders.flat_map(|folder| crate::edit::files_below(&folder)) {
             if file.extension().is_some_and(|end| end == "rs") {
                 let text = std::fs::read_to_string(&file).unwrap_or_default();
-                limits.source(file.strip_prefix(workspace).unwrap_or(&file), &text);
+                limits.source(file.strip_prefix(workspace).unwrap_or(&file), &text, of_tests);
             }
         }
         limits
@@ -105,9 +105,9 @@ impl Limits {
     }
 
     /// Reports the first line of a file with each text.
-    fn source(&mut self, file: &Path, source: &str) {
+    fn source(&mut self, file: &Path, source: &str, of_tests: bool) {
         // The overlay hides the family from tests.
-        let is_test = file.iter().any(|part| part == "tests");
+        let is_test = of_tests || file.iter().any(|part| part == "tests");
         for text in FOR_WASM.into_iter().filter(|text| !is_test || !text.contains("wasm")) {
             let has_text = |line: &str| line.split("//").next().is_some_and(|code| code.contains(text));
             if let Some(line) = source.lines().position(has_text) {
@@ -130,12 +130,12 @@ mod tests {
         keep(&root.join("Cargo.lock"), "[[package]]\r\nname = \"rustls\"\r\nversion = \"0.23.1\"\r\n").unwrap();
         keep(&root.join("src/main.rs"), "// #[cfg(target_family = \"wasm\")]\n").unwrap();
         let tree = format!("0app v0.1.0 ({})\n1reqwest v0.13.5\n2rustls v0.23.1\n3ring v0.17.0\n", root.display());
-        assert_eq!(Limits::find(&format!("{tree}1tokio v1.52.0"), root), Limits::default());
-        let newer = Limits::find(&format!("{tree}1tokio v1.100.0"), root).warnings;
+        assert_eq!(Limits::find(&format!("{tree}1tokio v1.52.0"), root, false), Limits::default());
+        let newer = Limits::find(&format!("{tree}1tokio v1.100.0"), root, false).warnings;
         assert!(newer[0].contains("tokio 1.100.0, which app uses, is newer than 1."), "{newer:?}");
         keep(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
         let Limits { errors, warnings } =
-            Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root);
+            Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root, false);
         assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
         assert!(errors.len() == 2 && errors[1].ends_with("needs 1.51.0 or later: cargo update tokio"), "{errors:?}");
         assert!(upgrade("mio", "0.8.11", "1.2.0").starts_with("raise the version in Cargo.toml"));
