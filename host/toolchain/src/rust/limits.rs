@@ -16,6 +16,8 @@ const C: [&str; 7] = [
     "lz4-sys",
     "tikv-jemalloc-sys",
 ];
+/// Crates that describe the machine, and have no code for WASI.
+const OF_MACHINE: [&str; 4] = ["memory-stats", "sys-info", "sysinfo", "systemstat"];
 /// Texts in sources whose code differs from that on Linux.
 const FOR_WASM: [&str; 3] = ["target_arch", "target_pointer_width", "target_family = \"wasm\""];
 
@@ -96,6 +98,10 @@ impl Limits {
                     )));
                 } else if let Some(warning) = tested.and_then(|tested| tested::warning(version, tested)) {
                     self.warnings.push(about(&warning));
+                } else if OF_MACHINE.contains(&name) {
+                    self.warnings.push(about(
+                        "does not know the simulated machine, so it can report no memory, processors or processes",
+                    ));
                 } else if name == "async-io" {
                     self.errors.push(about("needs epoll; raftbox supports the runtime of tokio"));
                 }
@@ -133,6 +139,7 @@ mod tests {
         assert_eq!(Limits::find(&format!("{tree}1tokio v1.52.0"), root, false), Limits::default());
         let newer = Limits::find(&format!("{tree}1tokio v1.100.0"), root, false).warnings;
         assert!(newer[0].contains("tokio 1.100.0, which app uses, is newer than 1."), "{newer:?}");
+        assert!(Limits::find(&format!("{tree}1sysinfo v0.37.0"), root, true).warnings[0].contains("report no memory"));
         keep(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
         let Limits { errors, warnings } =
             Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root, false);
