@@ -120,6 +120,8 @@ pub(crate) struct Cluster {
     level: Level,
     applies: partial::Applies,
     off: BTreeSet<String>,
+    /// The unknown fields that these name, each with its message.
+    unknown: BTreeSet<(String, crate::fields::Meaning)>,
     /// The server whose `Kill` has ended the cluster, and the time of that.
     ended_by: Option<(NodeId, Micros)>,
     /// The server that has applied the fewest commands at the end of raftbox's own faults, and their number.
@@ -147,6 +149,7 @@ impl Cluster {
             level: Level::Logs,
             applies: partial::Applies::All,
             off: BTreeSet::new(),
+            unknown: BTreeSet::new(),
             ended_by: None,
             stuck: None,
             finding: None,

@@ -1,6 +1,6 @@
 //! The messages on `applyCh`.
 
-use super::partial::{self, Applies};
+use super::partial::Applies;
 use super::snapshots::Compaction;
 use super::{Cluster, Place};
 use crate::fields::{Meaning, Message, Shape};
@@ -119,9 +119,8 @@ impl Cluster {
     /// The service gets a message without a command. `index` is its index of a command, which an empty entry has.
     fn deliver_other(&mut self, id: NodeId, shape: &Shape, message: &Message, index: u64) {
         let own = message.index(Meaning::SnapshotIndex);
-        if let Some(why) = partial::missing(shape, &[Meaning::SnapshotIndex]) {
-            self.narrow(Applies::Commands, &why);
-        } else if own == 0 && message.has_bytes {
+        self.demand_field(shape, Meaning::SnapshotIndex, |cluster, why| cluster.narrow(Applies::Commands, why));
+        if own == 0 && message.has_bytes {
             self.narrow(Applies::Commands, "a snapshot on applyCh has no index");
         }
         let service = &mut self.server(id).service;
@@ -137,9 +136,8 @@ impl Cluster {
 
     /// The service gets a message.
     pub(crate) fn apply(&mut self, id: NodeId, shape: &Shape, message: &Message) {
-        if let Some(why) = partial::missing(shape, &[Meaning::CommandIndex]) {
-            self.narrow(Applies::Nothing, &why);
-        }
+        self.demand_field(shape, Meaning::CommandIndex, |cluster, why| cluster.narrow(Applies::Nothing, why));
+        self.demand_for_part(shape, Meaning::Command, "the comparison of commands on applyCh");
         self.server(id).service.messages += 1;
         if self.applies == Applies::Nothing {
             return;
@@ -148,7 +146,6 @@ impl Cluster {
         if message.get(Meaning::CommandValid) == Some(0) || message.has_bytes || index == 0 {
             return self.deliver_other(id, shape, message, index);
         }
-        self.demand_for_part(shape, Meaning::Command, "the comparison of commands");
         let is_in_order = self.is_in_order(id, shape, index);
         let service = &mut self.server(id).service;
         let snapshot = service.snapshot.unwrap_or(0);

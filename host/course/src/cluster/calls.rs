@@ -62,6 +62,8 @@ pub(super) struct Request {
     /// The step from which its snapshot comes.
     pub(super) origin: Option<Told>,
     has_bytes: bool,
+    /// The field that its reply must have, and the level that remains without it.
+    answer: Option<(Meaning, Level)>,
     pub(super) method: String,
     name: MessageName,
 }
@@ -209,6 +211,17 @@ fn last_of_snapshot(message: &Message) -> Option<Tip> {
     Some(Tip { index, term: number(Meaning::SnapshotTerm, Meaning::LastLogTerm)? })
 }
 
+/// Returns the [answer](Request::answer) that a request needs. A heartbeat of its own needs none.
+fn answer_to(kind: RpcKind, message: &Message) -> Option<(Meaning, Level)> {
+    match kind {
+        RpcKind::Vote => Some((Meaning::VoteGranted, Level::Terms)),
+        RpcKind::Append if !message.entries.is_empty() || message.index(Meaning::PrevLogIndex) > 0 => {
+            Some((Meaning::Success, Level::Votes))
+        }
+        _ => None,
+    }
+}
+
 impl Cluster {
     fn send(&mut self, from: NodeId, message: MessageName, words: &dyn Fn() -> String) {
         let words = if self.journal.steps.is_some() { words() } else { String::new() };
@@ -229,9 +242,7 @@ impl Cluster {
             }
             return;
         }
-        if kind != RpcKind::Other {
-            self.demand(shape, Level::Nothing, &[Meaning::Term]);
-        }
+        self.demand_request(kind, shape);
         if kind == RpcKind::Vote && term <= 0 && self.logs.reigns.is_empty() {
             self.lower(Level::Nothing, "the first election is not for a term above 0");
         }
@@ -253,6 +264,7 @@ impl Cluster {
             origin: None,
             snapshot: last_of_snapshot(message).filter(|_| kind == RpcKind::Snapshot),
             has_bytes: message.has_bytes,
+            answer: answer_to(kind, message),
             method: method.to_owned(),
             name: self.calls.name(from, call.to),
         };
@@ -261,8 +273,8 @@ impl Cluster {
         match request.kind {
             _ if is_of_follower => {}
             _ if !self.is_alive(from, call.boot) => self.complete_late(&mut request, message),
-            RpcKind::Vote => self.campaign(&mut request, shape, message),
-            RpcKind::Append => self.replicate(&mut request, shape, message),
+            RpcKind::Vote => self.campaign(&mut request, message),
+            RpcKind::Append => self.replicate(&mut request, message),
             RpcKind::Snapshot => self.lead(from, request.term, &request.place),
             RpcKind::Other | RpcKind::Ghost => {}
         }
@@ -340,13 +352,12 @@ impl Cluster {
     pub(crate) fn reply(&mut self, id: NodeId, number: u64, shape: &Shape, message: &Message, saved: Saved) {
         let Some(handler) = self.server(id).handlers.remove(&number) else { return };
         let Request { kind, from, term, .. } = *handler.request;
-        let (meaning, level, words) = match kind {
-            RpcKind::Vote => (Meaning::VoteGranted, Level::Terms, ["denied", "granted"]),
-            _ => (Meaning::Success, Level::Votes, ["rejected", "accepted"]),
+        let (meaning, words) = match kind {
+            RpcKind::Vote => (Meaning::VoteGranted, ["denied", "granted"]),
+            _ => (Meaning::Success, ["rejected", "accepted"]),
         };
         let has_answer = matches!(kind, RpcKind::Vote | RpcKind::Append) && shape.has(meaning);
-        // A heartbeat of its own needs no answer.
-        if kind == RpcKind::Vote || kind == RpcKind::Append && handler.request.tip.index > 0 {
+        if let Some((meaning, level)) = handler.request.answer {
             self.demand(shape, level, &[meaning]);
         }
         let is_accepted = has_answer && message.get(meaning) == Some(1);

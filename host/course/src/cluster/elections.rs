@@ -2,7 +2,7 @@
 
 use super::calls::{Handler, Place, Request};
 use super::{Cluster, Saved};
-use crate::fields::{Meaning, Message, Shape};
+use crate::fields::{Meaning, Message};
 use crate::journal::{Known, Told, Weight};
 use crate::logs::{Reign, Tip};
 use crate::rules::{DURABLE_TERM, ELECTION_SAFETY, HAS_VOTES, KEEPS, LAST_ENTRY, Level};
@@ -37,8 +37,7 @@ impl Elections {
 
 impl Cluster {
     /// A server sends a vote request.
-    pub(super) fn campaign(&mut self, request: &mut Request, shape: &Shape, message: &Message) {
-        self.demand(shape, Level::Votes, &[Meaning::LastLogIndex, Meaning::LastLogTerm]);
+    pub(super) fn campaign(&mut self, request: &mut Request, message: &Message) {
         let (id, term) = (request.from, request.term);
         let claimed = [Meaning::LastLogIndex, Meaning::LastLogTerm].map(|meaning| message.get(meaning).unwrap_or(0));
         request.tip = self.numbering.last(claimed, self.get(id).log);

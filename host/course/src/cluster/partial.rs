@@ -1,6 +1,7 @@
 //! Switches off the rules for which the watcher sees too little. The report names each such rule, and the reason.
 
 use super::Cluster;
+use super::calls::RpcKind;
 use super::diagnosis::LONG;
 use crate::Names;
 use crate::fields::{Meaning, Shape};
@@ -14,13 +15,6 @@ pub(super) enum Applies {
     /// The commands, but not the indexes of the snapshots between them.
     Commands,
     All,
-}
-
-/// Describes the first of some fields that a message lacks.
-pub(super) fn missing(shape: &Shape, meanings: &[Meaning]) -> Option<String> {
-    let key = meanings.iter().find(|meaning| !shape.has(**meaning))?.key();
-    let form = if ["success", "vote_granted"].contains(&key) { "FIELD == VALUE" } else { "FIELD" };
-    Some(format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE))
 }
 
 impl Cluster {
@@ -53,17 +47,50 @@ impl Cluster {
         }
     }
 
+    /// Switches off checks if a message lacks a field. The report names it even if they are off already, so one run shows all such fields.
+    pub(super) fn demand_field(&mut self, shape: &Shape, meaning: Meaning, switch_off: impl FnOnce(&mut Self, &str)) {
+        if shape.has(meaning) || !self.unknown.insert((shape.name.clone(), meaning)) {
+            return;
+        }
+        let (key, named) = (meaning.key(), self.off.len());
+        let form = if matches!(meaning, Meaning::Success | Meaning::VoteGranted) { "FIELD == VALUE" } else { "FIELD" };
+        let why =
+            format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE);
+        switch_off(self, &why);
+        if self.off.len() == named {
+            self.off.insert(format!("the check of {key} in {} is off: {why}", shape.name));
+        }
+    }
+
     /// Switches off the rules that need a field which a message lacks.
     pub(super) fn demand(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
-        if let Some(why) = missing(shape, meanings) {
-            self.lower(level, &why);
+        for meaning in meanings {
+            self.demand_field(shape, *meaning, |cluster, why| cluster.lower(level, why));
         }
     }
 
     /// Reports that a part of a rule is off, if a message lacks its field.
     pub(super) fn demand_for_part(&mut self, shape: &Shape, meaning: Meaning, part: &str) {
-        if let Some(why) = missing(shape, &[meaning]) {
-            self.skip(part, &why);
+        self.demand_field(shape, meaning, |cluster, why| cluster.skip(part, why));
+    }
+
+    /// Demands all fields of a request.
+    pub(super) fn demand_request(&mut self, kind: RpcKind, shape: &Shape) {
+        if kind != RpcKind::Other {
+            self.demand(shape, Level::Nothing, &[Meaning::Term]);
+        }
+        if kind == RpcKind::Vote {
+            self.demand(shape, Level::Votes, &[Meaning::LastLogIndex, Meaning::LastLogTerm]);
+        }
+        let has_log = shape.has(Meaning::PrevLogIndex) || shape.has(Meaning::Entries);
+        if kind == RpcKind::Append && (has_log || !shape.name.to_lowercase().contains("beat")) {
+            self.demand(
+                shape,
+                Level::Votes,
+                &[Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm],
+            );
+            self.demand_for_part(shape, Meaning::LeaderCommit, "the check of commit indexes in requests");
+            self.demand_for_part(shape, Meaning::EntryCommand, "the comparison of commands");
         }
     }
 

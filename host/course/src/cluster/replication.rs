@@ -2,7 +2,7 @@
 
 use super::calls::{Handler, Place, Request, RpcKind};
 use super::{Cluster, Saved};
-use crate::fields::{Meaning, Message, Shape};
+use crate::fields::{Meaning, Message};
 use crate::journal::{Known, Told, Weight};
 use crate::logs::Tip;
 use crate::rules::{LOG_MATCHING, Level, MAJORITY, PREVIOUS, Rule};
@@ -97,21 +97,9 @@ impl Cluster {
     }
 
     /// A server sends `AppendEntries`.
-    pub(super) fn replicate(&mut self, request: &mut Request, shape: &Shape, message: &Message) {
+    pub(super) fn replicate(&mut self, request: &mut Request, message: &Message) {
         let (id, term) = (request.from, request.term);
         self.lead(id, term, &request.place);
-        if shape.has(Meaning::PrevLogIndex)
-            || shape.has(Meaning::Entries)
-            || !shape.name.to_lowercase().contains("beat")
-        {
-            self.demand(
-                shape,
-                Level::Votes,
-                &[Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm],
-            );
-            self.demand_for_part(shape, Meaning::LeaderCommit, "the check of commit indexes in requests");
-            self.demand_for_part(shape, Meaning::EntryCommand, "the comparison of commands");
-        }
         if self.level < Level::Logs || self.finding.is_some() {
             return;
         }

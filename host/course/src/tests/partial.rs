@@ -110,7 +110,7 @@ fn a_field_has_an_unknown_name() {
         ("bCommandValid aCommand iSlot", "state-machine-safety is off: Message has no known field for command_index"),
         (
             "bCommandValid aOp iCommandIndex",
-            "the comparison of commands is off: Message has no known field for command;",
+            "the comparison of commands on applyCh is off: Message has no known field for command;",
         ),
     ];
     for (words, result) in applies {
@@ -128,4 +128,15 @@ fn a_field_has_an_unknown_name() {
         lab.accept(1, 2, Message(words, vec![1, 1, 1, 1, 0]));
         lab.says(result);
     }
+}
+
+#[test]
+fn one_run_names_all_unknown_fields() {
+    let mut lab = Lab::running();
+    lab.accept(1, 2, Message("iEpoch iPrevLogIndex iBefore iSafe [Entries iTerm aCommand ]", vec![1, 1, 1, 1, 0]));
+    lab.deliver(2, &Message("bCommandValid aOp iSlot", vec![1, command(2), 2]));
+    let result = lab.result(false);
+    let keys = ["term", "prev_log_term", "leader_commit", "command_index", "command"];
+    assert!(keys.iter().all(|key| result.contains(&format!("no known field for {key};"))), "{result}");
+    assert_eq!(result.lines().count(), keys.len(), "{result}");
 }
