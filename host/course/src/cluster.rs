@@ -370,10 +370,13 @@ impl Cluster {
             .flatten()
             .flat_map(snapshots::Compaction::steps)
             .any(|told| first.is_some_and(|first| first.number() == told.number()));
+        let delivered = server.service.last_snapshot.as_ref().map(Told::number);
         let lesson = match rule {
             // That lesson is about a crash.
             ONE_VOTE if restart.is_none() => HAS_VOTES.lesson,
             _ if is_snapshot => "snapshot-race",
+            APPLYING if evidence.iter().any(|told| Some(told.number()) == delivered) => "snapshot-race",
+            APPLYING if server.service.is_confused => "log-replication",
             _ => rule.lesson,
         };
         let lab = LabHints::new(place, first.and_then(Told::place).unwrap_or_default(), lesson);

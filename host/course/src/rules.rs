@@ -74,7 +74,7 @@ rules! {
         "An entry is committed only when a majority has it (figure 2, Leaders)"
     COMMIT_RULE "commit-rule" Logs "figure-8"
         "A leader commits by counting only an entry of its own term, which a majority has acknowledged to it (figure 2, Leaders; figure 8)"
-    APPLYING "state-machine-safety" Logs "commit-beyond"
+    APPLYING "state-machine-safety" Logs "late-append"
         "Each server applies the committed entries in order, each once (figure 2, All Servers)"
 }
 

@@ -20,7 +20,11 @@ pub(super) struct Service {
     /// The highest index in a message without a command, such as a snapshot.
     snapshot: Option<u64>,
     /// The line of the last such message. It is a wrong step if the service had later commands already.
-    last_snapshot: Option<Told>,
+    pub(super) last_snapshot: Option<Told>,
+    /// The line of the last command.
+    last_command: Option<Told>,
+    /// Whether a message has come out of order, or is of no use to it.
+    pub(super) is_confused: bool,
     /// Whether it got such a message after the last command.
     has_new_snapshot: bool,
     /// Whether it has got no command since a restart. It reads the saved snapshot itself, so any index can be next.
@@ -71,6 +75,7 @@ impl Cluster {
 
     /// raftbox's own service cannot use the last message. That is a violation even if the watcher sees too little for its rules.
     pub(crate) fn refuse(&mut self, id: NodeId, words: &str) {
+        self.server(id).service.is_confused = true;
         let (service, moment) = (&self.get(id).service, self.journal.moment());
         let place = service.place.clone().unwrap_or("applyCh".into());
         let last = self.get(id).last_compaction();
@@ -153,15 +158,18 @@ impl Cluster {
             (std::mem::replace(&mut service.last, index), service.place.clone().unwrap_or("applyCh".into()));
         (service.highest, service.has_new_snapshot, service.is_restarted) = (service.highest.max(index), false, false);
         self.applied = self.applied.max(index);
-        if index <= self.decided.index || !is_in_order {
-            self.journal.tell(Weight::Routine, [id, 0], &format!("S{id} applies index {index}"));
-        }
+        let told = (index <= self.decided.index || !is_in_order)
+            .then(|| self.journal.tell(Weight::Routine, [id, 0], &format!("S{id} applies index {index}")));
+        let before = std::mem::replace(&mut self.server(id).service.last_command, told);
         if self.level < Level::Logs {
             return;
         }
         let hash = message.get(Meaning::Command).map(i64::cast_unsigned);
         if !is_in_order {
-            let evidence = [self.get(id).service.last_snapshot.clone().filter(|_| last <= snapshot)];
+            let service = &mut self.server(id).service;
+            service.is_confused = true;
+            let evidence =
+                [service.last_snapshot.clone().filter(|_| last <= snapshot), before.filter(|_| index <= last)];
             return self.doubt(
                 APPLYING,
                 id,
@@ -172,7 +180,9 @@ impl Cluster {
         }
         let (entry, own) = (self.logs.up_to(self.decided, index), self.logs.up_to(self.get(id).log, index));
         if entry.index < index {
-            return self.commit(id, own, index, &place, "applies index");
+            self.commit(id, own, index, &place, "applies index");
+            self.server(id).service.last_command = self.journal.last(id).cloned();
+            return;
         }
         let sent = self.logs.command(entry).and_then(|command| command.sent);
         if hash.zip(sent).is_some_and(|(hash, sent)| hash != sent) {

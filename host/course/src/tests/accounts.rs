@@ -1,6 +1,6 @@
 //! The accounts of elections, standstills and key/value services.
 
-use super::{Lab, SECOND, append, granted, numbers, snapshot, success, text, vote};
+use super::{APPLY, Lab, Message, SECOND, append, granted, numbers, snapshot, success, text, vote};
 use crate::record::RecordKind;
 
 impl Lab {
@@ -67,6 +67,21 @@ fn a_standstill_without_a_diagnosis_has_the_last_states() {
     ] {
         assert!(account.contains(fact), "no {fact:?} in {account}");
     }
+}
+
+#[test]
+fn a_wrong_order_on_the_channel_has_its_own_lesson() {
+    let mut twice = Lab::running();
+    twice.apply(2, 1);
+    let account = twice.account();
+    assert!(
+        account.contains("lesson log-replication") && account.matches("S2 applies index 1").count() == 3,
+        "{account}"
+    );
+    let mut overtaken = Lab::running();
+    overtaken.deliver(2, &Message(APPLY, vec![0, 0, 0, 1, 1, 1]));
+    overtaken.apply(2, 3);
+    assert!(overtaken.account().contains("lesson snapshot-race"));
 }
 
 #[test]
