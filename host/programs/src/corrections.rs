@@ -83,6 +83,8 @@ pub(crate) enum Addition {
     DefaultDeletes,
     /// The operator says why it takes a reply with a good status for a refusal.
     NamedRefusals,
+    /// inotify reports opens, reads and an overflow, checks rights, and keeps watching a removed file while it is open.
+    LinuxWatches,
 }
 
 impl Addition {
@@ -109,7 +111,8 @@ impl Addition {
             | Self::RoomOnFullDisk
             | Self::Readers
             | Self::DefaultDeletes
-            | Self::NamedRefusals => Version::V0_1_5,
+            | Self::NamedRefusals
+            | Self::LinuxWatches => Version::V0_1_5,
         }
     }
 }

@@ -331,6 +331,7 @@ impl Files {
     /// Opens a file or a folder. `rights` says whether the descriptor can read, and whether it can write.
     pub(crate) fn open(&mut self, inode: InodeId, rights: [bool; 2], flags: u16) -> Open {
         self.opened(inode);
+        self.report(inode, event::OPEN);
         self.openings += 1;
         Open::new(inode, self.openings, rights, flags)
     }
@@ -345,6 +346,7 @@ impl Files {
     pub(crate) fn closed(&mut self, inode: InodeId) {
         assert!(self.inodes[inode].open > 0, "only an open file is closed");
         self.inodes[inode].open -= 1;
+        self.end_watches_if_gone(inode);
         self.free(inode);
     }
 

@@ -131,6 +131,7 @@ impl Settings {
         let are_older = self.version.has(Addition::LinuxFiles) && !self.is_released_0_1_1;
         let now = clock::START - if are_older { AGE } else { 0 };
         let mut files = Files::new(self.disk.clone(), now);
+        files.watches.are_like_linux = self.version.has(Addition::LinuxWatches);
         for (path, source) in &self.mounts {
             files.mount(path, source, now)?;
         }

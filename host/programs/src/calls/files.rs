@@ -273,7 +273,11 @@ fn read(process: &mut Process, memory: &mut Memory<'_>, inode: InodeId, at: u64,
     process.kernel.files.note_access(inode, now);
     let bytes = process.kernel.files.bytes(inode)?;
     let rest = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default();
-    memory.scatter(buffers, rest)
+    let count = memory.scatter(buffers, rest)?;
+    if count > 0 {
+        process.kernel.files.report(inode, crate::files::event::ACCESS);
+    }
+    Ok(count)
 }
 
 pub(super) fn fd_read(
@@ -291,7 +295,7 @@ pub(super) fn fd_read(
         Descriptor::Open(open) if !open.can_read && !is_old => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) => open.check_direct(open.at(), &buffers).map(|()| (open.inode, open.at()))?,
         Descriptor::Pipe(end) => {
-            let bytes = end.read(Buffer::total(&buffers))?;
+            let bytes = process.kernel.files.watches.read(end, Buffer::total(&buffers))?;
             let read = memory.scatter(&buffers, &bytes)?;
             return memory.put_u32(out, read);
         }

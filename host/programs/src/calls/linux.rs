@@ -32,6 +32,15 @@ fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
     process.kernel.set_mode(inode, None, kind | bits(mode))
 }
 
+fn add_watch(process: &mut Process, fd: u32, inode: u64, mask: u32) -> Answer<u32> {
+    const READ: u16 = 4;
+    let (inode, end) = (find_inode(process, inode)?, watcher(process, fd)?);
+    if process.kernel.has(Addition::LinuxWatches) {
+        process.kernel.files.allow(inode, READ)?;
+    }
+    process.kernel.files.watches.add(&end, inode, mask)
+}
+
 /// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
 fn access(process: &mut Process, fd: u32) -> Answer<u32> {
     match process.descriptors.get(fd)? {
@@ -110,8 +119,7 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         finish drop_pages(at: u32, len: u32) => process.drop_pages(memory, Buffer { at, len });
         finish_sync sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, Buffer { at, len });
         finish_opening open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
-        finish_opening add_watch(fd: u32, number: u64, mask: u32) =>
-            find_inode(process, number).and_then(|inode| watcher(process, fd).and_then(|end| process.kernel.files.watches.add(&end, inode, mask)));
+        finish_opening add_watch(fd: u32, number: u64, mask: u32) => add_watch(process, fd, number, mask);
         finish remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
     );
     linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, is_free: u32| {

@@ -91,7 +91,7 @@ impl PipeEnd {
     }
 
     pub(crate) fn has_room(&self) -> bool {
-        BYTES_MAX - self.count() >= PIECE_BYTES
+        self.count() + PIECE_BYTES <= BYTES_MAX
     }
 
     /// Whether a read or a write returns at once.
@@ -114,10 +114,20 @@ impl PipeEnd {
         }
     }
 
+    /// Adds a record to a pipe that has room for `most` bytes. A full one ends with the record `lost` instead.
+    pub(super) fn enqueue(&self, record: &[u8], most: usize, lost: &[u8]) {
+        let bytes = &mut self.lock().bytes;
+        if bytes.len() < most {
+            bytes.extend(record);
+        } else if bytes.range(bytes.len() - lost.len()..).ne(lost) {
+            bytes.extend(lost);
+        }
+    }
+
     /// Writes as much as fits, and returns the number of bytes.
     pub(crate) fn write(&self, new: &[u8]) -> Answer<usize> {
         let mut pipe = self.lock();
-        let room = BYTES_MAX - pipe.bytes.len();
+        let room = BYTES_MAX.saturating_sub(pipe.bytes.len());
         match new.len() {
             _ if !self.writes => Err(Errno::BadDescriptor.into()),
             0 => Ok(0),

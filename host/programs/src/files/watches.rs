@@ -1,22 +1,29 @@
-//! inotify. A *watcher* is a pipe that gets the events of its watches. Reading a file is no event, nor is writing to its mapping.
+//! inotify. A *watcher* is a pipe that gets the events of its watches. Writing to a mapping is no event.
 
 use super::{Content, Files, InodeId, Place};
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
 use std::sync::{Arc, Weak};
 
+/// The bytes of an event without its name, and those of Linux's 16,384 queued events if their names are short.
+const HEAD_BYTES: usize = 16;
+const QUEUE_BYTES: usize = 16_384 * 32;
+
 /// The bits of events, as on Linux.
 pub(crate) mod event {
+    pub(crate) const ACCESS: u32 = 0x1;
     pub(crate) const MODIFY: u32 = 0x2;
     pub(crate) const ATTRIB: u32 = 0x4;
     pub(crate) const CLOSE_WRITE: u32 = 0x8;
     pub(crate) const CLOSE_NOWRITE: u32 = 0x10;
+    pub(crate) const OPEN: u32 = 0x20;
     pub(crate) const MOVED_FROM: u32 = 0x40;
     pub(crate) const MOVED_TO: u32 = 0x80;
     pub(crate) const CREATE: u32 = 0x100;
     pub(crate) const DELETE: u32 = 0x200;
     pub(crate) const DELETE_SELF: u32 = 0x400;
     pub(crate) const MOVE_SELF: u32 = 0x800;
+    pub(crate) const OVERFLOW: u32 = 0x4000;
     pub(crate) const IGNORED: u32 = 0x8000;
     pub(crate) const MASK_ADD: u32 = 0x2000_0000;
     pub(crate) const IS_FOLDER: u32 = 0x4000_0000;
@@ -33,6 +40,7 @@ struct Watch {
 struct Watcher {
     reader: Weak<PipeEnd>,
     writer: PipeEnd,
+    reports_overflow: bool,
     /// The number of a watch is its place, from 1.
     watches: Vec<Watch>,
 }
@@ -43,7 +51,15 @@ impl Watcher {
         let len = if name.is_empty() { 0 } else { (name.len() + 1).next_multiple_of(16) };
         let mut bytes = [number, mask, cookie, u32::try_from(len).unwrap_or_default()].map(u32::to_le_bytes).concat();
         bytes.extend(name.bytes().chain(std::iter::repeat(0)).take(len));
-        drop(self.writer.write(&bytes));
+        if self.reports_overflow {
+            self.writer.enqueue(
+                &bytes,
+                QUEUE_BYTES,
+                [u32::MAX, event::OVERFLOW, 0, 0].map(u32::to_le_bytes).as_flattened(),
+            );
+        } else {
+            drop(self.writer.write(&bytes));
+        }
     }
 }
 
@@ -53,6 +69,8 @@ pub(crate) struct Watches {
     watchers: Vec<Watcher>,
     /// The number of renames so far.
     moves: u32,
+    /// See [`Addition::LinuxWatches`](crate::corrections::Addition::LinuxWatches).
+    pub(crate) are_like_linux: bool,
 }
 
 impl Watches {
@@ -61,7 +79,12 @@ impl Watches {
         let [reader, writer] = PipeEnd::pair();
         let reader = Arc::new(reader);
         self.watchers.retain(|watcher| watcher.reader.strong_count() > 0);
-        self.watchers.push(Watcher { reader: Arc::downgrade(&reader), writer, watches: Vec::new() });
+        self.watchers.push(Watcher {
+            reader: Arc::downgrade(&reader),
+            writer,
+            reports_overflow: self.are_like_linux,
+            watches: Vec::new(),
+        });
         reader
     }
 
@@ -73,9 +96,26 @@ impl Watches {
         self.place(reader).is_some()
     }
 
+    /// Reads up to `most` bytes from any pipe. A watcher returns only whole events.
+    pub(crate) fn read(&self, reader: &Arc<PipeEnd>, most: usize) -> Answer<Vec<u8>> {
+        if !self.are_like_linux || !self.is_watcher(reader) || reader.count() <= most {
+            return reader.read(most);
+        }
+        let (bytes, mut whole) = (reader.peek(most), 0);
+        while let Some(&[.., a, b, c, d]) = bytes.get(whole..whole + HEAD_BYTES) {
+            let end = whole + HEAD_BYTES + u32::from_le_bytes([a, b, c, d]) as usize;
+            if end > most {
+                break;
+            }
+            whole = end;
+        }
+        if whole == 0 { Err(Errno::Invalid.into()) } else { reader.read(whole) }
+    }
+
     /// Adds a watch, or changes that of the same inode. Returns its number.
     pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, inode: InodeId, mask: u32) -> Answer<u32> {
         let watcher = self.place(reader).ok_or(Errno::Invalid)?;
+        let mask = if self.are_like_linux { mask } else { mask & !(event::OPEN | event::ACCESS) };
         let watches = &mut self.watchers[watcher].watches;
         let place = watches.iter().position(|watch| watch.inode == Some(inode)).unwrap_or(watches.len());
         watches.resize(watches.len().max(place + 1), Watch { inode: Some(inode), mask: 0 });
@@ -110,7 +150,8 @@ impl Files {
 
     /// Reports an event of an inode to its watches, and to those of the folders that have it.
     pub(crate) fn report(&self, inode: InodeId, event: u32) {
-        let watched = self.watches.watchers.iter().flat_map(|watcher| &watcher.watches).filter_map(|watch| watch.inode);
+        let all = self.watches.watchers.iter().flat_map(|watcher| &watcher.watches);
+        let watched = all.filter(|watch| watch.mask & event != 0).filter_map(|watch| watch.inode);
         for folder in std::collections::BTreeSet::from_iter(watched) {
             let Content::Folder { entries, .. } = &self.inodes[folder].content else { continue };
             for (name, _) in entries.iter().filter(|(_, other)| **other == inode) {
@@ -133,12 +174,17 @@ impl Files {
         self.watches.send(inode, event::MOVE_SELF, 0, "");
     }
 
-    /// Reports that an inode has lost a name. Its watches end with the last one.
+    /// Reports that an inode has lost a name.
     pub(super) fn report_unlinked(&mut self, inode: InodeId) {
         if !self.is_folder(inode) {
             self.watches.send(inode, event::ATTRIB, 0, "");
         }
-        if self.inodes[inode].names == 0 {
+        self.end_watches_if_gone(inode);
+    }
+
+    /// Ends the watches of an inode that has neither names nor descriptors.
+    pub(super) fn end_watches_if_gone(&mut self, inode: InodeId) {
+        if self.inodes[inode].names == 0 && (self.inodes[inode].open == 0 || !self.watches.are_like_linux) {
             self.watches.send(inode, event::DELETE_SELF, 0, "");
             for watcher in &mut self.watches.watchers {
                 if let Some((number, watch)) =
@@ -149,5 +195,23 @@ impl Files {
                 }
             }
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_full_queue_ends_with_one_overflow() {
+        let mut watches = Watches { are_like_linux: true, ..Watches::default() };
+        let reader = watches.open();
+        watches.add(&reader, 1, event::CREATE).unwrap();
+        (0..20_000).for_each(|_| watches.send(1, event::CREATE, 0, "a"));
+        assert_eq!(watches.read(&reader, QUEUE_BYTES + 1).unwrap().len(), QUEUE_BYTES);
+        assert_eq!(
+            watches.read(&reader, 100).unwrap(),
+            [u32::MAX, event::OVERFLOW, 0, 0].map(u32::to_le_bytes).concat()
+        );
     }
 }
