@@ -222,3 +222,22 @@ fn the_command_runs_seeds_and_prints_how_to_repeat_a_failure() {
     let lines: Vec<serde_json::Value> = json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!((lines.len(), &lines[failed]["failed"]), (failed + 1, &failed.into()));
 }
+
+#[test]
+fn a_server_that_needs_a_sorted_listing_fails_and_its_account_says_why() {
+    let import =
+        r#"(import "wasi_snapshot_preview1" "fd_readdir" (func $list (param i32 i32 i32 i64 i32) (result i32)))"#;
+    // It exits unless the first name in the root folder comes before "e".
+    let start = r#"(func (export "_start")
+        (drop (call $list (i32.const 3) (i32.const 2000) (i32.const 64) (i64.const 0) (i32.const 1996)))
+        (if (i32.ge_u (i32.load8_u (i32.const 2024)) (i32.const 101)) (then (call $exit (i32.const 2))))
+        (loop (call $sleep (i64.const 100000000)) (br 0)))"#;
+    let folder = tempfile::tempdir().unwrap();
+    let [module, file] = ["a.wasm", "a.toml"].map(|name| folder.path().join(name));
+    std::fs::write(module, wat::parse_str(format!("(module {import} {HEAD} {start})")).unwrap()).unwrap();
+    std::fs::write(&file, "for = '1s'\nprogram.wasm = 'a.wasm'").unwrap();
+    let search = |flag| command(&["cluster", file.to_str().unwrap(), "--seeds=0..10", flag]);
+    let (said, code) = search("--jobs=1");
+    assert!(code == 1 && said.contains("folders were listed unsorted"), "{said}");
+    assert_eq!(search("--set=vary=none").1, 0);
+}

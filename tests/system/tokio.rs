@@ -68,6 +68,16 @@ fn seeds_find_races_at_files_and_sockets() {
 }
 
 #[test]
+fn seeds_wake_threads_and_fail_swaps_without_a_reason() {
+    let once = |flag| raftbox(&["cargo", "test", "--test=bugs", "s_once", "--seeds=0..40", flag]);
+    let (said, _) = once("--late=0s");
+    for (choice, test) in [("Condvar", "waits_once"), ("`park`", "parks_once"), ("on ARM", "swaps_once")] {
+        assert!(said.lines().any(|line| line.contains(choice) && line.contains(test)), "{test}: {said}");
+    }
+    assert_eq!(once("--vary=none").1, 0);
+}
+
+#[test]
 fn a_merge_has_each_program_and_the_last_build() {
     let folder = tempfile::tempdir().unwrap();
     let ledger = folder.path().join("ledger").display().to_string();
@@ -118,7 +128,6 @@ fn stuck_threads_are_named_with_their_lines() {
         "thread 3 of 'a_writer_comes_between_two_reads' waits in RwLock::write for a lock held by thread 2",
         "      tests/stuck.rs:21 in stuck::two_of_many_threads_deadlock",
         "thread 2 'recursion_never_ends' has overflowed its stack",
-        " lets no time pass, so raftbox pauses it",
     ] {
         assert!(said.contains(text), "{text}: {said}");
     }

@@ -6,11 +6,11 @@ import (
 	"time"
 )
 
-// An event loop polls for a second. It must not take millions of rounds, and must still answer soon.
+// An event loop polls for a second. It must still answer soon.
 func TestLoopPolls(t *testing.T) {
-	requests, rounds := make(chan bool), 0
+	requests := make(chan bool)
 	go func() {
-		for ; ; rounds++ {
+		for {
 			select {
 			case <-requests:
 			default:
@@ -25,44 +25,27 @@ func TestLoopPolls(t *testing.T) {
 			t.Errorf("an answer took %v", time.Since(start))
 		}
 	}
-	if rounds > 1_000_000 {
-		t.Errorf("%d rounds", rounds)
-	}
 }
 
-// call makes calls that need some work, up to a number or a time. It returns their number.
-func call(most int, timeout time.Duration) int {
-	requests, replies, end := make(chan []byte), make(chan [32]byte), time.After(timeout)
+// call hands some blocks to a worker within a second.
+func call(t *testing.T, blocks, size int) {
+	requests, replies, start := make(chan []byte), make(chan [32]byte), time.Now()
 	go func() {
 		for request := range requests {
 			replies <- sha256.Sum256(request)
 		}
 	}()
-	for calls := range most {
-		select {
-		case requests <- make([]byte, 4096):
-			<-replies
-		case <-end:
-			return calls
+	for range blocks {
+		requests <- make([]byte, size)
+		<-replies
+		if time.Since(start) > time.Second {
+			t.Fatal("timeout")
 		}
 	}
-	return most
 }
 
-func TestLoopCalls(t *testing.T) {
-	if call(1_000, time.Second) == 1_000 {
-		t.Error("a second has not passed in 1,000 calls")
-	}
-}
+func TestLoopOfLargeCalls(t *testing.T) { call(t, 1_000, 4096) }
+func TestLoopOfManyCalls(t *testing.T)  { call(t, 50_000, 0) }
 
-func TestCalculationEndsBeforeItsTimeout(t *testing.T) {
-	if call(1_000, 2*time.Minute) < 1_000 {
-		t.Error("timeout")
-	}
-}
-
-func TestCalculationMeetsAShortTimeout(t *testing.T) {
-	if call(1_000, time.Second) < 1_000 {
-		t.Error("timeout")
-	}
-}
+// This is more work than raftbox's processor does in time.
+func TestTooMuchWork(t *testing.T) { call(t, 70_000, 512) }

@@ -64,16 +64,28 @@ fn a_timer_overtakes_a_late_goroutine() {
 }
 
 #[test]
-fn only_a_loop_that_waits_for_the_time_is_paused() {
+fn finite_work_meets_its_timeout_and_only_a_failure_names_a_loop() {
     let (said, code) = test(&["-run=TestLoop", "--late=0s", "--seeds=0..2"]);
-    let places = ["loops_test.go:15 lets no time pass", "← loops_test.go:53 lets no time pass"];
-    assert!(code == 0 && places.iter().all(|place| said.contains(place)), "{said}");
-    let (said, code) = test(&["-run=TestLoopCalls", "--loop-pause=0s"]);
-    assert!(code == 1 && said.contains("a second has not passed") && !said.contains("lets no time pass"), "{said}");
-    // The first run of the second test misses its timeout.
-    let (said, code) = test(&["-run=TestCalculation"]);
-    assert!(code == 0 && !said.contains("lets no time pass") && said.contains("excused: 1 failure (passed"), "{said}");
-    assert_eq!(test(&["-run=TestCalculation", "--loop-pause=10ms"]).1, 1);
+    assert!(code == 0 && !said.contains("warning") && !said.contains("excused"), "{said}");
+    let (said, code) = test(&["-run=TestTooMuchWork"]);
+    assert!(code == 1 && said.contains("warning: the loop at loops_test.go:"), "{said}");
+    assert_eq!(test(&["-run=TestTooMuchWork", "--loop-pause=0s"]).1, 0);
+}
+
+#[test]
+fn seeds_find_common_flakes_and_name_their_choices() {
+    let folder = tempfile::tempdir().unwrap();
+    let [ledger, report] = ["ledger", "report.xml"].map(|name| folder.path().join(name).display().to_string());
+    let (said, _) = test(&["-run=TestFlaky|TestTwin", "--seeds=0..60", "--ledger", &ledger]);
+    let is_noted = |choice: &str, name: &str| said.lines().any(|line| line.contains(choice) && line.contains(name));
+    assert!(is_noted("listed unsorted", "TestFlakyListing") && is_noted("a freed port", "TestFlakyPort"), "{said}");
+    assert!(said.contains("half written") && !said.contains(": TestTwin") && !said.contains("seed 0:"), "{said}");
+    assert!(!is_noted("a freed port", "TestFlakyListing"), "{said}");
+    assert_eq!(test(&["-run=TestFlaky", "--seeds=0..20", "--vary=none", "--interrupt=none"]).1, 0);
+    command(&["merge", &ledger, "--junit", &report]);
+    let [ledger, report] = [ledger, report].map(|file| fs::read_to_string(file).unwrap());
+    assert_eq!(["name=\"TestTwinPort\"", "name=\"TestFlakyPort\""].map(|case| report.matches(case).count()), [1; 2]);
+    assert_eq!(ledger.matches("TestTwinPort").count(), 1);
 }
 
 #[test]
@@ -83,6 +95,10 @@ fn tests_overlap_and_share_a_process_as_in_go_test() {
         ("-run=OfSubtests -parallel=1", 0, "ok "),
         ("-run=TestPair --seeds=0..3", 1, "two at once (with the other tests in one process)"),
         ("-run=TestPair --seeds=0..3 -parallel=1", 0, "ok "),
+        ("-run=OnlyOnce -count=3", 1, "last run (when the tests run twice in one process)"),
+        ("-run=OnlyOnce -count=3", 1, "--seeds 0 --schedule 5 -count=2"),
+        ("-run=OnlyOnce --seeds=0..3", 0, "ok "),
+        ("-run=TestTwin -count=2", 0, "2 seeds"),
         ("-run=TestLeak --seeds=2", 1, "after TestLeakFirst has completed"),
         ("-run=TestSlow -timeout=3s", 1, "test timed out after 3s"),
         ("-run=TestSlow -timeout=5s --seeds=0..3", 0, "ok "),

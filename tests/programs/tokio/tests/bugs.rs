@@ -76,3 +76,51 @@ fn a_long_message_is_taken_for_whole() {
 fn twin_sends_one_segment() {
     assert_eq!(first_read(1_000), 1_000);
 }
+
+fn wait_for_a_job(most_waits: usize) {
+    let (is_done, changed) = (std::sync::Mutex::new(false), std::sync::Condvar::new());
+    std::thread::scope(|scope| {
+        let mut guard = is_done.lock().unwrap();
+        scope.spawn(|| {
+            *is_done.lock().unwrap() = true;
+            changed.notify_one();
+        });
+        for _ in 0..most_waits {
+            guard = changed.wait(guard).unwrap();
+            if *guard {
+                return;
+            }
+        }
+        panic!("the job is not done");
+    });
+}
+
+fn swap_weakly(most_tries: usize) {
+    use std::sync::atomic::{AtomicBool, Ordering::SeqCst};
+    let flag = AtomicBool::new(false);
+    assert!((0..most_tries).any(|_| flag.compare_exchange_weak(false, true, SeqCst, SeqCst).is_ok()));
+}
+
+#[test]
+fn waits_once() {
+    wait_for_a_job(1);
+}
+
+#[test]
+fn swaps_once() {
+    swap_weakly(1);
+}
+
+#[test]
+#[allow(clippy::disallowed_methods, reason = "this clock is virtual")]
+fn parks_once() {
+    let start = std::time::Instant::now();
+    std::thread::park_timeout(std::time::Duration::from_secs(1));
+    assert_eq!(start.elapsed().as_secs(), 1);
+}
+
+#[test]
+fn twin_tries_again() {
+    wait_for_a_job(usize::MAX);
+    swap_weakly(usize::MAX);
+}

@@ -145,3 +145,8 @@ fn a_mutex_of_parking_lot_is_free_after_a_wait() {
         assert_eq!(*mutex.lock(), 1);
     });
 }
+
+#[test]
+fn the_library_has_its_threads() {
+    assert_eq!(store::add_elsewhere(1, 2), 3);
+}
