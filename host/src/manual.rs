@@ -115,6 +115,7 @@ pages! {
         "one-process-for-each-test"
         "repeat-a-seed"
         "tests-that-do-not-run"
+        "unusual-choices"
     ]
     many_machines "many-machines.md" []
     page "page.md" [
