@@ -53,10 +53,11 @@ fn a_writer_comes_between_two_reads() {
 
 #[test]
 #[allow(clippy::disallowed_methods, reason = "raftbox orders these threads")]
-fn calls_without_a_pause_let_time_pass() {
+fn finite_calls_end_before_a_timer_and_a_spin_after_it() {
     let ((requests, asked), (reply, replies)) = (mpsc::channel::<String>(), mpsc::channel());
     thread::spawn(move || asked.iter().try_for_each(|text| reply.send(text.split(',').count())));
     let timer = thread::spawn(|| thread::sleep(Duration::from_secs(1)));
     let call = |_: &u32| requests.send(format!("{:?}", [7; 500])).is_ok() && replies.recv().is_ok();
-    assert!((0..2_000).take_while(|_| !timer.is_finished()).filter(call).count() < 2_000);
+    assert_eq!((0..2_000).take_while(|_| !timer.is_finished()).filter(call).count(), 2_000);
+    while !timer.is_finished() {}
 }
