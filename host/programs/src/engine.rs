@@ -144,7 +144,7 @@ impl ProgramNode {
             roster,
             command,
         };
-        let mut process = Process::new(&settings, seed, Schedule::of(boot.seed).with(&boot.schedule))
+        let mut process = Process::new(&settings, seed, Schedule::of_cluster(boot.seed).with(&boot.schedule))
             .map_err(|stop| Abort(format!("cannot provide the files: {stop:?}")))?;
         let turn = exchange.turn.take().expect("the turn has begun");
         let later = boot.date_offset.saturating_mul(1_000_000_000);

@@ -91,6 +91,13 @@ impl Schedule {
         Self { look, oversleep, order, interrupt: Strategy::of(seed), late, vary, ..Self::USUAL }
     }
 
+    /// Does the same for a cluster. The choices of Rust change every later step there, so no second run could show that a failure needs one.
+    #[must_use]
+    pub fn of_cluster(seed: u64) -> Self {
+        let drawn = Self::of(seed);
+        Self { vary: drawn.vary.iter().filter(|kind| *kind == Variation::Listings).collect(), ..drawn }
+    }
+
     /// Replaces the parts that a user has fixed. A list of points is no strategy: the settings of the run have it.
     #[must_use]
     pub fn with(self, fixed: &Overrides) -> Self {

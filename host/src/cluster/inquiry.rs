@@ -70,14 +70,15 @@ impl Nodes {
     /// Says so if a failing run of programs passes with sorted listings of folders.
     pub(crate) fn try_sorted_listings(&self, header: &Header, ends: &AtomicBool) -> Result<Option<String>, Abort> {
         let (scenario, seed) = (&header.plan.scenario, header.plan.seed);
-        if !scenario.has_programs() || !Schedule::of(seed).with(&mix(scenario, seed).schedule()).vary.has(Listings) {
+        let vary = Schedule::of_cluster(seed).with(&mix(scenario, seed).schedule()).vary;
+        if !scenario.has_programs() || !vary.has(Listings) {
             return Ok(None);
         }
-        let mut sorted = header.clone();
-        sorted.plan.scenario.node.insert("vary".into(), Setting::Text("none".into()));
+        let (mut sorted, others) = (header.clone(), vary.without(Listings));
+        sorted.plan.scenario.node.insert("vary".into(), Setting::Text(others.to_string()));
         let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &sorted, ends)));
         let passes = unless_ended(outcome, ends)?.is_some_and(|outcome| outcome.is_well());
-        Ok(passes.then(|| format!("{} (a run with `--set vary=none` has passed)", Listings.describe())))
+        Ok(passes.then(|| format!("{} (a run with `--set vary={others}` has passed)", Listings.describe())))
     }
 
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.
