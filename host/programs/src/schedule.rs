@@ -42,6 +42,9 @@ pub struct Schedule {
     /// The most nanoseconds for which a goroutine or thread that never waits is paused at a time.
     #[serde(skip)]
     pub loop_pause: u64,
+    /// The nanoseconds of work by which a process can be ahead of the clock without a pause.
+    #[serde(skip)]
+    pub head_start: u64,
     /// The unusual choices.
     #[serde(skip)]
     pub vary: Variations,
@@ -56,6 +59,10 @@ pub struct Schedule {
 /// The steps of a clock on an idle machine.
 const LOOK: u64 = 2 * MICROSECOND;
 
+/// The head start of a test is the work that 0.1.4 allowed in a second run. A server gets less, because each restart renews it.
+const HEAD_START: u64 = 20_000_000_000;
+const HEAD_START_OF_SERVER: u64 = 4_000_000_000;
+
 impl Schedule {
     /// The usual schedule.
     pub const USUAL: Self = Self {
@@ -66,6 +73,7 @@ impl Schedule {
         interrupt: Strategy::None,
         late: 0,
         loop_pause: 10_000 * MICROSECOND,
+        head_start: HEAD_START,
         vary: Variations::NONE,
         is_before_5: false,
         free_work: 0,
@@ -95,7 +103,8 @@ impl Schedule {
     #[must_use]
     pub fn of_cluster(seed: u64) -> Self {
         let drawn = Self::of(seed);
-        Self { vary: drawn.vary.iter().filter(|kind| *kind == Variation::Listings).collect(), ..drawn }
+        let vary = drawn.vary.iter().filter(|kind| *kind == Variation::Listings).collect();
+        Self { vary, head_start: HEAD_START_OF_SERVER, ..drawn }
     }
 
     /// Replaces the parts that a user has fixed. A list of points is no strategy: the settings of the run have it.

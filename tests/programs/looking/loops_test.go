@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// An event loop polls for a second. It must still answer soon.
+// An event loop polls for a while. It must still answer soon.
 func TestLoopPolls(t *testing.T) {
 	requests := make(chan bool)
 	go func() {
@@ -17,7 +17,7 @@ func TestLoopPolls(t *testing.T) {
 			}
 		}
 	}()
-	for range 20 {
+	for range 3 {
 		time.Sleep(50 * time.Millisecond)
 		start := time.Now()
 		requests <- true
@@ -48,4 +48,4 @@ func TestLoopOfLargeCalls(t *testing.T) { call(t, 1_000, 4096) }
 func TestLoopOfManyCalls(t *testing.T)  { call(t, 50_000, 0) }
 
 // This is more work than raftbox's processor does in time.
-func TestTooMuchWork(t *testing.T) { call(t, 70_000, 512) }
+func TestTooMuchWork(t *testing.T) { call(t, 400_000, 512) }

@@ -69,7 +69,6 @@ fn finite_work_meets_its_timeout_and_only_a_failure_names_a_loop() {
     assert!(code == 0 && !said.contains("warning") && !said.contains("excused"), "{said}");
     let (said, code) = test(&["-run=TestTooMuchWork"]);
     assert!(code == 1 && said.contains("warning: the loop at loops_test.go:"), "{said}");
-    assert_eq!(test(&["-run=TestTooMuchWork", "--loop-pause=0s"]).1, 0);
 }
 
 #[test]

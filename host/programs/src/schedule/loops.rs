@@ -1,7 +1,7 @@
 //! Pauses for the goroutines and threads of a program that never waits, so that its time moves on.
 //!
 //! Each instruction between the *rounds* of a loop costs a nanosecond, and the process owes that time until it has passed. Beyond
-//! [`FREE`], the loop pauses for the rest of the debt, and other goroutines go on meanwhile. `host/toolchain/go/loops.go` defines the
+//! its [head start](Schedule::head_start), the loop pauses for the rest of the debt, and other goroutines go on meanwhile. `host/toolchain/go/loops.go` defines the
 //! rounds of Go. Those of a thread are its slices of time, and its waits for a futex.
 
 mod v0_1_4;
@@ -9,8 +9,6 @@ mod v0_1_4;
 use super::Schedule;
 use crate::unwind::go::is_standard;
 
-/// The debt that has no consequence, in nanoseconds.
-const FREE: u64 = 4_000_000_000;
 /// The most nanoseconds that a round costs. A longer one is a calculation, such as a cipher, for which a real processor needs far fewer
 /// instructions than WebAssembly.
 const ROUND_MAX: u64 = 100_000;
@@ -83,7 +81,7 @@ impl Loops {
             self.guess.cost(round, work, schedule.free_work)
         } else {
             let nanos = work.min(if round.is_slice { SLICE_MAX } else { ROUND_MAX });
-            Some(Cost { nanos, free: FREE, is_reported: true })
+            Some(Cost { nanos, free: schedule.head_start, is_reported: true })
         };
         let Some(cost) = cost else { return Pause { nanos: 0, wants_place: false } };
         let rest = self.debt.saturating_sub(now - self.at);
@@ -144,11 +142,13 @@ mod tests {
     }
 
     #[test]
-    fn work_beyond_four_seconds_costs_its_time_whatever_the_timers_are() {
+    fn work_beyond_the_head_start_costs_its_time_whatever_the_timers_are() {
         for timer in [0, 600] {
             let of = |millions, work| paused(Schedule::USUAL, millions, work, timer, true);
-            assert_eq!([of(4_000, 10_000), of(6_000, 10_000), of(50_000, 1_000_000)], [0, 2_000, 1_000]);
+            assert_eq!([of(20_000, 50_000), of(22_000, 50_000), of(210_000, 1_000_000)], [0, 2_000, 1_000]);
         }
+        assert_eq!(paused(Schedule::of_cluster(0), 6_000, 50_000, 0, true), 2_000);
+        assert_eq!(paused(Schedule { loop_pause: 0, ..Schedule::USUAL }, 22_000, 50_000, 0, true), 0);
     }
 
     #[test]
