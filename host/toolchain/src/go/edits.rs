@@ -45,6 +45,7 @@ pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can ch
 pub(super) const LOOPS: (&str, &str) = (text!("loops.edits"), "a loop that never waits makes a run slow");
 pub(super) const SLICE: (&str, &str) = (text!("slice.edits"), "locks and atomic values take more simulated time");
 pub(super) const FILES: (&str, &str) = (text!("files.edits"), "goroutines cannot race on files");
+pub(super) const YIELD: (&str, &str) = (text!("yield.edits"), "spin locks make a run slow");
 pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a course is not watched");
 pub(super) const GOB: (&str, &str) = (text!("gob.edits"), "encoding/gob is slower");
 pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");

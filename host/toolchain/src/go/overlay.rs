@@ -2,7 +2,7 @@
 
 use super::edits::{
     self, COPIES, FILES, GOB, LIBRARY, LOOPS, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, SLICE, STEADY, SYSTEM, WATCH,
-    ZONES,
+    YIELD, ZONES,
 };
 use super::flags::Flags;
 use super::{SCHEDULE, linux_library};
@@ -45,6 +45,7 @@ pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay
         // Earlier versions of Go have other files for that.
         (COPIES, schedule > 3 && root.join("src/internal/syscall/unix/kernel_version_ge.go").exists()),
         (FILES, schedule > 4),
+        (YIELD, schedule > 4),
         (SEED, !has_own_runtime),
     ];
     let optional = optional.map(|(edits, is_wanted)| is_wanted.then_some(edits));
