@@ -32,7 +32,7 @@ fn a_wait_times_out_and_a_spin_ends() {
     let (lock, is_set) = (Mutex::new(()), AtomicBool::new(false));
     thread::scope(|scope| {
         scope.spawn(|| {
-            let waited = Condvar::new().wait_timeout(lock.lock().unwrap(), Duration::from_millis(5));
+            let waited = Condvar::new().wait_timeout_while(lock.lock().unwrap(), Duration::from_millis(5), |()| true);
             is_set.store(waited.unwrap().1.timed_out(), SeqCst);
         });
         while !is_set.load(SeqCst) {
