@@ -10,7 +10,7 @@ use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
 use raftbox_programs::unwind;
 use raftbox_scenario::judgement::Failure;
-use raftbox_scenario::plan::{Header, sha256};
+use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
 use raftbox_sim::stacks::Events;
@@ -23,16 +23,16 @@ const LOGGED_MAX: usize = 10_000;
 impl Nodes {
     /// Returns the hash and the compiler of each module.
     fn versions(&self) -> BTreeSet<String> {
-        let modules: Vec<&[u8]> = match self {
-            Self::Guests(guests, _) => guests.all.iter().map(|guest| &guest.bytes[..]).collect(),
-            Self::Programs(servers) => servers.modules.iter().map(Vec::as_slice).collect(),
+        let modules: Vec<(&[u8], &String)> = match self {
+            Self::Guests(guests, _) => guests.all.iter().map(|guest| (&guest.bytes[..], &guest.sha256)).collect(),
+            Self::Programs(servers) => servers.modules.iter().map(Vec::as_slice).zip(&servers.sha256).collect(),
         };
-        let version = |module| {
+        let version = |(module, sha256)| {
             let compiler = unwind::compiler(module).map(|name| format!(", by {name}"));
-            format!("module {}{}", &sha256(module)[..12], compiler.unwrap_or_default())
+            format!("module {sha256:.12}{}", compiler.unwrap_or_default())
         };
         // The built-in client is no module.
-        modules.into_iter().filter(|module| module.starts_with(b"\0asm")).map(version).collect()
+        modules.into_iter().filter(|(module, _)| module.starts_with(b"\0asm")).map(version).collect()
     }
 
     /// Returns the account of one of the `failures` in these events.

@@ -38,7 +38,7 @@ pub(super) struct Guest {
     from: Option<String>,
     /// Its name in the scenario, if it is a broken node.
     name: Option<String>,
-    sha256: String,
+    pub(super) sha256: String,
 }
 
 impl Guest {

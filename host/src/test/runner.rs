@@ -481,11 +481,12 @@ impl Runner {
         let plan =
             each(&|binary| binary.settings.args.join("\0") + if binary.repeats { " -count=2" } else { "" }) + &flags;
         let variables = |binary: &Binary| serde_json::json!(binary.settings.environment).to_string();
-        let modules = each(&|binary| sha256(&binary.module) + &variables(binary));
+        let hashes = Vec::from_iter(all.iter().map(|one| sha256(&one.binary.module)));
+        let modules = all.iter().zip(&hashes).map(|(one, hash)| format!("{hash}{}", variables(&one.binary)));
+        let modules = Vec::from_iter(modules).join(", ");
         let (run, Settings { args, environment, mounts, .. }) =
             (ledger::name_of((each(&Binary::package) + &plan).as_bytes(), &modules), &first.binary.settings);
-        let earlier =
-            format!("{name} {args:?} {environment:?} {mounts:?} {} --seeds 0{flags}", sha256(&first.binary.module));
+        let earlier = format!("{name} {args:?} {environment:?} {mounts:?} {} --seeds 0{flags}", hashes[0]);
         let (command, scenario) = (Some(first.scheduling.command(&first.command)), (each(&Binary::package), 0));
         let worker = move |twice| -> Result<Worker<'a>, Abort> {
             Ok(Box::new(move |seed| {

@@ -22,6 +22,8 @@ const MACHINE: &str = "CI CI_* GITHUB_* RUNNER_* TZ LC_* LANGUAGE XDG_* COLORTER
 const FOLDERS: [&str; 2] = ["PWD", "CARGO_MANIFEST_DIR"];
 /// The folder in which the programs of a cluster see their sources.
 const SOURCES: &str = "/src";
+/// A block of this size stays in the processor's cache while all names are searched in it.
+const BLOCK_BYTES: usize = 512 << 10;
 
 /// Whether a variable describes the user's machine. The machines of a cluster do not get it.
 #[must_use]
@@ -35,9 +37,15 @@ pub fn describes_machine(name: &str) -> bool {
 /// Passes on the variables of an environment that the program can ask for: their names stand in its module. So the
 /// rest of the user's environment does not change a run.
 pub fn pass_on(settings: &mut Settings, environment: &[(String, String)], module: &[u8]) {
-    let mut wanted: Vec<&(String, String)> =
+    let mut unseen: Vec<&(String, String)> =
         environment.iter().filter(|(name, _)| name.len() > 1 && !SESSION.contains(&name.as_str())).collect();
-    wanted.retain(|(name, _)| memmem::find(module, name.as_bytes()).is_some());
+    let mut wanted = Vec::new();
+    for start in (0..module.len()).step_by(BLOCK_BYTES) {
+        wanted.extend(unseen.extract_if(.., |(name, _)| {
+            let end = module.len().min(start + BLOCK_BYTES + name.len());
+            memmem::find(&module[start..end], name.as_bytes()).is_some()
+        }));
+    }
     wanted.sort();
     for (name, value) in wanted {
         settings.environment.retain(|(set, _)| set != name);
@@ -92,6 +100,13 @@ mod tests {
 
     fn variables(pairs: &[(&str, &str)]) -> Vec<(String, String)> {
         pairs.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect()
+    }
+
+    #[test]
+    fn a_name_is_found_across_two_blocks() {
+        let (mut settings, all) = (Settings::new("a".into()), variables(&[("NAME", "1"), ("OTHER", "2")]));
+        pass_on(&mut settings, &all, &[&vec![0; BLOCK_BYTES - 1][..], b"NAME"].concat());
+        assert_eq!(Vec::from_iter(passed_on(&settings, &all)), ["NAME"]);
     }
 
     /// Returns the first folder and the mounts of a program with these sources, after the move.
