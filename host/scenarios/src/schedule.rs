@@ -119,7 +119,14 @@ impl Scenario {
     /// # Errors
     /// The mistake, with the valid values.
     pub fn check_schedule_setting(&self, key: &str, setting: &Setting) -> Result<(), String> {
-        if self.has_programs() && !self.passes_on(key) { Overrides::default().set(key, setting) } else { Ok(()) }
+        let mut fixed = Overrides::default();
+        if self.has_programs() && !self.passes_on(key) {
+            fixed.set(key, setting)?;
+        }
+        if fixed.vary.is_some_and(|vary| vary.has(Variation::Ports)) {
+            return Err("ports vary only in tests, not in a cluster".into());
+        }
+        Ok(())
     }
 }
 
@@ -133,11 +140,11 @@ mod tests {
 
     #[test]
     fn each_part_is_read() {
-        let keys = "node = { look = 7, oversleep = '1ms', late = '2s', loop_pause = 0, order = 'queue', interrupt = '1/5', vary = 'ports, listings' }";
+        let keys = "node = { look = 7, oversleep = '1ms', late = '2s', loop_pause = 0, order = 'queue', interrupt = '1/5', vary = 'wakeups, listings' }";
         let parts = read(keys).unwrap().schedule().settings().into_iter().map(|(key, value)| format!("{key}={value}"));
         assert_eq!(
             Vec::from_iter(parts).join(" "),
-            "look=7us oversleep=1ms late=2s loop_pause=0s order=queue interrupt=1/5 vary=listings,ports"
+            "look=7us oversleep=1ms late=2s loop_pause=0s order=queue interrupt=1/5 vary=listings,wakeups"
         );
     }
 
@@ -147,6 +154,7 @@ mod tests {
             ("node.order = 'random'", "available: queue, shuffled"),
             ("draw.order = ['queue', 'Shuffled']", "there is no order \"Shuffled\""),
             ("node.vary = 'port'", "available: listings, ports"),
+            ("node.vary = 'ports'", "only in tests"),
             ("node.look = 'slow'", "expected a time"),
             ("node.late = true", "expected a time"),
             ("draw.oversleep = ['1 month']", "expected a time"),

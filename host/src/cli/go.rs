@@ -80,6 +80,9 @@ pub(super) fn run(
     if options.strict_raft && !flags.has_taps() {
         return Err(wrong(format!("--schedule {schedule} has no taps; --strict-raft needs schedule 3 or a later one")));
     }
+    if flags.repeats() && options.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
+        writeln!(notes(is_text, out), "note: -count runs the tests twice only in seed 0, which --seeds leaves out")?;
+    }
     if flags.has_benchmarks {
         writeln!(notes(is_text, out), "{BENCHMARKS}")?;
     }

@@ -17,7 +17,7 @@ use raftbox_programs::interrupt::{Choice, Plan, Step};
 use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::sha256;
-use raftbox_scenario::schedule::Overrides;
+use raftbox_scenario::schedule::{Overrides, Variations};
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::census::{Census, LeftOut, Reason};
 use raftbox_toolchain::go::harness::{can_skip, selecting};
@@ -145,6 +145,9 @@ impl Binary {
             .retain(|(_, name)| self.language != Language::Rust || harness::selects(&self.settings.args, name));
         if self.module.is_empty() {
             return Ok(Compiled::Nothing(self.left_out));
+        }
+        if !self.settings.has_schedule_5 && scheduling.fixed.vary.is_some_and(|vary| vary != Variations::NONE) {
+            return Err(wrong(format!("--vary needs schedule 5, but {} was built for an earlier one", self.name)));
         }
         // A student runs the lab once after each change, so the wait for the first result counts.
         let is_watched = raftbox_programs::has_reports(&self.module);

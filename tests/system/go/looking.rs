@@ -97,6 +97,7 @@ fn tests_overlap_and_share_a_process_as_in_go_test() {
         ("-run=OnlyOnce -count=3", 1, "last run (when the tests run twice in one process)"),
         ("-run=OnlyOnce -count=3", 1, "--seeds 0 --schedule 5 -count=2"),
         ("-run=OnlyOnce --seeds=0..3", 0, "ok "),
+        ("-run=OnlyOnce -count=2 --seeds=1", 0, "twice only in seed 0"),
         ("-run=TestTwin -count=2", 0, "2 seeds"),
         ("-run=TestLeak --seeds=2", 1, "after TestLeakFirst has completed"),
         ("-run=TestSlow -timeout=3s", 1, "test timed out after 3s"),

@@ -66,6 +66,8 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     assert_eq!(lock_order(&[again[0], again[1], "--schedule=1"]).1, 0, "a seed of release 0.1.1 has no interruptions");
     let (said, code) = lock_order(&["--seeds=0..100", "--schedule=2"]);
     assert!(code == 1 && said.contains("--schedule 2"), "{said}");
+    let (said, code) = lock_order(&["--vary=ports", "--schedule=2"]);
+    assert!(code == 2 && said.contains("--vary needs schedule 5"), "{said}");
 }
 
 #[test]
