@@ -1,7 +1,7 @@
 //! Finds the unusual parts of its schedule that a failure needs. A part counts only if the test passes in a run without it.
 
-use super::Runner;
 use super::judge::ByOutput;
+use super::{Language, Runner};
 use raftbox_programs::Schedule;
 use raftbox_scenario::schedule::{Variation, Variations};
 use raftbox_sim::engine::Abort;
@@ -17,7 +17,12 @@ impl Runner {
     /// Returns the parts that the failure of a test needs.
     pub(crate) fn needs(&self, seed: u64, test: &str) -> Result<Vec<Need>, Abort> {
         let schedule = Schedule::of(seed).with(&self.scheduling.fixed);
-        if self.lab.is_some() || schedule.late == 0 && schedule.vary == Variations::NONE {
+        let suspects = match self.binary.language {
+            _ if !self.binary.settings.has_schedule_5 => Variations::NONE,
+            Language::Go => schedule.vary.without(Variation::Wakeups).without(Variation::WeakCas),
+            Language::Rust | Language::Wasi => schedule.vary,
+        };
+        if self.lab.is_some() || schedule.late == 0 && suspects == Variations::NONE {
             return Ok(Vec::new());
         }
         let passes = |runner: &Self, schedule| -> Result<bool, Abort> {
@@ -32,7 +37,7 @@ impl Runner {
         if schedule.late > 0 && passes(runner, Schedule { late: 0, ..schedule })? {
             needs.push(Need::Lateness);
         }
-        for kind in schedule.vary.iter() {
+        for kind in suspects.iter() {
             let vary = schedule.vary.without(kind);
             if passes(runner, Schedule { vary, ..schedule })? {
                 needs.push(Need::Variation(kind, vary));
