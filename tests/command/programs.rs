@@ -237,7 +237,10 @@ fn a_server_that_needs_a_sorted_listing_fails_and_its_account_says_why() {
     std::fs::write(module, wat::parse_str(format!("(module {import} {HEAD} {start})")).unwrap()).unwrap();
     std::fs::write(&file, "for = '1s'\nprogram.wasm = 'a.wasm'").unwrap();
     let search = |flag| command(&["cluster", file.to_str().unwrap(), "--seeds=0..10", flag]);
-    let (said, code) = search("--jobs=1");
-    assert!(code == 1 && said.contains("folders were listed unsorted"), "{said}");
+    let shrink = format!("--shrink={}", folder.path().join("small.toml").display());
+    for (said, code) in ["--jobs=1", &shrink].map(search) {
+        let account = said.rsplit("Account of").next().unwrap();
+        assert!(code == 1 && account.contains("folders were listed unsorted"), "{said}");
+    }
     assert_eq!(search("--set=vary=none").1, 0);
 }

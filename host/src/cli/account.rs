@@ -70,8 +70,7 @@ impl Inquirer<'_> {
             return Ok(None);
         };
         let faults = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
-        let listings = self.nodes.try_sorted_listings(header, interrupts::ends_search())?;
-        account.needed = listings.into_iter().chain(faults).reduce(|first, second| format!("{first}; {second}"));
+        account.needed = self.nodes.try_sorted_listings(header, faults, interrupts::ends_search())?;
         let mut explained = Explained::new(header, account);
         if questions.likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);

@@ -360,10 +360,11 @@ fn explain(inquirer: &Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<
     let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
     let Some(account) = nodes.account(header, breach, &failures, inquirer.environment)? else { return Ok(None) };
     let mut explained = Explained::new(header, account);
-    explained.account.needed = match shrunk.is_row() {
+    let faults = match shrunk.is_row() {
         true => Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before)),
         false => nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words()),
     };
+    explained.account.needed = nodes.try_sorted_listings(header, faults, interrupts::ends_search())?;
     Ok(Some(explained))
 }
 

@@ -67,18 +67,24 @@ impl Nodes {
         Ok(unless_ended(tried, ends)?.map(|tried| tried.to_string()))
     }
 
-    /// Says so if a failing run of programs passes with sorted listings of folders.
-    pub(crate) fn try_sorted_listings(&self, header: &Header, ends: &AtomicBool) -> Result<Option<String>, Abort> {
+    /// Adds the order of folders to the faults that a failure needs, if its run passes with sorted listings.
+    pub(crate) fn try_sorted_listings(
+        &self,
+        header: &Header,
+        faults: Option<String>,
+        ends: &AtomicBool,
+    ) -> Result<Option<String>, Abort> {
         let (scenario, seed) = (&header.plan.scenario, header.plan.seed);
         let vary = Schedule::of_cluster(seed).with(&mix(scenario, seed).schedule()).vary;
         if !scenario.has_programs() || !vary.has(Listings) {
-            return Ok(None);
+            return Ok(faults);
         }
         let (mut sorted, others) = (header.clone(), vary.without(Listings));
         sorted.plan.scenario.node.insert("vary".into(), Setting::Text(others.to_string()));
         let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &sorted, ends)));
         let passes = unless_ended(outcome, ends)?.is_some_and(|outcome| outcome.is_well());
-        Ok(passes.then(|| format!("{} (a run with `--set vary={others}` has passed)", Listings.describe())))
+        let listings = passes.then(|| format!("{} (a run with `--set vary={others}` has passed)", Listings.describe()));
+        Ok(listings.into_iter().chain(faults).reduce(|first, second| format!("{first}; {second}")))
     }
 
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.
