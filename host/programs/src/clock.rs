@@ -12,11 +12,30 @@ pub(crate) const MONOTONIC: u32 = 1;
 pub(crate) const NEVER: u64 = u64::MAX;
 /// The nanoseconds by which [peeks](Clock::peek) can be ahead of the clock.
 const PEEKS: u64 = 256;
-/// Long steps of the clock take at most one of this many parts of the time, after a burst of this many nanoseconds.
-const SHARE: u64 = 4;
+/// The nanoseconds of long steps that the clock can make in a row.
 const BURST: u64 = 20_000_000;
 /// The parts of a drift.
 const MILLION: i128 = 1_000_000;
+
+/// Limits a kind of delay to a quarter of the time.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct Share {
+    /// The time at which all delays so far are paid for.
+    paid: u64,
+}
+
+impl Share {
+    const PARTS: u64 = 4;
+
+    /// Whether the delays exceed their share by more than `burst`.
+    pub(crate) fn is_spent(self, now: u64, burst: u64) -> bool {
+        self.paid > now.saturating_add(burst.saturating_mul(Self::PARTS))
+    }
+
+    pub(crate) fn spend(&mut self, now: u64, delay: u64) {
+        self.paid = self.paid.max(now).saturating_add(delay.saturating_mul(Self::PARTS));
+    }
+}
 
 /// How far the clocks of a machine are from the true time.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -72,8 +91,7 @@ pub(crate) struct Clock {
     pub(crate) has_peeks: bool,
     /// The time of the last peek.
     peek: u64,
-    /// The time at which all long steps so far are paid for.
-    paid: u64,
+    long_steps: Share,
     steps: Chance,
     sleeps: Chance,
 }
@@ -82,7 +100,7 @@ impl Clock {
     /// Creates the clock of a program that starts now.
     pub(crate) fn new(now: u64, skew: Skew, seed: u64) -> Self {
         let [steps, sleeps] = [Purpose::Clock, Purpose::Sleep].map(|purpose| Chance::new(seed, purpose));
-        Self { now, reads: 0, skew, has_peeks: false, peek: 0, paid: 0, steps, sleeps }
+        Self { now, reads: 0, skew, has_peeks: false, peek: 0, long_steps: Share::default(), steps, sleeps }
     }
 
     /// Draws the remaining steps with another seed.
@@ -113,11 +131,11 @@ impl Clock {
     /// Does the same with a `long` step, or with a `short` one if the long ones have had their share of the time.
     pub(crate) fn read_within_share(&mut self, long: u64, short: u64) -> u64 {
         let before = self.now;
-        if self.paid > before.saturating_add(BURST * SHARE) {
+        if self.long_steps.is_spent(before, BURST) {
             return self.read(short);
         }
         let step = self.read(long) - before;
-        self.paid = self.paid.max(before).saturating_add(step.saturating_mul(SHARE));
+        self.long_steps.spend(before, step);
         self.now
     }
 

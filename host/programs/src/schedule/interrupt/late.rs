@@ -2,11 +2,11 @@
 
 use super::PointId;
 use crate::chance::{Chance, Purpose};
+use crate::clock::Share;
 use std::collections::BTreeMap;
 
-/// A call site is late for at most one of this many parts of the time, and all of them together for one of that many.
+/// A call site is late for at most one of this many parts of the time.
 const SITE_SHARE: u64 = 16;
-const TOTAL_SHARE: u64 = 4;
 /// The number of longest delays that a program can have in a row.
 const BURST: u64 = 2;
 
@@ -19,8 +19,7 @@ pub(super) struct Late {
     sites: u64,
     /// The time until which each call site is punctual.
     cooldowns: BTreeMap<u64, u64>,
-    /// The time at which all delays so far are paid for.
-    paid: u64,
+    all_sites: Share,
 }
 
 impl Late {
@@ -39,7 +38,7 @@ impl Late {
     pub(super) fn draw(&self, (task, number): PointId, site: u64, now: u64) -> Option<u64> {
         let chance = |key| Chance::keyed(self.seed, Purpose::Late, key);
         if self.most == 0
-            || self.paid > now.saturating_add(self.most.saturating_mul(BURST * TOTAL_SHARE))
+            || self.all_sites.is_spent(now, self.most.saturating_mul(BURST))
             || chance([0, site, 0]).below(self.sites) != 0
             || self.cooldowns.get(&site).is_some_and(|until| now < *until)
         {
@@ -54,7 +53,7 @@ impl Late {
     pub(super) fn spend(&mut self, site: u64, now: u64, delay: u64) {
         assert!((1..=self.most).contains(&delay), "a goroutine is not later than its schedule allows");
         self.cooldowns.insert(site, now.saturating_add(delay.saturating_mul(SITE_SHARE)));
-        self.paid = self.paid.max(now).saturating_add(delay.saturating_mul(TOTAL_SHARE));
+        self.all_sites.spend(now, delay);
     }
 }
 
