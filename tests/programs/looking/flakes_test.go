@@ -76,6 +76,19 @@ func takePorts(t *testing.T, closes bool) {
 func TestFlakyPort(t *testing.T) { takePorts(t, true) }
 func TestTwinPort(t *testing.T)  { takePorts(t, false) }
 
+func TestFlakyUDP(t *testing.T) {
+	var addresses [2]string
+	for place := range addresses {
+		socket, err := net.ListenPacket("udp", "127.0.0.1:0")
+		check(t, err)
+		addresses[place] = socket.LocalAddr().String()
+		check(t, socket.Close())
+	}
+	if addresses[0] == addresses[1] {
+		t.Error("the same port twice")
+	}
+}
+
 var hasRun bool
 
 func TestOnlyOnce(t *testing.T) {

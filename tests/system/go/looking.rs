@@ -79,7 +79,7 @@ fn seeds_find_common_flakes_and_name_their_choices() {
     let is_noted = |choice: &str, name: &str| said.lines().any(|line| line.contains(choice) && line.contains(name));
     assert!(is_noted("listed unsorted", "TestFlakyListing") && is_noted("a freed port", "TestFlakyPort"), "{said}");
     assert!(said.contains("half written") && !said.contains(": TestTwin") && !said.contains("seed 0:"), "{said}");
-    assert!(!is_noted("a freed port", "TestFlakyListing"), "{said}");
+    assert!(is_noted("a freed port", "TestFlakyUDP") && !is_noted("a freed port", "TestFlakyListing"), "{said}");
     assert_eq!(test(&["-run=TestFlaky", "--seeds=0..20", "--vary=none", "--interrupt=none"]).1, 0);
     command(&["merge", &ledger, "--junit", &report]);
     let [ledger, report] = [ledger, report].map(|file| fs::read_to_string(file).unwrap());
