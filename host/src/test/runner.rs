@@ -194,10 +194,15 @@ impl Runner {
         self.with(settings, tests, self.scheduling.clone())
     }
 
-    /// Returns the same program with only one Go test, if that can run alone.
+    /// Returns the same program with only one test, if that can run alone.
     pub(super) fn only(&self, test: &str) -> Option<Self> {
-        let Tests::Go(tests) = &self.tests else { return None };
-        Some(self.selecting(&tests.pattern(test)?))
+        match &self.tests {
+            Tests::Go(tests) => Some(self.selecting(&tests.pattern(test)?)),
+            Tests::Rust(tests) => {
+                Some(self.with(self.binary.settings.clone(), Tests::Rust(tests.only(test)?), self.scheduling.clone()))
+            }
+            Tests::Together => None,
+        }
     }
 
     /// Returns the same program with other steps of raftbox's own faults.

@@ -236,6 +236,13 @@ impl Tests {
         Ok(Some(Self { all, shows_output: has(&["--nocapture", "--no-capture", "--show-output"]), threads }))
     }
 
+    /// Returns one of the tests alone, if there is one of this name.
+    #[must_use]
+    pub fn only(&self, name: &str) -> Option<Self> {
+        let test = self.all.iter().find(|(other, _)| other == name)?;
+        Some(Self { all: vec![test.clone()], threads: self.threads.clone(), ..*self })
+    }
+
     /// Whether no test is selected.
     #[must_use]
     pub fn is_empty(&self) -> bool {
