@@ -132,6 +132,7 @@ fn deadlocks_and_endless_loops_end_the_run() {
 
 #[test]
 fn both_compilers_give_a_loop_the_same_pauses() {
+    // Each round stays below the most that one can cost, so its instructions decide the result.
     let text = format!(
         r#"(module (import "raftbox" "loop_round" (func $round (param i64 i32) (result i64))) {HEAD}
         (func (export "_start") (local $rounds i64)
@@ -139,14 +140,16 @@ fn both_compilers_give_a_loop_the_same_pauses() {
                 (memory.copy (i32.const 100) (i32.const 0) (i32.const 1000))
                 (memory.fill (i32.const 100) (i32.const 0) (i32.const 1000))
                 (local.set $rounds (i64.add (local.get $rounds) (i64.const 1)))
-                (br_if $again (i64.ne (i64.rem_u (local.get $rounds) (i64.const 10000)) (i64.const 0)))
+                (br_if $again (i64.ne (i64.rem_u (local.get $rounds) (i64.const 1000)) (i64.const 0)))
                 (br_if $again (i64.eqz (call $round (i64.const 0) (i32.const 0)))))
             (i64.store (i32.const 16) (local.get $rounds))
             (call $print (i32.const 16) (i32.const 8))))"#
     );
     let [optimized, baseline] = [Compiler::Optimizing, Compiler::Baseline].map(|compiler| {
         let program = Program::with_compiler(&wat::parse_str(&text).unwrap(), None, compiler).unwrap();
-        numbers(&program.run(&Settings::new("program".into()), 0, Schedule::USUAL).unwrap())
+        // The usual head start would take this loop minutes.
+        let schedule = Schedule { head_start: 40_000_000, ..Schedule::USUAL };
+        numbers(&program.run(&Settings::new("program".into()), 0, schedule).unwrap())
     });
     assert!(optimized == baseline && baseline[0] > 1_000_000, "{optimized:?} {baseline:?}");
 }
