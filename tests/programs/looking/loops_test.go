@@ -2,6 +2,7 @@ package looking
 
 import (
 	"crypto/sha256"
+	"sync/atomic"
 	"testing"
 	"time"
 )
@@ -24,6 +25,22 @@ func TestLoopPolls(t *testing.T) {
 		if time.Since(start) > 25*time.Millisecond {
 			t.Errorf("an answer took %v", time.Since(start))
 		}
+	}
+}
+
+// An interruption is short, although another goroutine is always ready.
+func TestBesideASpin(t *testing.T) {
+	var steps atomic.Int32
+	go func() {
+		for steps.Load() < 20 {
+		}
+	}()
+	start := time.Now()
+	for range 20 {
+		steps.Add(1)
+	}
+	if time.Since(start) > 100*time.Millisecond {
+		t.Errorf("20 steps took %v", time.Since(start))
 	}
 }
 

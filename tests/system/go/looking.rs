@@ -67,6 +67,8 @@ fn a_timer_overtakes_a_late_goroutine() {
 fn finite_work_meets_its_timeout_and_only_a_failure_names_a_loop() {
     let (said, code) = test(&["-run=TestLoop", "--late=0s", "--seeds=0..2"]);
     assert!(code == 0 && !said.contains("warning") && !said.contains("excused"), "{said}");
+    let (said, code) = test(&["-run=TestBesideASpin", "--late=0s", "--seeds=0..100"]);
+    assert_eq!(code, 0, "{said}");
     let (said, code) = test(&["-run=TestTooMuchWork"]);
     assert!(code == 1 && said.contains("warning: the loop at loops_test.go:"), "{said}");
 }
