@@ -1,12 +1,9 @@
-//! Shortens the hash that wasm-bindgen appends to the name of each import. Hashes are random, so they do not compress.
+//! Replaces the names of imports with numbers. wasm-bindgen appends a random hash to each name, which does not compress.
 
 use anyhow::{Context as _, Result};
 use wasmparser::{Parser, Payload};
 
-/// The digits that replace the end of a hash. Four digits stay, and the name keeps its length.
-const ZEROS: &str = "000000000000";
-
-/// Returns a module and its script with shorter hashes. A name stays as it is if the script already has the shorter one.
+/// Returns a module and its script with numbered imports. Each name keeps its length, so nothing moves in the module.
 ///
 /// # Errors
 /// If these bytes are no module.
@@ -15,9 +12,12 @@ pub(crate) fn shortened(module: &[u8], mut script: String) -> Result<(Vec<u8>, S
     for payload in Parser::new(0).parse_all(module) {
         let Payload::ImportSection(section) = payload? else { continue };
         let bytes = &mut written[section.range()];
-        for import in section.into_imports() {
+        for (number, import) in section.into_imports().enumerate() {
             let name = import?.name;
-            let Some(short) = short(name).filter(|short| !script.contains(short)) else { continue };
+            if !has_hash(name) {
+                continue;
+            }
+            let short = format!("{number:_>0$}", name.len());
             let start = bytes.windows(name.len()).position(|window| window == name.as_bytes());
             let start = start.with_context(|| format!("the import {name} is not in its section"))?;
             bytes[start..][..name.len()].copy_from_slice(short.as_bytes());
@@ -27,10 +27,9 @@ pub(crate) fn shortened(module: &[u8], mut script: String) -> Result<(Vec<u8>, S
     Ok((written, script))
 }
 
-fn short(name: &str) -> Option<String> {
-    let (_, hash) = name.strip_prefix("__wbg_")?.rsplit_once('_')?;
-    let is_hash = hash.len() == 16 && hash.bytes().all(|digit| digit.is_ascii_hexdigit());
-    is_hash.then(|| [&name[..name.len() - ZEROS.len()], ZEROS].concat())
+fn has_hash(name: &str) -> bool {
+    let hash = name.strip_prefix("__wbg_").and_then(|rest| rest.rsplit('_').next()).unwrap_or_default();
+    hash.len() == 16 && hash.bytes().all(|digit| digit.is_ascii_hexdigit())
 }
 
 #[cfg(test)]
@@ -44,7 +43,7 @@ mod tests {
             (wat::parse_str(format!("(module {imports})")).unwrap(), names.join(", "))
         };
         let (module, script) = files(["__wbg_get_0123456789abcdef", "__wbg_get_0123fedcba987654", "__wbg_plain"]);
-        let expected = files(["__wbg_get_0123000000000000", "__wbg_get_0123fedcba987654", "__wbg_plain"]);
+        let expected = files(["_________________________0", "_________________________1", "__wbg_plain"]);
         assert_eq!(shortened(&module, script).unwrap(), expected);
     }
 }
