@@ -39,6 +39,11 @@ impl Finding {
         self.violation.as_deref()
     }
 
+    /// Removes the violation, and returns it.
+    pub(super) fn take(&mut self) -> Option<Breach> {
+        self.violation.take().map(|kept| kept.breach)
+    }
+
     /// Records a violation. Only the first one counts.
     #[cold]
     pub(super) fn violated(&mut self, breach: impl FnOnce() -> Breach) {

@@ -31,6 +31,10 @@ macro_rules! rules {
                 [$(&self.$field.finding,)+]
             }
 
+            fn findings_mut(&mut self) -> [&mut Finding; Self::CLAIMS.len()] {
+                [$(&mut self.$field.finding,)+]
+            }
+
             fn statuses(&self, model: &Model) -> Vec<Status> {
                 vec![$(self.$field.status(model),)+]
             }
@@ -240,6 +244,15 @@ impl RaftJudge {
     #[must_use]
     pub fn breach_of(&self, property: &str) -> Option<&Breach> {
         self.finding(property)?.violation().map(|Kept { breach, .. }| breach)
+    }
+
+    /// Moves the violations of the step rules to a list, so that these rules report their next ones too.
+    pub(crate) fn take_wrong_steps(&mut self, all: &mut Vec<Breach>) {
+        for (finding, needs) in self.rules.findings_mut().into_iter().zip(Rules::NEEDS).skip(OF_STATES) {
+            if self.model.sight.covers(*needs) {
+                all.extend(finding.take());
+            }
+        }
     }
 
     /// Returns the rules that are off, each with the first kind of note that it lacks.
