@@ -188,10 +188,10 @@ fn claimed(told: &Told, picture: &Picture) -> Option<bool> {
             picture.nodes.iter().filter(|node| node.member == Member::Voter).count(),
         );
         let [writes, on] =
-            [format!(" writes {}.", subject.label), format!("{} is on {have} of {voters} computers.", subject.label)];
+            [format!(" writes {}.", subject.label), format!("{} is on {have} of {voters} servers.", subject.label)];
         let is_shown = subject.index >= picture.first && picture.nodes.iter().all(|node| node.commit <= node.last);
         return is_shown.then(|| {
-            told.text == on || have == 0 && (told.text.ends_with(&writes) || told.text.ends_with("is on no computer."))
+            told.text == on || have == 0 && (told.text.ends_with(&writes) || told.text.ends_with("is on no server."))
         });
     }
     let flies =

@@ -45,7 +45,7 @@ fn is_true(sentence: &str, subject: Option<&Node>, picture: &Picture) -> Option<
             "It still believes that it leads" => subject?.leads(),
             "Nobody leads" | "They have no leader yet" | "The others wait for their leader" => !has_leader,
             "The network splits" => !picture.cuts.is_empty(),
-            "All nodes reach each other again" => picture.cuts.is_empty(),
+            "All servers reach each other again" => picture.cuts.is_empty(),
             _ => return None,
         },
     })
@@ -99,7 +99,7 @@ fn is_true_of_write(sentence: &str, write: &Subject, recording: &Recording, view
     let copies = Count::of(view.newest_members()?, |node| has(node, noted(node).durable) && !is_wiped(node));
     let is_committed = view.nodes().any(|(node, _)| has(node, noted(node).commit));
     Some(match (sentence, sentence.strip_prefix(&format!("{} is on ", write.label))) {
-        (_, Some("no computer" | "no voter")) => copies.is_none(),
+        (_, Some("no server" | "no voter")) => copies.is_none(),
         (_, Some(count)) => numbers(count) == copies.shares(),
         ("That isn't a majority" | "It needs a majority of each", _) => !copies.is_majority(),
         ("That is a majority", _) => copies.is_majority(),
@@ -256,7 +256,7 @@ fn captions_count_the_voters_in_force_and_a_count_of_machines_is_false() {
         (format!("{} {}", told.text, told.more), wrong)
     };
     assert_eq!(
-        compare(&joint, 1_105_000, "x=1 is on 3 of 5 computers.", "Now it can't get lost."),
+        compare(&joint, 1_105_000, "x=1 is on 3 of 5 servers.", "Now it can't get lost."),
         ("x=1 is on 1 of 3 old and 3 of 5 new voters. It needs a majority of each.".into(), 2)
     );
     assert_eq!(

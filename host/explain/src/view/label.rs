@@ -4,14 +4,17 @@ use raftbox_abi::client::Operation;
 
 /// The maximum length of a key, and of a value.
 const SHOWN: usize = 3;
+/// The most letters of a value that is its own label.
+const LETTERS: usize = 10;
 
-/// The short label of an operation.
+/// The short label of an operation. A word stands for the write of that word.
 #[must_use]
 pub fn label(operation: &Operation<'_>) -> String {
     let two = |key: &[u8], sign: &str, value: String| format!("{}{sign}{value}", short(key));
     match operation {
         Operation::Register => "session".into(),
         Operation::Get(key) | Operation::Read(_, key) => two(key, "?", String::new()),
+        Operation::Put(_, value) if writes_word(operation) => String::from_utf8_lossy(value).into(),
         Operation::Put(key, value) | Operation::CompareAndSet(key, _, value) => two(key, "=", short_value(value)),
         Operation::Delete(key) => two(key, "=∅", String::new()),
         Operation::Append(_, value) if is_word(value) => {
@@ -23,6 +26,11 @@ pub fn label(operation: &Operation<'_>) -> String {
         Operation::Compact => "snap".into(),
         Operation::Members { .. } => "members".into(),
     }
+}
+
+/// Whether an operation writes a word, as people do.
+pub(crate) fn writes_word(operation: &Operation<'_>) -> bool {
+    matches!(operation, Operation::Put(_, value) if (1..=LETTERS).contains(&value.len()) && value.iter().all(u8::is_ascii_alphabetic))
 }
 
 /// The key that the label of an operation shows; empty if it shows none.
@@ -68,6 +76,7 @@ mod tests {
     fn short_labels_distinguish_operations() {
         let cases = [
             (Operation::Put(b"x", b"9"), "x=9"),
+            (Operation::Put(b"x", b"plum"), "plum"),
             (Operation::Put(b"r3", b"2.13;......"), "r3=13"),
             (Operation::Put(b"pi", b"3.14"), "pi=3.1"),
             (Operation::Append(b"a0", b"1.7;"), "a0+7"),

@@ -272,7 +272,6 @@ impl Picture {
         let longest = view.nodes().filter(|(id, _)| view.is_up(*id)).map(|(_, node)| node.noted.log.last()).max();
         let first = (longest.unwrap_or(0) + 2).saturating_sub(PLACES).max(1);
         let members = view.newest_members();
-        let all: Set<NodeId> = view.shown().map(|(id, _)| id).collect();
         let cuts = view.cuts.iter().filter_map(|link| match link {
             (Endpoint::Node(from), Endpoint::Node(to)) => Some((from, to)),
             _ => None,
@@ -284,7 +283,7 @@ impl Picture {
             first,
             nodes: view.shown().map(|(id, _)| node(recording, view, id, first, members)).collect(),
             clients: clients(&recording.tables().operations, view),
-            sides: sides(view, &all).unwrap_or_default(),
+            sides: sides(view).unwrap_or_default(),
             cuts: cuts.collect(),
             flights: flights::flights(recording, view, since),
         };
@@ -296,7 +295,8 @@ impl Picture {
 }
 
 /// The sides of a clean partition of all nodes.
-fn sides(view: &View, all: &Set<NodeId>) -> Option<Vec<Vec<NodeId>>> {
+pub(crate) fn sides(view: &View) -> Option<Vec<Vec<NodeId>>> {
+    let all: Set<NodeId> = view.shown().map(|(id, _)| id).collect();
     let nodes = |side: &BTreeSet<Endpoint>| {
         let node = |end: &Endpoint| {
             if let Endpoint::Node(node) = end { Some(*node).filter(|node| all.contains(node)) } else { None }
@@ -305,7 +305,7 @@ fn sides(view: &View, all: &Set<NodeId>) -> Option<Vec<Vec<NodeId>>> {
     };
     let sides: Vec<Vec<NodeId>> = view.cuts.groups()?.iter().map(nodes).filter(|side| !side.is_empty()).collect();
     let covered: Set<NodeId> = sides.iter().flatten().copied().collect();
-    (sides.len() > 1 && covered == *all).then_some(sides)
+    (sides.len() > 1 && covered == all).then_some(sides)
 }
 
 fn node(recording: &Recording, view: &View, id: NodeId, first: u64, members: Option<&Members>) -> Node {

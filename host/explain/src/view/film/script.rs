@@ -206,7 +206,7 @@ impl Script {
         }
         let start = Told::new(
             Weight::Must,
-            format!("{} computers start.", upper(&count(nodes))),
+            format!("{} servers start.", upper(&count(nodes))),
             "They have no leader yet.",
             "Each of them waits for a leader. The first one whose timer runs out asks the others for their votes.",
         );
@@ -341,8 +341,8 @@ impl Writer<'_> {
                     format!("S{node} {INSTALLS}."),
                     "The log entries that it missed are gone.",
                     format!(
-                        "A log can't grow forever. So a node saves its data as a snapshot, and deletes the entries \
-                         behind it. A node that is too far behind gets the snapshot, here up to entry {index} (paper, \
+                        "A log can't grow forever. So a server saves its data as a snapshot, and deletes the entries \
+                         behind it. A server that is too far behind gets the snapshot, here up to entry {index} (paper, \
                          7)."
                     ),
                 )

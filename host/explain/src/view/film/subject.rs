@@ -112,7 +112,7 @@ impl Subject {
             _ => "That is a majority.".into(),
         };
         let all_vote = !have.is_joint() && view.shown().all(|(node, _)| have.members.voters.has(node));
-        let noun = if all_vote { "computer" } else { "voter" };
+        let noun = if all_vote { "server" } else { "voter" };
         let text = if have.nodes.is_empty() {
             format!("{label} is on no {noun}.")
         } else {

@@ -25,7 +25,7 @@ impl Tally {
     }
 
     /// The voters of a node's own configuration that it reaches, itself included.
-    pub(super) fn reached(node: NodeId, view: &View) -> Self {
+    pub(crate) fn reached(node: NodeId, view: &View) -> Self {
         let is_cut = |from, to| view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
         let answers =
             |other| view.is_up(other) && !view.is_paused(other) && !is_cut(node, other) && !is_cut(other, node);
@@ -41,7 +41,7 @@ impl Tally {
     }
 
     /// The count: `2 of 3`, or `1 of 3 old and 3 of 5 new`.
-    pub(super) fn count(self) -> String {
+    pub(crate) fn count(self) -> String {
         self.of_each_side(&|side| self.share(side))
     }
 

@@ -38,15 +38,15 @@ impl Writer<'_> {
                 Weight::May,
                 format!("S{node}'s disk begins to lie."),
                 "It reports writes as saved, and saves nothing.",
-                "Some disks and drivers do this. The node can't notice until it restarts, and then its last entries \
+                "Some disks and drivers do this. The server can't notice until it restarts, and then its last entries \
                  and votes are gone.",
             ),
             Fault::Stalled(node) => Told::new(
                 Weight::Once,
                 format!("S{node}'s disk doesn't answer."),
                 "Its writes aren't safe yet.",
-                "A node must save its term, its vote and its entries before it answers anybody. While the disk is \
-                 silent, so is the node.",
+                "A server must save its term, its vote and its entries before it answers anybody. While the disk is \
+                 silent, so is the server.",
             )
             .of(kind::DISK),
             Fault::Clock(node, ppm) => Told::new(
@@ -82,7 +82,7 @@ impl Writer<'_> {
             Some(_) => "A majority is still up.".into(),
         };
         let because = if led {
-            "A leader sends heartbeats all the time. Now none come, and the ring around each node runs out. No \
+            "A leader sends heartbeats all the time. Now none come, and the ring around each server runs out. No \
              message reports the crash: silence is the only sign."
         } else {
             "Each decision needs a majority of the voters, not all of them. So a cluster works while a minority is down."
@@ -105,7 +105,7 @@ impl Writer<'_> {
         let told = match &band.fault {
             Fault::Down(node) => {
                 let more = "It starts from what is on its disk.";
-                let because = "A node saves its term, its vote and its log before it answers anybody. So a crash costs \
+                let because = "A server saves its term, its vote and its log before it answers anybody. So a crash costs \
                                time, but no data (paper, figure 2).";
                 Told::new(Weight::Now, Point::RESTARTS.clause(Endpoint::Node(*node)) + ".", more, because)
                     .mark(Point::RESTARTS.clause(Endpoint::Node(*node)))
@@ -114,8 +114,7 @@ impl Writer<'_> {
                 let leads = self.leader == Some(*node);
                 let more =
                     if leads { "It still believes that it leads." } else { "It reads the messages that waited." };
-                let because =
-                    "A paused node can't know what it missed. It finds out from the first message with a higher term.";
+                let because = "A paused server can't know what it missed. It finds out from the first message with a higher term.";
                 let told = Told::new(Weight::Now, Point::Resumes.clause(Endpoint::Node(*node)) + ".", more, because)
                     .mark(Point::Resumes.clause(Endpoint::Node(*node)));
                 if leads { told.of(kind::LEADS_ON) } else { told }
@@ -129,7 +128,7 @@ impl Writer<'_> {
                 }
                 let because = "Messages arrive again. The next one from the newest leader brings its term along, and \
                                the highest term wins.";
-                Told::new(Weight::Now, "The network heals.", "All nodes reach each other again.", because)
+                Told::new(Weight::Now, "The network heals.", "All servers reach each other again.", because)
                     .mark("healed")
             }
             _ => return None,
@@ -143,7 +142,7 @@ impl Writer<'_> {
         let both = |link: &&(Endpoint, Endpoint)| links.contains(&(link.1, link.0));
         let pairs: Vec<_> = links.iter().filter(both).filter(|(from, to)| from < to).collect();
         let because = "Real networks break like this too: a bad cable, a firewall rule, a switch that forgets. Some \
-                       nodes reach each other, and some don't, so they disagree about who is alive.";
+                       servers reach each other, and some don't, so they disagree about who is alive.";
         let (text, more) = match (&pairs[..], links) {
             ([(from, to)], [_, _]) => {
                 (format!("{from} and {to} can't reach each other."), "All other links work.".into())
@@ -157,7 +156,7 @@ impl Writer<'_> {
                 } else {
                     format!("{}.", shown.join(", "))
                 };
-                (format!("{} pairs of nodes can't reach each other.", upper(&count(pairs.len()))), more)
+                (format!("{} pairs of servers can't reach each other.", upper(&count(pairs.len()))), more)
             }
             _ => {
                 let shown =
@@ -193,7 +192,7 @@ pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Op
 fn splits(sides: &[Vec<NodeId>], nodes: usize) -> Told {
     if sides.iter().map(Vec::len).sum::<usize>() < nodes {
         let sides: Vec<String> = sides.iter().filter(|side| !side.is_empty()).map(node_names).collect();
-        let because = "Some nodes still reach both sides. So the nodes disagree about who is alive.";
+        let because = "Some servers still reach both sides. So the servers disagree about who is alive.";
         let text = format!("{} can't reach each other.", sides.join(" and "));
         return Told::new(Weight::Now, text, "The others reach everybody.", because).mark("links break");
     }
@@ -208,7 +207,7 @@ fn splits(sides: &[Vec<NodeId>], nodes: usize) -> Told {
     let mut sides = sides.to_vec();
     sides.shared_sort_by_key(Vec::len);
     sides.pop();
-    let because = "Each message between the sides is lost. All nodes still run, and neither side can know whether the \
+    let because = "Each message between the sides is lost. All servers still run, and neither side can know whether the \
                    other one crashed.";
     let more = format!("{} can't reach the others.", node_names(&sides.concat()));
     Told::new(Weight::Now, "The network splits.", more, because).mark("split")

@@ -37,7 +37,7 @@ impl Writer<'_> {
                 _ => format!("The votes of {} were enough.", node_names(&voted)),
             },
         };
-        let because = "A candidate needs the votes of a majority, and each node votes once in a term. So a term has at most \
+        let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
                        one leader (paper, 5.2).";
         let text = Point::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
         Some(Told::new(Weight::Must, text, more, because).mark(format!("S{node} leads")))
@@ -54,7 +54,7 @@ impl Writer<'_> {
         };
         let text = format!("S{node} deletes {what}.");
         if committed {
-            let because = "A committed entry is on a majority of the nodes, and each later leader must have it. Here \
+            let because = "A committed entry is on a majority of the servers, and each later leader must have it. Here \
                            one did not.";
             return Told::new(Weight::Must, text, "But it was committed!", because).mark("deleted");
         }
@@ -62,7 +62,7 @@ impl Writer<'_> {
             "The leader's log decides. S{node} replaces each entry that differs from the leader's. Only entries that \
              were never committed can be lost like this (paper, 5.3)."
         );
-        Told::new(Weight::May, text, "The leader has other entries there.", because)
+        Told::new(Weight::Must, text, "The leader has other entries there.", because)
     }
 }
 
@@ -82,7 +82,7 @@ pub(super) fn asks(node: NodeId, first: bool, reach: Tally) -> Told {
         "It starts a new term and votes for itself (paper, 5.2)."
     };
     let because =
-        format!("S{node}'s timer ran out first. Each node waits for a random time, so usually only one asks. {how}");
+        format!("S{node}'s timer ran out first. Each server waits for a random time, so usually only one asks. {how}");
     Told::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
 }
 
@@ -93,12 +93,12 @@ pub(super) fn asks_again(node: NodeId, reach: Tally) -> Told {
         (Weight::Once, needs(node, reach))
     };
     let because =
-        "Each attempt is for a new term. Timeouts are random, so two nodes rarely keep asking at the same time.";
+        "Each attempt is for a new term. Timeouts are random, so two servers rarely keep asking at the same time.";
     Told::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
 }
 
 pub(super) fn forced_to_ask(node: NodeId, reach: Tally) -> Told {
-    let because = "Any node may ask for votes at any time. It starts a new term, so the others leave their leader. \
+    let because = "Any server may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
     Told::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
 }
@@ -109,7 +109,7 @@ pub(super) fn denies(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Opti
 }
 
 pub(super) fn hands_over(leader: NodeId, node: NodeId) -> Told {
-    let because = "A leader can choose its successor: it brings the log of that node up to date, and tells it to ask \
+    let because = "A leader can choose its successor: it brings the log of that server up to date, and tells it to ask \
                    for votes at once (thesis, 3.10).";
     Told::new(
         Weight::Must,
@@ -148,7 +148,7 @@ pub(super) fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], join
         "While several members change, each decision needs a majority of the old voters and one of the new ones. So \
          the two groups can't decide apart (paper, 6)."
     } else {
-        "One voter changes at a time. So each majority of the old voters shares a node with each majority of the new \
+        "One voter changes at a time. So each majority of the old voters shares a server with each majority of the new \
          ones (thesis, 4.1)."
     };
     let members = phrases::members(voters, &[], learners);

@@ -125,7 +125,7 @@ impl Writer<'_> {
                 Weight::Must,
                 format!("S{node} gets {entries} after all."),
                 if missed == 1 { "The leader sent it again." } else { "The leader sent them again." },
-                "A leader repeats what a node has not confirmed. So the network may lose any message (paper, 5.3).",
+                "A leader repeats what a server has not confirmed. So the network may lose any message (paper, 5.3).",
             )
         } else {
             Told::new(

@@ -84,10 +84,14 @@ impl Writer<'_> {
             self.claim(asked, ended, lasts::WRITE);
             let caption = super::writes::caption(self.recording, operation);
             slow += 1;
-            if slow <= WRITES {
+            if slow <= WRITES || is_late {
                 self.copies(operation, ended);
             }
-            self.script.calm.push(vec![if slow <= WRITES || are_few { caption } else { caption.of(kind::BRIEF) }]);
+            self.script.calm.push(vec![if slow <= WRITES || are_few || is_late {
+                caption
+            } else {
+                caption.of(kind::BRIEF)
+            }]);
         }
     }
 
@@ -120,21 +124,21 @@ impl Writer<'_> {
         };
         match place {
             1 => calm(
-                format!("{} computers keep the same data.", upper(&count(members()))),
+                format!("{} servers keep the same data.", upper(&count(members()))),
                 format!("S{node} leads them."),
-                "If one computer fails, the others still have everything. The hard part is to agree on the order of \
+                "If one server fails, the others still have everything. The hard part is to agree on the order of \
                  the writes, so one of them leads. The rules for that are called Raft.",
             ),
             2 => calm(
                 "The rings are timers.".into(),
-                format!("Each message from S{node} fills them again."),
-                "An empty ring means: no word from the leader for too long. Then this node asks for votes. Crash the \
+                "A message from a leader refills one.".into(),
+                "An empty ring means: no word from the leader for too long. Then this server asks for votes. Crash the \
                  leader to see it.",
             ),
             3 => calm(
-                "The blocks are the log.".into(),
-                "Filled ones are committed.".into(),
-                "Every node keeps the same entries in the same order. Nodes that apply them in this order have the \
+                "Each row is the log of a server.".into(),
+                "Filled entries are committed.".into(),
+                "Every server keeps the same entries in the same order. Servers that apply them in this order have the \
                  same data.",
             ),
             _ => None,

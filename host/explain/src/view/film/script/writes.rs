@@ -9,8 +9,8 @@ use crate::view::{Recording, View};
 pub(super) fn caption(recording: &Recording, operation: &Operation) -> Told {
     let subject = Subject::of(&recording.tables().entries, operation);
     let (client, node) = (operation.client, operation.attempts.first().map_or(0, |attempt| attempt.to));
-    let because = "The leader commits an entry when a majority has it. A new leader needs the votes of a majority, too. A node \
-                   votes only for a log that is at least as complete as its own. So each later leader has every committed entry \
+    let because = "The leader commits an entry of its own term when a majority has it. A new leader needs the votes of a majority, too. \
+                   A server votes only for a log that is at least as up to date as its own. So each later leader has every committed entry \
                    (paper, 5.4).";
     let text = format!("C{client} writes {}.", subject.label);
     let told = Told::new(Weight::Calm, text, format!("S{node} copies it to the others."), because);
