@@ -5,6 +5,7 @@ use crate::cluster::guests::Guests;
 use crate::cluster::{Changes, Recipe};
 use crate::environment::Environment;
 use raftbox_event::trace::Keep;
+use raftbox_explain::figure::objections;
 use raftbox_explain::lesson::{self, Beats};
 use raftbox_explain::view::Recording;
 use raftbox_scenario::judgement::Failure;
@@ -55,7 +56,13 @@ impl Run {
         simulation.run()?;
         let mut recording = Recording::of(&scenario);
         recording.follow(&simulation.record().trace, |datagram| describer.describe(datagram));
-        Ok(lesson::Run { scenario, recording, end: simulation.facts().expect("it expects something").clone() })
+        let breaches = objections(&recording, recording.events());
+        Ok(lesson::Run {
+            scenario,
+            recording,
+            breaches,
+            end: simulation.facts().expect("it expects something").clone(),
+        })
     }
 
     /// Returns the failures that its scenario does not expect.
@@ -73,6 +80,11 @@ impl Checked {
 
     /// Does the same, but leaves out the scenarios of a built-in lesson whose nodes are missing.
     pub(crate) fn read_partly(name: &str, environment: &Environment) -> Result<Self, Error> {
+        Self::read_as(name, None, environment)
+    }
+
+    /// Does the same, and gives a file another name in the page.
+    pub(crate) fn read_as(name: &str, in_page: Option<&str>, environment: &Environment) -> Result<Self, Error> {
         let (path, is_file) = (Path::new(name), Recipe::is_file(name));
         if is_file && !path.exists() {
             return Err(wrong(format!("{name}: there is no such lesson file")));
@@ -82,6 +94,7 @@ impl Checked {
             false => Lesson::built_in(name).map(|(name, one)| (name.to_owned(), one)),
         };
         let (name, lesson) = read.map_err(|mistake| wrong(mistake.to_string()))?;
+        let name = in_page.map_or(name, str::to_owned);
         let (mut runs, mut missing, mut files) = (Vec::new(), None, Vec::new());
         for (run, key) in lesson.runs() {
             let has_file = Recipe::is_file(run);

@@ -16,7 +16,7 @@ import { Pen, SPACE, measure } from "./figure-pen.js";
  *   note: Token[], split: Marked<boolean>, flag: "wrong" | "differs" | null }} Row
  * @typedef {{ name: string, asks: Marked<string>, answer: Marked<Token>, fate: Marked<Token | null> }} Request
  * @typedef {{ requests: Request[], columns: Column[], rows: Row[], arrows: { from: number, to: number, lost?: boolean }[], counted: number[],
- *   healed?: boolean, hidden: number, spoken: string }} Figure
+ *   rpc: { name: string, arguments: string[] } | null, healed?: boolean, hidden: number, spoken: string }} Figure
  * @typedef {{ width: number, height: number, least: number }} Room in pixels. No text should be smaller than `least`
  * @typedef {Marked<Token[]> & { x: number, line: number }} Placed
  */
@@ -47,6 +47,8 @@ export class Layout {
   height = 0;
   /** The height of the requests, in the figure that has most. */
   above = 0;
+  /** Whether the legend always explains entries that are not on disk. */
+  hasDisks = false;
 
   /**
    * @param {Figure[]} figures
@@ -62,7 +64,7 @@ export class Layout {
     const rows = figures.flatMap((figure) => figure.rows);
     const name = most(rows.map((row) => measure(nameOf(row))));
     const role = most(rows.map((row) => measure(row.role.is, 500))) * (isNarrow ? pen.small : pen.notes);
-    const [term, vote] = /** @type {const} */ (["term", "vote"]).map((key) => most([measure(key, 500) * pen.small, ...rows.map((row) => measure(row[key].is))]) + (isNarrow ? 0.3 : 0.6));
+    const [term, vote] = /** @type {const} */ (["term", "vote"]).map((key) => most([measure(key, 500) * pen.small, ...rows.map((row) => measure(row[key].is))]) + (isNarrow ? 0.45 : 0.6));
     const left = isNarrow ? 0.45 + Math.max(name + 1.5, role) : 2 + name + 0.5 + role + 0.4;
     /** The places of the name, the role, the term and the vote, and the start of the log. */
     this.x = { name: isNarrow ? 0.45 : 2, role: isNarrow ? 0.45 : 2.5 + name, term: left + term / 2, vote: left + term + vote / 2, log: left + term + vote + 0.4 };

@@ -1,7 +1,5 @@
 // The small shapes of the figure: texts, boxes, entries, and the tokens of a note. All lengths are in units of the type size.
 
-import { shape } from "./studio-svg.js";
-
 /**
  * These are the types of `host/explain/src/figure.rs`.
  * @typedef {{ term: number, label: string, state: "memory" | "stored" | "committed" | "unsaved" | "deleted" | "folded" }} Entry
@@ -12,6 +10,18 @@ import { shape } from "./studio-svg.js";
 
 /** The space between two tokens, and the width of a verdict's disc, of a member and of a timer. */
 export const [SPACE, DISC, MEMBER, TIMER] = [0.35, 1.1, 1.2, 4];
+
+/**
+ * @param {string} tag
+ * @param {Record<string, string | number>} attributes
+ * @param {(Node | string)[]} children
+ */
+export function shape(tag, attributes, ...children) {
+  const made = document.createElementNS("http://www.w3.org/2000/svg", tag);
+  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, `${value}`);
+  made.append(...children);
+  return made;
+}
 
 const ruler = /** @type {CanvasRenderingContext2D} */ (document.createElement("canvas").getContext("2d"));
 /** @type {Map<string, number>} */
@@ -91,14 +101,19 @@ export class Pen {
   }
 
   /** @param {Entry} entry */
-  entryWidth({ term, label }) {
+  entryWidth({ term, label, state }) {
+    if (state === "folded" && this.labels && label) return measure(term) + measure(label, 500) * this.small + 1.1;
     const tab = Math.max(1.4, measure(term) + 0.6);
     return this.labels && label ? tab + measure(label) * this.notes + 0.7 : tab + 0.1;
   }
 
   /** An entry is hollow while it is only stored, and solid once its server knows that it is committed. @type {(x: number, y: number, w: number, h: number, entry: Entry) => SVGElement[]} */
   entry(x, y, w, h, { term, label, state }) {
-    if (state === "folded") return [this.box(x, y, w, h, { fill: "soft-0", stroke: "line", width: 0.04 }), this.text(x + w / 2, y, term || "", { color: "faint" })];
+    if (state === "folded") {
+      const tab = this.labels && label ? measure(term) + 0.6 : w;
+      const words = tab < w ? [this.path(`M${x + tab} ${y - h / 2} v${h}`, "edge", 0.04), this.faint(x + (w + tab) / 2, y, label)] : [];
+      return [this.box(x, y, w, h, { fill: "soft-0", stroke: "line", width: 0.04 }), this.text(x + tab / 2, y, term || "", { color: "faint" }), ...words];
+    }
     const [isDeleted, isSolid] = [state === "deleted", ["committed", "unsaved"].includes(state)];
     const color = isDeleted ? "bad" : hue(term);
     const ink = isSolid ? "on-term" : color;

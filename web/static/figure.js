@@ -2,8 +2,7 @@
 // It is one SVG picture. Parts that keep their key slide to their new places.
 
 import { HEAD, LEGEND, LINE, NARROW, SPLIT, TRUNKS, matesOf, nameOf, plan, sendersOf, titleOf } from "./figure-layout.js";
-import { measure } from "./figure-pen.js";
-import { shape } from "./studio-svg.js";
+import { measure, shape } from "./figure-pen.js";
 
 /** @import { Figure, Layout, Placed, Row } from "./figure-layout.js" */
 /** @typedef {{ key: string, layer: number, x: number, y: number, shapes: SVGElement[], from?: number }} Part `from` is the height at which it appears */
@@ -47,7 +46,9 @@ class Drawing {
     this.titles();
     figure.rows.forEach((row, place) => this.server(row, place));
     this.arrows();
-    this.legend();
+    // The name of the messages stands above their arrows. Without room there, it takes the place of the legend.
+    const isNamed = this.rpc(this.head, this.logs.end + 0.8);
+    if (isNamed || !this.rpc(this.bottom + LEGEND / 2 - 0.1, 0.3)) this.legend();
   }
 
   /** @type {(key: string, layer: number, x: number, y: number, shapes: SVGElement[], from?: number) => void} */
@@ -183,9 +184,9 @@ class Drawing {
     const arrows = figure.arrows.toSorted((one, other) => Number(!one.lost) - Number(!other.lost)).map(({ from, to, lost }) => {
       const [trunk, a, b] = [first + senders.indexOf(from) * TRUNKS, this.middle(from), this.middle(to)];
       const [bend, tip] = [0.35 * Math.sign(b - a), lost ? trunk - 0.15 : this.end(to)];
-      const wire = pen.path(`M${this.end(from)} ${a} H${trunk - 0.35} q.35 0 .35 ${bend} V${b - bend} ${lost ? "" : `q0 ${bend} -.35 ${bend} H${tip + 0.1}`}`, lost ? "edge" : "ink");
+      const wire = pen.path(`M${this.end(from)} ${a} H${trunk - 0.35} q.35 0 .35 ${bend} V${b - bend} ${lost ? "" : `q0 ${bend} -.35 ${bend} H${tip + 0.1}`}`, lost ? "edge" : "accent");
       wire.classList.add("wire");
-      return [wire, ...(lost ? pen.verdict(tip, b, false, 0.42) : [pen.path(`M${tip} ${b} l.42 -.22 v.44z`, "ink", 0.06, "ink")])];
+      return [wire, ...(lost ? pen.verdict(tip, b, false, 0.42) : [pen.path(`M${tip} ${b} l.42 -.22 v.44z`, "accent", 0.06, "accent")])];
     });
     const shapes = [...arrows.map(([wire]) => wire), ...arrows.flatMap(([, ...tip]) => tip)];
     for (const id of figure.counted) {
@@ -198,13 +199,28 @@ class Drawing {
     this.add(`arrows ${JSON.stringify([figure.arrows, figure.counted, figure.spoken])}`, EVIDENCE, 0, 0, shapes);
   }
 
+  /** Writes the name of the messages on a line, with as many arguments as fit. Returns whether the first one fits. @type {(y: number, left: number) => boolean} */
+  rpc(y, left) {
+    const { pen, figure: { rpc, columns }, layout: { width }, tails: { trunk } } = this;
+    if (!rpc) return false;
+    const name = measure(rpc.name) * pen.small + 0.4;
+    const start = (/** @type {string} */ words) => width - 0.3 - name - measure(words, 500) * pen.small;
+    // Before there are logs, only the last argument means something: the term.
+    const lists = rpc.arguments.slice(columns.length ? 0 : -1).map((_, place, all) => all.slice(0, place + 1).join(", "));
+    const words = (lists.length && y === this.head ? lists : ["", ...lists]).findLast((one) => start(one) >= left);
+    if (words === undefined) return false;
+    const shapes = [pen.faint(0, 0, rpc.name, { anchor: "start", color: "accent", weight: 700 }), pen.faint(name, 0, words, { anchor: "start", color: "accent" })];
+    this.add("rpc", WORDS, Math.max(left, Math.min(trunk - 0.7, start(words))), y, shapes);
+    return true;
+  }
+
   legend() {
-    const { pen, figure, layout: { width } } = this;
+    const { pen, figure, layout: { width, isNarrow, hasDisks } } = this;
     const [y, start] = [this.bottom + LEGEND / 2 - 0.1, { anchor: "start" }];
     const wide = (/** @type {string} */ words) => measure(words, 500) * pen.small;
     const tokens = figure.rows.flatMap((row) => row.details.flatMap(({ is }) => is));
-    const isDashed = figure.rows.some((row) => row.vote.is.startsWith("(") || row.cells.some(({ is }) => is?.state === "memory" || is?.state === "unsaved"));
-    const keys = /** @type {const} */ ([["stored", "surface"], ["committed", "faint"], ["(not on disk)", "surface"]]).slice(0, isDashed ? 3 : 2);
+    const isDashed = hasDisks || figure.rows.some((row) => row.vote.is.startsWith("(") || row.cells.some(({ is }) => is?.state === "memory" || is?.state === "unsaved"));
+    const keys = /** @type {const} */ ([["stored", "surface"], [isNarrow ? "known committed" : "known to be committed", "faint"], ["(not on disk)", "surface"]]).slice(0, isDashed ? 3 : figure.columns.length && 2);
     let x = 0.3;
     const shapes = keys.flatMap(([words, fill], place) => {
       const key = [pen.box(x, 0, 1.1, 0.75, { fill, stroke: "faint", round: 0.18, dashed: place === 2 }), pen.faint(x + 1.35, 0, words, start)];
@@ -215,8 +231,7 @@ class Drawing {
       ...(figure.healed ? ["network healed", "healed"] : []),
       ...(figure.hidden ? [`${figure.hidden} more not shown`] : []),
       ...(tokens.some((token) => token.members) ? ["Discs: the voters that it knows. Hollow: a learner.", "discs = its voters"] : []),
-      "The number on an entry is its term.",
-      "number = term",
+      ...(figure.columns.length ? ["The number on an entry is its term.", "number = term"] : []),
     ];
     const hint = hints.find((words) => x + wide(words) < width - 0.5) ?? "";
     if (figure.healed && hint) this.mark("healed", width - wide(hint) - 0.8, y, wide(hint) + 0.7, 1.25);
@@ -248,9 +263,14 @@ export class FigureView {
     const layout = layouts.find((one) => one.figures.includes(figure)) ?? plan(matesOf(figure, figures, room), room);
     if (!layouts.includes(layout)) layouts.push(layout);
     const isLegible = layout.pen.unit * layout.pen.small >= room.least - 0.001;
+    this.draw(figure, isLegible ? layout : plan([figure], room));
+  }
+
+  /** @param {Figure} figure @param {Layout} layout */
+  draw(figure, layout) {
     this.svg.setAttribute("aria-label", figure.spoken);
-    this.svg.setAttribute("viewBox", `0 0 ${width} ${height}`);
-    this.#place(new Drawing(figure, isLegible ? layout : plan([figure], room)).parts);
+    this.svg.setAttribute("viewBox", `0 0 ${layout.pen.px(layout.width)} ${layout.pen.px(layout.height)}`);
+    this.#place(new Drawing(figure, layout).parts);
   }
 
   /** @param {Part[]} parts */

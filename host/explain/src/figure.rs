@@ -9,6 +9,9 @@
 //! | `clients` | the requests of clients, and their answers |
 //! | `exchange` | the messages of a span, with their fates and replies |
 //! | `evidence` | the reasons of a decision |
+//! | `judge` | the decisions that break a rule |
+//! | `rpc` | the paper's name of a message |
+//! | `live` | the rows of a run that plays |
 //! | `text` | the figure as a table, and in sentences |
 //! | `failure` | a figure for each line of an account |
 
@@ -18,16 +21,23 @@ mod content;
 mod evidence;
 mod exchange;
 mod failure;
+mod judge;
+mod live;
 mod rows;
+mod rpc;
 mod text;
 
 pub(crate) use exchange::begins_step;
 pub use failure::of_failure;
+pub use judge::objections;
+pub use rpc::RpcLabel;
 
 use crate::view::{Recording, View};
+use raftbox_check::Breach;
 use raftbox_event::{Micros, NodeId};
 use raftbox_scenario::teaching::Subject;
 use serde::Serialize;
+use std::borrow::Cow;
 use std::cell::OnceCell;
 use std::ops::{Not, Range};
 
@@ -45,6 +55,8 @@ pub struct Figure {
     pub rows: Vec<Row>,
     /// The messages that the evidence is about.
     pub arrows: Vec<Arrow>,
+    /// The name of those messages.
+    pub rpc: Option<RpcLabel>,
     /// The servers whose copies a leader counts.
     pub counted: Vec<NodeId>,
     /// Whether the last cut link has just healed.
@@ -160,7 +172,7 @@ pub enum EntryState {
     Unsaved,
     /// The server has just deleted it.
     Deleted,
-    /// It opens a session, or is the last of several entries in one column.
+    /// It is a committed session, or the last of several entries in one column.
     Folded,
 }
 
@@ -224,7 +236,11 @@ pub struct Moment {
 struct Scene<'a> {
     recording: &'a Recording,
     subject: &'a Subject,
-    view: View,
+    view: Cow<'a, View>,
+    /// The steps of the run that break a rule.
+    breaches: &'a [Breach],
+    /// Whether each frame needs a new figure. Then there is no time to search the run for an unsaved vote, or for a change of members.
+    is_live: bool,
     /// The number of events that have happened.
     events: u64,
     at: Micros,
@@ -233,16 +249,27 @@ struct Scene<'a> {
 
 impl<'a> Scene<'a> {
     fn new(recording: &'a Recording, subject: &'a Subject, events: u64, at: Option<Micros>) -> Self {
-        let view = recording.before(events);
-        Self { recording, subject, at: at.unwrap_or(view.at()), view, events, appended: OnceCell::new() }
+        let scene = Self::of_view(recording, subject, Cow::Owned(recording.before(events)));
+        Self { at: at.unwrap_or(scene.at), ..scene }
+    }
+
+    fn of_view(recording: &'a Recording, subject: &'a Subject, view: Cow<'a, View>) -> Self {
+        let (events, at) = (view.after.map_or(0, |moment| moment.event + 1), view.at());
+        Self { recording, subject, view, breaches: &[], is_live: false, events, at, appended: OnceCell::new() }
     }
 }
 
 impl Figure {
-    /// Returns the figure of a moment. With `has_reader`, C1 is called "You".
+    /// Returns the figure of a moment, in a run with these [`objections`]. With `has_reader`, C1 is called "You".
     #[must_use]
-    pub fn new(recording: &Recording, moment: &Moment, subject: &Subject, has_reader: bool) -> Self {
-        let now = Scene::new(recording, subject, moment.events.end, Some(moment.at));
+    pub fn new(
+        recording: &Recording,
+        breaches: &[Breach],
+        moment: &Moment,
+        subject: &Subject,
+        has_reader: bool,
+    ) -> Self {
+        let now = Scene { breaches, ..Scene::new(recording, subject, moment.events.end, Some(moment.at)) };
         let before = Scene::new(recording, subject, moment.before, None);
         let ids = Vec::from_iter(now.view.shown().map(|(id, _)| id));
         let is_wanted = |id: &NodeId| subject.servers.is_empty() || subject.servers.contains(id);
@@ -265,6 +292,7 @@ impl Figure {
             hidden: ids.len() - shown.len(),
             columns,
             rows,
+            rpc: evidence.rpc.filter(|_| !evidence.arrows.is_empty()),
             arrows: evidence.arrows,
             counted: evidence.counted,
             spoken: String::new(),

@@ -4,6 +4,7 @@
 
 use crate::figure::{Figure, Moment, begins_step};
 use crate::view::{EventRef, Recording};
+use raftbox_check::Breach;
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, Event, Micros};
 use raftbox_scenario::fact::{Fact, Facts};
@@ -21,6 +22,8 @@ pub struct Run {
     pub scenario: Scenario,
     /// Its events.
     pub recording: Recording,
+    /// Its steps that break a rule.
+    pub breaches: Vec<Breach>,
     /// The facts at its end.
     pub end: Facts,
 }
@@ -96,7 +99,8 @@ fn play<'a>(
             continue;
         };
         let found = cursor.seek(beat);
-        let figure = Figure::new(&cursor.run.recording, &cursor.moment, &beat.shows, lesson.about.word.is_some());
+        let Run { recording, breaches, .. } = cursor.run;
+        let figure = Figure::new(recording, breaches, &cursor.moment, &beat.shows, lesson.about.word.is_some());
         let wrong = |(key, what): (String, String)| {
             let mut mistake = lesson.source.mistake(&key, what);
             mistake.what = format!("{}\n\n{}", mistake.what, figure.to_string().trim_end());

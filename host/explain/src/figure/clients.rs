@@ -9,21 +9,12 @@ use raftbox_abi::note::ReadMode;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{ClientId, Effect, Event, NodeId, printable};
 
-/// The most letters of a word.
-const LETTERS: usize = 10;
 /// The number of last entries of a log in which a write is looked for.
 const SEARCHED: u64 = 1000;
 
-/// Returns a value that is one short word.
-fn word(value: &[u8]) -> Option<&str> {
-    let is_word = (1..=LETTERS).contains(&value.len()) && value.iter().all(u8::is_ascii_alphabetic);
-    str::from_utf8(value).ok().filter(|_| is_word)
-}
-
-/// Returns the label of an entry with this command. A word stands for the write of that word.
+/// Returns the label of an entry with this command.
 pub(super) fn label(command: &Command<'_>) -> String {
     match command {
-        Command::Put(_, value) if let Some(word) = word(value) => word.into(),
         Command::Get(_) | Command::Read(..) => "read".into(),
         _ => label::label(command),
     }
@@ -150,6 +141,7 @@ impl<'a> Scene<'a> {
                     self.view.shown().filter(|(id, _)| is_member(*id) || self.has_write(*id, operation)).count();
                 Some(match (copies, done) {
                     (0, Some(_)) => Token::Bad("lost: on no server".into()),
+                    (0, None) => Token::Text("stored nowhere".into()),
                     _ => Token::Text(format!("on {copies} of {servers} servers")),
                 })
             }

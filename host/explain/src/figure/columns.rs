@@ -20,7 +20,7 @@ impl Scene<'_> {
     }
 
     /// Returns the last index of the committed sessions at the start of some servers' logs. Empty entries can stand between them.
-    fn sessions(&self, ids: &[NodeId]) -> u64 {
+    pub(super) fn sessions(&self, ids: &[NodeId]) -> u64 {
         let (entries, mut last) = (&self.recording.tables().entries, 0);
         let holders = Vec::from_iter(ids.iter().copied().filter(|id| self.log(*id).last() > 0));
         let shortest = holders.iter().map(|id| self.log(*id).last()).min().unwrap_or(0);
@@ -72,8 +72,13 @@ pub(super) fn of(
             }
         }
     }
+    around(&Vec::from_iter(single), last, marked)
+}
+
+/// Returns a column for each of these rising indexes, and one for each gap between them up to the last index.
+pub(super) fn around(single: &[u64], last: u64, marked: Option<u64>) -> Vec<Column> {
     let (mut columns, mut next) = (Vec::new(), 1);
-    for index in single {
+    for &index in single {
         columns.extend((next < index).then_some(Column { first: next, last: index - 1, marked: false }));
         columns.push(Column { first: index, last: index, marked: marked == Some(index) });
         next = index.saturating_add(1);

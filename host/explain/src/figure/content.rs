@@ -6,35 +6,39 @@ use crate::view::entry::{NOOP, Request};
 use raftbox_abi::client::{self, Operation};
 use raftbox_abi::note::{Body, EntryKind};
 use raftbox_event::NodeId;
+use raftbox_event::sorted::Map;
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_scenario::teaching::Detail;
-use std::collections::BTreeMap;
 
 /// The facts about entries that only a pass over all notes finds.
 #[derive(Default)]
 pub(super) struct Appended {
     /// The hash of each server's last entry at an index, if servers differ there.
-    hashes: BTreeMap<(NodeId, u64), u64>,
+    hashes: Map<(NodeId, u64), u64>,
     /// The change that each configuration makes, by the hash of its entry and its index.
-    changes: BTreeMap<(u64, u64), String>,
+    changes: Map<(u64, u64), String>,
 }
 
 impl Appended {
     fn of(scene: &Scene<'_>) -> Self {
-        let (mut all, mut configurations, mut members) = (Self::default(), BTreeMap::new(), BTreeMap::new());
+        let (mut all, mut configurations, mut members) = (Self::default(), Map::default(), Map::default());
         for (id, body) in scene.notes(0..scene.events) {
             match body {
                 Body::Append { index, term, kind, hash } => {
                     if scene.recording.tables().entries.get(index, term).is_some_and(|entry| entry.differs) {
                         all.hashes.insert((id, index), hash);
                     }
-                    configurations.extend((kind == EntryKind::Config).then_some(((id, index), hash)));
+                    if kind == EntryKind::Config {
+                        configurations.insert((id, index), hash);
+                    }
                 }
                 Body::Config { index, voters, outgoing, learners } => {
                     let [voters, outgoing, learners] = [voters, outgoing, learners].map(NodeSet::from_iter);
                     let new = Members { index, voters, outgoing, learners };
-                    if let (Some(old), Some(hash)) = (members.insert(id, new), configurations.get(&(id, index))) {
-                        all.changes.entry((*hash, index)).or_insert_with(|| change(old, new));
+                    if let (Some(old), Some(hash)) = (members.insert(id, new), configurations.get(&(id, index)))
+                        && all.changes.get(&(*hash, index)).is_none()
+                    {
+                        all.changes.insert((*hash, index), change(old, new));
                     }
                 }
                 _ => {}
@@ -72,6 +76,11 @@ impl<'a> Scene<'a> {
         self.recording.tables().entries.request(self.hash(id, index, term)?)
     }
 
+    /// Whether an index is committed, and no log has an entry of another term there.
+    pub(super) fn is_settled(&self, index: u64, term: u64) -> bool {
+        index <= self.view.commit && self.view.nodes().all(|(id, _)| [0, term].contains(&self.log(id).term(index)))
+    }
+
     /// Returns a server's entry as one that is only stored.
     pub(super) fn entry(&self, id: NodeId, index: u64, term: u64) -> Entry {
         let (entries, request) = (&self.recording.tables().entries, self.request_at(id, index, term));
@@ -81,10 +90,11 @@ impl<'a> Scene<'a> {
         {
             _ if self.subject.has(Detail::Terms) => String::new(),
             Some((_, Operation::Register)) if has_sessions || self.subject.entry == Some(index) => "session".into(),
-            Some((_, Operation::Register)) => return Entry::folded(term),
+            Some((_, Operation::Register)) if self.is_settled(index, term) => return Entry::folded(term),
+            Some((_, Operation::Register)) => String::new(),
             Some((number, command)) if has_sessions => format!("{} #{number}", label(&command)),
             Some((_, command)) => label(&command),
-            None if entries.get(index, term).is_some_and(|entry| entry.kind == EntryKind::Config) => {
+            None if !self.is_live && entries.get(index, term).is_some_and(|entry| entry.kind == EntryKind::Config) => {
                 let change = self.hash(id, index, term).and_then(|hash| self.appended().changes.get(&(hash, index)));
                 change.map_or_else(|| "members".into(), Clone::clone)
             }

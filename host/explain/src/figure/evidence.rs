@@ -11,10 +11,11 @@ mod reads;
 mod votes;
 
 use super::exchange::{Exchange, SEARCHED};
-use super::{Arrow, Scene, Token};
+use super::{Arrow, RpcLabel, Scene, Token};
 use crate::view::film::tally::Tally;
 use crate::view::message::Shape;
 use raftbox_abi::note::{Body, Refusal, Role};
+use raftbox_check::Breach;
 use raftbox_event::NodeId;
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_scenario::teaching::Decision;
@@ -27,6 +28,7 @@ pub(super) struct Evidence {
     /// The index that each server compares, and whether the result is good.
     pub(super) compared: BTreeMap<NodeId, (u64, bool)>,
     pub(super) arrows: Vec<Arrow>,
+    pub(super) rpc: Option<RpcLabel>,
     pub(super) counted: Vec<NodeId>,
 }
 
@@ -34,6 +36,8 @@ impl Evidence {
     /// Adds a message, and the note of its receiver. A lost message has a note of its own.
     fn receive(&mut self, exchange: &Exchange<'_>, note: Vec<Token>) {
         let Exchange { from, to, is_lost, .. } = *exchange;
+        let own = RpcLabel::of(exchange);
+        self.rpc = if self.arrows.is_empty() { own } else { self.rpc.take().and_then(|all| all.shared_with(&own?)) };
         self.arrows.push(Arrow { from, to, lost: is_lost });
         self.notes.insert(to, if is_lost { vec![Token::Fault("message lost".into())] } else { note });
     }
@@ -41,6 +45,15 @@ impl Evidence {
 
 fn text(words: impl Into<String>) -> Token {
     Token::Text(words.into())
+}
+
+/// The end of a note about a decision that looks right, and that the judge rejects.
+fn breaks(breach: &Breach) -> String {
+    match &*breach.property {
+        "saved-before-reply" => "but before it saves".into(),
+        "keeps-matching-entries" => "but deletes".into(),
+        rule => format!("but breaks {rule}"),
+    }
 }
 
 /// The servers that agree, among the voters that a server knows.

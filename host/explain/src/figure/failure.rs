@@ -1,8 +1,9 @@
 //! The figures of a failure: one for each line of its account.
 
-use super::{Figure, Flag, Moment, Token, begins_step};
+use super::{Figure, Flag, Moment, Token, begins_step, objections};
 use crate::failure::{FailureAccount, Line};
 use crate::view::{Recording, View, lane};
+use raftbox_check::Breach;
 use raftbox_event::{Cause, Endpoint, Event};
 use raftbox_scenario::teaching::{Decision, Detail, Subject};
 use serde::Serialize;
@@ -54,10 +55,10 @@ fn subject(recording: &Recording, account: &FailureAccount) -> Subject {
 }
 
 /// Returns a line of an account with the state after its turn.
-fn of_line(recording: &Recording, subject: &Subject, line: &Line, rule: &str) -> Beat {
+fn of_line(recording: &Recording, breaches: &[Breach], subject: &Subject, line: &Line, rule: &str) -> Beat {
     let events = step_start(recording, line.event)..recording.step_end(line.event);
     let moment = Moment { before: events.start, at: line.at, events };
-    let mut figure = Figure::new(recording, &moment, subject, false);
+    let mut figure = Figure::new(recording, breaches, &moment, subject, false);
     // Without a decision, the message of the turn is its reason.
     if figure.arrows.is_empty()
         && figure.counted.is_empty()
@@ -65,13 +66,13 @@ fn of_line(recording: &Recording, subject: &Subject, line: &Line, rule: &str) ->
         && let (Endpoint::Node(from), Endpoint::Node(to)) = (message.from, message.to)
     {
         let subject = Subject { decision: Some(Decision::Message(from, to)), ..subject.clone() };
-        figure = Figure::new(recording, &moment, &subject, false);
+        figure = Figure::new(recording, breaches, &moment, &subject, false);
     }
     if let Some(Endpoint::Node(id)) = actor(recording, line).filter(|_| line.is_wrong()) {
         let own = figure.rows.iter_mut().filter(|row| (row.ids.0..=row.ids.1).contains(&id));
         for row in own {
             row.flag = Some(Flag::Wrong);
-            // The figure knows fewer rules than the judge.
+            // The account can blame a step that breaks no rule by itself.
             for token in &mut row.note {
                 if let Token::Good(words) = token
                     && !words.is_empty()
@@ -90,5 +91,11 @@ fn of_line(recording: &Recording, subject: &Subject, line: &Line, rule: &str) ->
 #[must_use]
 pub fn of_failure(recording: &Recording, account: &FailureAccount) -> Vec<Beat> {
     let subject = subject(recording, account);
-    account.steps().map(|line| of_line(recording, &subject, line, &account.property)).collect()
+    let mut breaches = vec![account.breach.clone()];
+    // Labs and servers have their own sources of notes, so only their account knows the judge's result.
+    if account.lab.is_none() && recording.tables().programs.is_none() {
+        let end = account.steps().map(|line| recording.step_end(line.event)).max();
+        breaches.extend(objections(recording, end.unwrap_or(0)));
+    }
+    account.steps().map(|line| of_line(recording, &breaches, &subject, line, &account.property)).collect()
 }

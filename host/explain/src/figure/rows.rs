@@ -51,10 +51,16 @@ impl Scene<'_> {
             return None;
         }
         let term = noted.log.term(index);
-        if first < last || self.subject.from.is_some_and(|from| index < from) {
-            return Some(Entry::folded(term));
+        let is_skipped = self.subject.from.is_some_and(|from| index < from);
+        let mut entry = self.entry(id, index, term);
+        if first < last || is_skipped {
+            let state =
+                if is_skipped || self.is_settled(index, term) { EntryState::Folded } else { EntryState::Stored };
+            entry = Entry { term, label: format!("{} more", index + 1 - first), state };
         }
-        let entry = self.entry(id, index, term);
+        if first == 1 && entry.state == EntryState::Folded {
+            entry.label = if index < last { format!("to {index}") } else { "older".into() };
+        }
         let state = match (index <= noted.commit, self.is_unsaved(id, index)) {
             _ if entry.state == EntryState::Folded => EntryState::Folded,
             (true, false) => EntryState::Committed,
@@ -113,6 +119,7 @@ impl Scene<'_> {
             _ if self.shows_disk(id) && node.noted.hard.1 != 0 => return format!("S{}", node.noted.hard.1),
             Vote::Durable(voted) => return format!("S{voted}"),
             Vote::Pending => Some(id),
+            Vote::None if self.is_live => None,
             Vote::None => self.granted(id).filter(|_| node.noted.state.is_up()),
         };
         match in_memory {
@@ -209,12 +216,21 @@ impl Scene<'_> {
     }
 
     fn row(&self, id: NodeId, ids: &[NodeId], columns: &[Column]) -> Row {
+        let details = self.subject.details.iter().filter_map(|detail| self.detail(id, *detail));
+        let faults = self.faults(id).into_iter().chain(self.cuts(id, ids));
+        Row {
+            details: details.chain(faults.map(|fault| vec![fault])).map(Marked::from).collect(),
+            split: self.is_split_below(id, ids).into(),
+            ..self.plain_row(id, columns)
+        }
+    }
+
+    /// Returns the role, the term, the vote and the log of a server.
+    pub(super) fn plain_row(&self, id: NodeId, columns: &[Column]) -> Row {
         let (noted, is_wiped) = (&self.node(id).noted, self.is_wiped(id));
         let index = noted.log.first() - 1;
         let covered = columns.partition_point(|column| column.last <= index);
         let snapshot = Snapshot { columns: covered, index, term: noted.log.term(index) };
-        let details = self.subject.details.iter().filter_map(|detail| self.detail(id, *detail));
-        let faults = self.faults(id).into_iter().chain(self.cuts(id, ids));
         let term = match self.shows_disk(id) {
             _ if is_wiped => 0,
             true => noted.hard.0,
@@ -228,8 +244,6 @@ impl Scene<'_> {
             vote: self.vote(id).into(),
             snapshot: (covered > 0 && !is_wiped).then_some(snapshot).into(),
             cells: columns.iter().map(|column| self.cell(id, *column).into()).collect(),
-            details: details.chain(faults.map(|fault| vec![fault])).map(Marked::from).collect(),
-            split: self.is_split_below(id, ids).into(),
             ..Row::default()
         }
     }
@@ -264,6 +278,7 @@ fn mark(row: &mut Row, before: Row, columns: &[Column]) {
         let deleted = Entry { state: EntryState::Deleted, ..old };
         match &cell.is {
             None => cell.is = Some(deleted),
+            Some(new) if new.term == deleted.term && [new.state, old.state].contains(&EntryState::Folded) => {}
             Some(new) if (new.term, &new.label) != (deleted.term, &deleted.label) && column.first == column.last => {
                 replaced.push(Token::Entry(deleted));
             }

@@ -6,8 +6,8 @@ use std::fmt;
 
 impl Figure {
     /// The meaning of the signs in the table.
-    pub const LEGEND: &str = "An entry shows its term: (2) is stored, [2] committed, {2} not on disk yet, ~2~ just deleted. \
-                              ·1· stands for several entries, or opens a session. * marks a change.";
+    pub const LEGEND: &str = "An entry shows its term: (2) is stored, [2] known to be committed, {2} not on disk yet, ~2~ just deleted. \
+                              ·1· stands for entries that do not matter here. * marks a change.";
 
     /// Returns the senders of the messages to a row.
     fn senders(&self, row: &Row) -> Option<String> {
@@ -29,7 +29,7 @@ impl Figure {
                 self.columns.iter().zip(&row.cells).filter_map(|(column, cell)| Some((column, cell.is.as_ref()?)))
             {
                 parts.push(match entry.state {
-                    EntryState::Folded if column.first < column.last => {
+                    _ if column.first < column.last => {
                         format!("entries {} to {}", column.first, column.last)
                     }
                     _ => format!("entry {} {}", column.first, entry.words()),
@@ -40,6 +40,7 @@ impl Figure {
             parts.extend((!row.note.is_empty()).then(|| words(&row.note)));
             all.push(format!("{}.{}", parts.join("; "), if row.split.is { " The network is split here." } else { "" }));
         }
+        all.extend(self.rpc.as_ref().map(|rpc| format!("The message is {rpc}.")));
         all.extend(self.healed.then(|| "The network has healed.".to_owned()));
         all.join(" ")
     }
@@ -130,7 +131,7 @@ impl fmt::Display for Entry {
             EntryState::Committed => ("[", "]"),
             EntryState::Unsaved => ("[{", "}]"),
             EntryState::Deleted => ("~", "~"),
-            EntryState::Folded => ("·", "·"),
+            EntryState::Folded => return write!(f, "·{}·", self.term),
         };
         write!(f, "{open}{}{close}", format!("{} {}", self.term, self.label).trim_end())
     }
@@ -174,6 +175,7 @@ impl fmt::Display for Figure {
                 writeln!(f, "╌╌╌ {} ╌╌╌", Marked { is: "network split", new: split.new })?;
             }
         }
+        self.rpc.iter().try_for_each(|rpc| writeln!(f, "← {rpc}"))?;
         if self.hidden > 0 {
             writeln!(f, "not shown: {} more", self.hidden)?;
         }

@@ -1,6 +1,6 @@
 //! The evidence of replication: the entry that an append compares, and the copies that a leader counts.
 
-use super::{Evidence, is_hopeless, tally, text};
+use super::{Evidence, breaks, is_hopeless, tally, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::{Scene, Token};
 use crate::view::message::Shape;
@@ -55,7 +55,7 @@ impl Check {
             steps_down.then(|| format!("newer term {},", append.term())),
             (count == 1 && !is_rejected && follower.log.last() > previous.0.saturating_add(count))
                 .then(|| format!("brings only {};", entries(append))),
-            (tells_commit && !steps_down && !is_rejected).then(|| format!("commit index {commit},")),
+            (tells_commit && !steps_down && !is_rejected).then(|| format!("leaderCommit {commit},")),
         ];
         Some(Self {
             previous,
@@ -67,7 +67,7 @@ impl Check {
         })
     }
 
-    fn note(&self, append: &Exchange<'_>) -> Vec<Token> {
+    fn note(&self, scene: &Scene<'_>, append: &Exchange<'_>) -> Vec<Token> {
         let Self { previous: (index, term), own, matches, is_stale, is_accepted, .. } = *self;
         let reason = match () {
             () if is_stale => format!("term {} is over", append.term()),
@@ -77,6 +77,9 @@ impl Check {
             () => format!("previous entry: term {own}, not {term}"),
         };
         let verdict = match (is_accepted, matches && !is_stale) {
+            (true, true) if let Some(breach) = scene.wrong_reply(append, scene.append_reply(append)) => {
+                Token::Bad(breaks(breach))
+            }
             (true, true) => Token::Good(String::new()),
             (true, false) => Token::Fault("but accepts".into()),
             (false, _) => Token::Bad("rejects".into()),
@@ -89,7 +92,7 @@ impl Check {
 pub(super) fn add_one(evidence: &mut Evidence, scene: &Scene<'_>, append: &Exchange<'_>) {
     let check = Check::new(scene, append);
     let on_its_way = || vec![text(format!("{} on the way", entries(append)))];
-    let mut note = check.as_ref().map_or_else(on_its_way, |check| check.note(append));
+    let mut note = check.as_ref().map_or_else(on_its_way, |check| check.note(scene, append));
     if let Some(index) = append.message.number("prev").filter(|_| scene.subject.has(Detail::Next)) {
         note.insert(0, text(format!("nextIndex {},", index.saturating_add(1))));
     } else if check.is_some() && count(append) == 0 {
@@ -146,6 +149,11 @@ pub(super) fn add_copies(evidence: &mut Evidence, scene: &Scene<'_>, leader: Opt
     let tally = tally(scene, leader, scene.view.nodes().map(|(id, _)| id).filter(has));
     let (copies, is_own) = (tally.words("copies"), term == noted.term);
     let token = match (index <= noted.commit, tally.is_quorum()) {
+        (true, true) if let Some(breach) = scene.wrong_commit(leader, index) => Token::Bad(match is_own {
+            true if scene.recording.before(breach.event).commit >= index => format!("{copies}, but a 2nd commit here"),
+            true => format!("{copies}, {}", breaks(breach)),
+            false => format!("{copies}, term {term}, not {}, but commits", noted.term),
+        }),
         (true, true) if is_own => Token::Good(format!("{copies}, own term: commits")),
         (true, true) => Token::Good(format!("{copies}: commits")),
         (true, false) => Token::Bad(format!("only {copies}, but commits")),

@@ -1,6 +1,6 @@
 //! The evidence of a read: its index, and the servers that confirm the leader.
 
-use super::{Evidence, tally, text};
+use super::{Evidence, breaks, tally, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::{Scene, Token};
 use crate::view::client::Read;
@@ -30,7 +30,7 @@ pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>) {
         (None, Some(Command::Read(..))) => ReadMode::Index,
         _ => ReadMode::Log,
     };
-    let note = match mode {
+    let mut note = match mode {
         ReadMode::Log => vec![text("reads through the log")],
         ReadMode::Local => vec![text("answers from its own data")],
         ReadMode::Lease => vec![text("has a lease"), Token::Good("answers".into())],
@@ -39,6 +39,10 @@ pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>) {
         }
         ReadMode::Index => of_follower(evidence, scene, server, arrival.event, answer),
     };
+    let breach = answer.and_then(|read| scene.breaches_by(server).find(|breach| breach.event == read.moment.event));
+    if let (Some(breach), Some(tick @ Token::Good(_))) = (breach, note.last_mut()) {
+        *tick = Token::Bad(format!("answers, {}", breaks(breach)));
+    }
     evidence.notes.insert(server, note);
 }
 

@@ -1,7 +1,7 @@
 //! The evidence of an election: the two last entries that each voter compares, and the count of each candidate.
 //! The requests and the replies come from the notes of their senders.
 
-use super::{Evidence, is_hopeless, tally, text};
+use super::{Evidence, breaks, is_hopeless, tally, text};
 use crate::figure::exchange::{Exchange, SEARCHED};
 use crate::figure::{Entry, EntryState, Scene, Token};
 use crate::view::message::Message;
@@ -19,6 +19,7 @@ struct Election {
 /// A request for a vote, with its answer if there is one.
 struct Ballot<'a> {
     request: Exchange<'a>,
+    reply: Option<Exchange<'a>>,
     election: Election,
     /// The index and the term of the candidate's last entry.
     last: (u64, u64),
@@ -46,7 +47,7 @@ impl<'a> Ballot<'a> {
         };
         let vote = reply.filter(|reply| granted == Some(true) && !reply.is_lost);
         let has_arrived = vote.is_some_and(|vote| vote.arrived.is_some());
-        Self { request, election, last, granted, counts: vote.is_some(), has_arrived }
+        Self { request, reply, election, last, granted, counts: vote.is_some(), has_arrived }
     }
 
     /// Returns the reason of the voter, and its answer.
@@ -77,6 +78,9 @@ impl<'a> Ballot<'a> {
         let is_wrong = has_voted && !is_pre_vote || (theirs.1, theirs.0) < (own.1, own.0);
         note.push(match granted {
             true if is_wrong => Token::Fault("but says yes".into()),
+            true if let Some(breach) = scene.wrong_reply(request, self.reply) => {
+                Token::Fault(format!("yes, {}", breaks(breach)))
+            }
             true => Token::Good("yes".into()),
             false => Token::Bad("no".into()),
         });
@@ -101,10 +105,10 @@ fn comparison(scene: &Scene<'_>, request: &Exchange<'_>, theirs: (u64, u64), own
         _ if own.0 == 0 => return vec![text(format!("{name} last")), first, text("beats an empty log")],
         (Ordering::Greater, _) => "beats",
         (Ordering::Less, _) => "loses to",
-        (_, Ordering::Equal) => "equals",
+        (_, Ordering::Equal) => return vec![text("same last entry")],
         (_, order) => {
             let word = if order == Ordering::Less { "shorter" } else { "longer" };
-            return vec![text(format!("{name} log is {word}:")), first, text("vs own"), second];
+            return vec![text(format!("{name} log is {word}: {} vs own {}", theirs.0, own.0))];
         }
     };
     vec![text(format!("{name} last")), first, text(format!("{verb} own")), second]

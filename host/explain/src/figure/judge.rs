@@ -1,0 +1,47 @@
+//! The judge's view of the decisions in a figure. A decision that breaks a rule never gets a tick.
+
+use super::Scene;
+use super::exchange::Exchange;
+use crate::view::Recording;
+use raftbox_abi::note::Body;
+use raftbox_check::Breach;
+use raftbox_check::objections::Objections;
+use raftbox_event::{Endpoint, NodeId};
+
+/// Judges the first events of a run of guests, and returns the steps that break a rule.
+#[must_use]
+pub fn objections(recording: &Recording, events: u64) -> Vec<Breach> {
+    let nodes = recording.start().nodes().last().map_or(0, |(id, _)| id);
+    let clients = recording.tables().operations.clients().map(|(id, _)| id).max().unwrap_or(0);
+    let mut objections = Objections::new(nodes, clients);
+    for (moment, event) in recording.iter(0).take_while(|(moment, _)| moment.event < events) {
+        recording.seen(moment, &event, |seen| objections.observe(&seen.observed));
+    }
+    objections.finish()
+}
+
+impl<'a> Scene<'a> {
+    /// Returns the violations that a server has shown so far.
+    pub(super) fn breaches_by(&self, id: NodeId) -> impl Iterator<Item = &'a Breach> {
+        self.breaches
+            .iter()
+            .filter(move |breach| breach.culprit == Some(Endpoint::Node(id)) && breach.event < self.events)
+    }
+
+    /// Returns the rule that a server breaks between the arrival of a request and the end of the turn in which it replies.
+    pub(super) fn wrong_reply(&self, request: &Exchange<'_>, reply: Option<Exchange<'_>>) -> Option<&'a Breach> {
+        let arrived = request.arrived?;
+        let end = self.recording.step_end(reply.map_or(arrived, |reply| reply.message.sent.event));
+        self.breaches_by(request.to).find(|breach| breach.is_wrong_step && (arrived..end).contains(&breach.event))
+    }
+
+    /// Returns the rule that a leader has broken when it committed an index in its current term.
+    pub(super) fn wrong_commit(&self, leader: NodeId, index: u64) -> Option<&'a Breach> {
+        self.breaches_by(leader).filter(|breach| breach.is_wrong_step).find(|Breach { event, .. }| {
+            let Some((_, Body::Commit { index: last })) = self.notes(*event..event + 1).next() else { return false };
+            self.recording.before(*event).node(leader).is_some_and(|before| {
+                before.noted.term == self.node(leader).noted.term && (before.noted.commit + 1..=last).contains(&index)
+            })
+        })
+    }
+}

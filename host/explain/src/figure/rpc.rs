@@ -1,0 +1,56 @@
+//! The names of messages and of their arguments, as in figures 2 and 13 of the Raft paper.
+
+use super::exchange::Exchange;
+use crate::view::message::Shape;
+use serde::Serialize;
+use std::fmt;
+
+/// The label of some arrows.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct RpcLabel {
+    /// The name of the call.
+    pub name: &'static str,
+    /// The arguments that all of them share, each with its value. The most important ones come first.
+    pub arguments: Vec<String>,
+}
+
+impl RpcLabel {
+    /// Returns the label of a message, if the paper or the thesis has a name for it.
+    pub(super) fn of(exchange: &Exchange<'_>) -> Option<Self> {
+        let number = |name: &str, field| Some(format!("{name} {}", exchange.message.number(field)?));
+        let entry = |name: &str, field| {
+            let (index, term) = exchange.position(field)?;
+            Some(format!("{name}Index {index}, {name}Term {term}"))
+        };
+        let (name, mut arguments) = match exchange.message.shape() {
+            Shape::Vote => ("RequestVote", vec![entry("lastLog", "last")]),
+            Shape::PreVote => ("PreVote", vec![entry("lastLog", "last")]),
+            Shape::Heartbeat | Shape::Append(_) => {
+                ("AppendEntries", vec![entry("prevLog", "prev"), number("leaderCommit", "commit")])
+            }
+            Shape::Snapshot if exchange.message.kind() == "snapshot" => {
+                ("InstallSnapshot", vec![entry("lastIncluded", "last")])
+            }
+            Shape::VoteReply => ("RequestVote reply", Vec::new()),
+            Shape::PreVoteReply => ("PreVote reply", Vec::new()),
+            Shape::AppendReply => ("AppendEntries reply", Vec::new()),
+            Shape::TimeoutNow => ("TimeoutNow", Vec::new()),
+            _ => return None,
+        };
+        arguments.push(number("term", "term"));
+        Some(Self { name, arguments: arguments.into_iter().flatten().collect() })
+    }
+
+    /// Returns the part that is also true of another message.
+    pub(super) fn shared_with(mut self, other: &Self) -> Option<Self> {
+        self.arguments.retain(|argument| other.arguments.contains(argument));
+        (self.name == other.name).then_some(self)
+    }
+}
+
+impl fmt::Display for RpcLabel {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name)?;
+        if self.arguments.is_empty() { Ok(()) } else { write!(f, ": {}", self.arguments.join(", ")) }
+    }
+}
