@@ -29,6 +29,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     // The scenario of the challenges.
     ("practice", include_str!("../library/practice.toml")),
     // The scenarios of the lecture. The nodes of the variant `off` lack one rule.
+    ("lecture-election", include_str!("../library/lecture-election.toml")),
     ("lecture-timeouts", include_str!("../library/lecture-timeouts.toml")),
     ("lecture-votes", include_str!("../library/lecture-votes.toml")),
     ("lecture-previous", include_str!("../library/lecture-previous.toml")),

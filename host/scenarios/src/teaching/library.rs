@@ -12,9 +12,9 @@ pub const LECTURE: &str = "The lecture";
 
 /// The lessons in reading order: the name and the text.
 pub const LESSONS: &[(&str, &str)] = lessons![
-    "first-election" "log-replication" "split-vote" "vote-lost" "heartbeat"
+    "first-election" "log-replication" "split-vote" "vote-lost" "heartbeat" "figure-7"
     "election-restriction" "figure-8" "stale-read" "leader-crash" "two-leaders"
-    "election-timeout" "figure-7" "late-append" "rolled-back" "silent-leader"
+    "election-timeout" "late-append" "rolled-back" "silent-leader"
     "slow-leader-disk" "disruptive-rejoin" "partial-partition" "check-quorum" "follower-read"
     "slow-clock" "duplicate-request" "empty-voter" "single-server-change" "joint-consensus"
     "remove-leader" "removal-uncommitted" "leadership-transfer" "lost-disk" "snapshot-sent"
