@@ -70,8 +70,8 @@ export class Game {
     else if (this.hints < hints.length) acts.push(button(this.hints ? "Another hint" : "Hint", () => this.help()));
     if (won && next) acts.push(element("a", { className: "act", href: `#lesson=${next.name}` }, `Next: ${next.title}`));
     const text = won
-      ? [element("h2", {}, `Broken in ${made === 1 ? "one move" : `${made} moves`}`), element("p", { className: "promise" }, `This is no longer true: “${rule}”`, element("small", {}, `The rule that these nodes break (${section}).`))]
-      : [element("p", { className: "wait" }, broken ? `Broken, but it took ${made} moves. ${most === 1 ? "One is" : `${most} are`} enough.` : made >= most ? "Watch what happens. If nothing breaks, undo a move, and try another moment." : "Click a node, or draw a line through the network.")];
+      ? [element("h2", {}, `Broken in ${made === 1 ? "one move" : `${made} moves`}`), element("p", { className: "promise" }, `This is no longer true: “${rule}”`, element("small", {}, `The rule that these servers break (${section}).`))]
+      : [element("p", { className: "wait" }, broken ? `Broken, but it took ${made} moves. ${most === 1 ? "One is" : `${most} are`} enough.` : made >= most ? "Watch what happens. If nothing breaks, undo a move, and try another moment." : "Click a server, or draw a line through the network.")];
     this.aside.replaceChildren(
       element("p", { className: "where" }, element("a", { href: "lessons.html#challenges" }, "All challenges"), ` · ${place + 1} of ${challenges.length}`),
       element("h1", {}, title),

@@ -1,6 +1,6 @@
 // The list of lessons and challenges, with the reader's progress: the lecture with its times, then the chapters. A search and a level narrow it.
 
-import { SIX_RULES, address, challenges, done, element, lessons } from "./lessons.js";
+import { SIX_RULES, address, challenges, done, element, lessons, nodes } from "./lessons.js";
 
 /** @import { Challenge, Lesson } from "./lessons.js" */
 
@@ -47,17 +47,22 @@ function lecture() {
   return search.value || level.value || !items.length ? items : [...items, end];
 }
 
-/** @param {string} topic */
-function chapter(topic) {
-  const items = lessons.filter((lesson) => lesson.topic === topic && isWanted(lesson)).map((lesson) => lessonItem(lesson, `${lesson.level}${lesson.minutes ? ` · ${lesson.minutes} min` : ""}`));
-  return items.length ? [element("section", { className: "chapter" }, element("h2", {}, topic), element("ol", {}, ...items))] : [];
+/** @type {(topic: string, items: HTMLElement[]) => HTMLElement[]} */
+const chapter = (topic, items) => (items.length ? [element("section", { className: "chapter" }, element("h2", {}, topic), element("ol", {}, ...items))] : []);
+
+/** Returns the chapters with the site's own lessons, or with the built-in ones. @param {boolean} areOwn */
+function chapters(areOwn) {
+  const all = lessons.filter((lesson) => !lesson.lecture && Boolean(lesson.own) === areOwn && isWanted(lesson));
+  const row = (/** @type {Lesson} */ lesson) => lessonItem(lesson, `${lesson.level}${lesson.minutes ? ` · ${lesson.minutes} min` : ""}`);
+  return [...new Set(all.map(({ topic }) => topic))].flatMap((topic) => chapter(topic, all.filter((lesson) => lesson.topic === topic).map(row)));
 }
 
 function draw() {
-  const [path, topics] = [lecture(), new Set(lessons.filter((lesson) => !lesson.lecture).map((lesson) => lesson.topic))];
+  const path = lecture();
+  document.querySelector("#own")?.replaceChildren(...chapters(true), ...chapter("Our nodes", nodes.map((node) => item(node.address, node.address, [node.title], "sandbox"))));
   document.querySelector("#lecture ol")?.replaceChildren(...path);
   document.querySelector("#lecture")?.toggleAttribute("hidden", !path.length);
-  document.querySelector(".chapters")?.replaceChildren(...[...topics].flatMap(chapter));
+  document.querySelector(".chapters")?.replaceChildren(...chapters(false));
   const found = lessons.filter(isWanted).length;
   document.querySelector("#found")?.replaceChildren(found === lessons.length ? "" : `${found || "None"} of ${lessons.length} lessons`);
 }

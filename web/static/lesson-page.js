@@ -1,8 +1,9 @@
 // The page of a lesson: one sentence, one figure, and the controls that move between beats. Nothing plays by itself.
 
 import { FigureView } from "./figure.js";
+import { printDeck } from "./lesson-deck.js";
 import { Place } from "./lesson-place.js";
-import { fetchBeats, sentence, withWord } from "./lesson-words.js";
+import { caption, fetchBeats, withWord } from "./lesson-words.js";
 import { SIX_RULES, address, element, keep, lessonOf, lessons, whole } from "./lessons.js";
 import { save } from "./studio-svg.js";
 
@@ -22,15 +23,18 @@ const view = new FigureView();
 const word = Object.assign(document.createElement("input"), { id: "word", maxLength: 10, autocomplete: "off", autocapitalize: "off", spellcheck: false, oninput: reword });
 const slider = Object.assign(document.createElement("input"), { id: "slider", type: "range", min: 0, ariaLabel: "Beat", oninput: () => move((now) => now.go(now.side, slider.valueAsNumber)) });
 const rule = element("button", { type: "button", id: "rule", role: "switch", onclick: () => move((now) => now.flip()) });
-const [where, title, why, say, choices, ticks, count] = [["span", "where"], ["h1", "title"], ["p", "why"], ["div", "say"], ["div", "choices"], ["div", "ticks"], ["span", "count"]].map(([tag, id]) => element(tag, { id }));
+const [where, title, why, say, choices, ticks, count] = [["span", "where"], ["h1", "title"], ["p", "why"], ["div", "say"], ["div", "choices"], ["div", "ticks"], ["span", "count"]].map(([tag, id]) => element(tag, { id, className: id }));
 const [field, sandbox] = [element("label", {}, "Your word", word), link("Open this moment in the sandbox", "")];
 const [previous, next] = [button("back", "←", "act", () => step(false), { ariaLabel: "Go back" }), button("next", "Next →", "act go", () => step(true))];
 const keys = element("p", { id: "keys" }, "Arrow keys move one beat. ", element("span", {}, "R flips the rule. "), sandbox, button("save", "Save as SVG", "", () => save(view.svg, Object.values(place?.address ?? {}).join("-"))));
+const diagram = element("div", { className: "diagram", tabIndex: 0 });
+const main = element("main", {}, title, element("div", { id: "about" }, why, rule, field, keys), element("div", { id: "words", className: "words" }, say, choices), element("div", { id: "figure" }, view.svg, diagram),
+  element("div", { id: "time" }, previous, element("div", { id: "rail" }, ticks, slider), count, next));
+const [printLesson, printLecture] = [button("print", "Print these slides", "", () => printSlides(false)), button("print-all", "Print the whole lecture", "", () => printSlides(true))];
 say.ariaLive = "polite";
 document.body.append(
-  element("nav", {}, ...(lessons.length > 1 ? [link("raftbox", "index.html", "name"), link("All lessons", "lessons.html")] : []), where, button("present", "Open lecture view (F)", "", () => present())),
-  element("main", {}, title, element("div", { id: "about" }, why, rule, field, keys), element("div", { id: "words" }, say, choices), element("div", { id: "figure" }, view.svg),
-    element("div", { id: "time" }, previous, element("div", { id: "rail" }, ticks, slider), count, next)),
+  element("nav", {}, ...(lessons.length > 1 ? [link("raftbox", "index.html", "name"), link("All lessons", "lessons.html")] : []), where, printLesson, printLecture, button("present", "Open lecture view (F)", "", () => present())),
+  main,
 );
 
 /** @type {Place | undefined} */
@@ -49,17 +53,13 @@ const named = (parts) => `${new URLSearchParams({ ...parts, ...(ownWord() && { w
 function onward(lesson) {
   const after = lessons[lessons.indexOf(lesson) + 1];
   if (lesson.lecture && after && !after.lecture) return { text: "Break one rule", href: address("sandbox", `lesson=${SIX_RULES}:task`) };
-  return after && { text: after.title, href: `#${named({ lesson: after.name, beat: "1" })}` };
+  return after && { text: after.title, href: `#${named({ lesson: after.name, beat: "0" })}` };
 }
 
 /** @param {Place} now */
 function drawWords(now) {
-  const { beat, beats, lesson, side, at } = now;
-  const tag = now.hasRewound ? "Same faults" : side > 0 && at === now.fork ? "◆ First difference" : beat.tag ?? (isPresented() && !at ? lesson.title : undefined);
-  const [asked = -1, right = -1] = beat.answers ?? [];
-  const guess = guesses.get(`${side} ${asked}`);
-  const verdict = guess === undefined ? [] : [" ", element("span", { id: "guess" }, guess === right ? "✓ You predicted it." : `✗ You predicted “${beats[asked].options?.[guess]}”.`)];
-  say.replaceChildren(element("p", {}, ...(tag ? [element("span", { className: "tag" }, tag), " "] : []), ...sentence(beat, beats), ...verdict), ...(beat.more ? [element("p", { className: "more" }, beat.more)] : []));
+  const { beat, lesson, side, at } = now;
+  say.replaceChildren(...caption(now, guesses.get(`${side} ${beat.answers?.[0]}`)));
   const [after, hadFocus] = [onward(lesson), choices.contains(document.activeElement)];
   choices.replaceChildren(
     ...(beat.options ?? []).map((option, own) => button("", option, "act option", () => predict(own), { ariaPressed: `${guesses.get(`${side} ${at}`) === own}` })),
@@ -72,7 +72,11 @@ function drawWords(now) {
 
 function drawFigure() {
   const least = isPresented() && innerWidth > innerHeight ? LEAST * Math.min(innerHeight, (innerWidth * 9) / 16) : undefined;
-  if (place) view.show(place.beat.figure, place.figures, least);
+  const { figure, diagram: drawn } = place?.beat ?? {};
+  view.svg.toggleAttribute("hidden", !figure);
+  diagram.hidden = !drawn;
+  diagram.replaceChildren(drawn ?? "");
+  if (place && figure) view.show(figure, place.figures, least);
 }
 
 /** The changes of the address in the last ten seconds, and the timer of one that waits. */
@@ -91,13 +95,15 @@ function remember(text) {
 function move(change) {
   if (!place) return;
   const moved = change(place);
-  const { lesson, beat, beats, side, at, fork } = place;
+  const { lesson, beat, beats, side, at, fork, isTitle } = place;
+  main.className = place.kind;
+  for (const tool of keys.querySelectorAll("a, button")) tool.toggleAttribute("hidden", !beat.figure);
   keep(lesson.name, beat.isLast ? { answered: true } : { step: at });
   rule.ariaChecked = `${side > 0}`;
   rule.replaceChildren(element("i"), element("b", {}, side ? "Rule on" : "Rule off"), element("span", {}, (side ? lesson.rule?.on : lesson.rule?.off) ?? ""));
-  ticks.replaceChildren(...beats.map((_, own) => element("i", { className: `${own < at ? "past" : own === at ? "now" : ""}${side && own === fork ? " fork" : ""}` })));
-  Object.assign(slider, { max: beats.length - 1, value: at, ariaValueText: (count.textContent = `${at + 1} of ${beats.length}`) });
-  previous.toggleAttribute("disabled", !side && !at && lesson === lessons[0]);
+  ticks.replaceChildren(...beats.map((_, own) => element("i", { className: `${own < at ? "past" : own === at && !isTitle ? "now" : ""}${side && own === fork ? " fork" : ""}` })));
+  Object.assign(slider, { max: beats.length - 1, value: at, ariaValueText: (count.textContent = isTitle ? "Title" : `${at + 1} of ${beats.length}`) });
+  previous.toggleAttribute("disabled", isTitle && lesson === lessons[0]);
   next.toggleAttribute("disabled", Boolean(beat.isLast) && !onward(lesson));
   sandbox.setAttribute("href", address("sandbox", `scenario=${beat.scenario}&seed=1&at=${(beat.at / 1e6).toFixed(6)}`));
   drawWords(place);
@@ -123,15 +129,24 @@ function predict(option) {
 
 function reword() {
   if (!place) return;
-  const { lesson, side, at } = place;
+  const { lesson, side, at, isTitle } = place;
   place = new Place(lesson, withWord(json, lesson, ownWord()));
-  move((now) => now.go(side, at));
+  move((now) => now.go(side, isTitle ? -1 : at));
 }
 
 function present(is = !isPresented()) {
   document.body.classList.toggle("presented", is);
+  // A browser can refuse the full screen. The lecture view then fills the window.
+  if (is) document.documentElement.requestFullscreen?.().catch(() => {});
+  else if (document.fullscreenElement) document.exitFullscreen();
   move(() => {});
 }
+
+/** @param {unknown} error */
+const fail = (error) => say.replaceChildren(element("p", { role: "alert" }, error instanceof Error ? error.message : `${error}`));
+
+/** @param {boolean} isLecture */
+const printSlides = (isLecture) => printDeck(lessons.filter((one) => (isLecture ? one.lecture : one === place?.lesson)), ownWord()).catch(fail);
 
 async function open() {
   clearTimeout(waiting);
@@ -145,7 +160,7 @@ async function open() {
     Object.assign(word, { value: [...(wanted.get("word") ?? "")].slice(0, word.maxLength).join(""), placeholder: lesson.word ?? "" });
     [json, place] = [text, new Place(lesson, withWord(text, lesson, ownWord()))];
   } catch (error) {
-    return say.replaceChildren(element("p", { role: "alert" }, error instanceof Error ? error.message : `${error}`));
+    return fail(error);
   }
   document.title = `${lesson.title} · raftbox`;
   document.body.classList.toggle("embed", wanted.has("embed"));
@@ -155,10 +170,15 @@ async function open() {
   title.replaceChildren(element("small", {}, lesson.read.join(" · ")), lesson.title);
   [why.textContent, rule.hidden, field.hidden] = [lesson.why, !lesson.rule, !lesson.word];
   sandbox.setAttribute("target", wanted.has("embed") && !whole ? "_blank" : "_self");
+  printLecture.hidden = !lesson.lecture;
+  document.getElementById("deck")?.remove();
   move((now) => now.open(wanted));
+  if (wanted.has("print")) await printSlides(wanted.get("print") === "lecture");
 }
 
 addEventListener("hashchange", open);
+// The browser keeps the key that leaves the full screen to itself.
+addEventListener("fullscreenchange", () => document.fullscreenElement || present(false));
 new ResizeObserver(drawFigure).observe(/** @type {Element} */ (view.svg.parentElement));
 
 addEventListener("keydown", (event) => {
@@ -173,6 +193,7 @@ addEventListener("keydown", (event) => {
     [["r", "R"], () => place?.lesson.rule && move((now) => now.flip())],
     [["f", "F"], () => present()],
     [["Escape"], () => present(false)],
+    [[..."abcdABCD"], () => predict("abcd".indexOf(event.key.toLowerCase()))],
     [["1", "2", "3", "4"], () => predict(Number(event.key) - 1)],
   ];
   const action = actions.find(([own]) => own.includes(event.key));

@@ -71,7 +71,7 @@ export class Task {
     const isRule = !lesson || Boolean(lesson.rule && lesson.lecture && lessons.length > 1);
     const solution = lesson && element("a", { className: "act", href: `#lesson=${this.name}&run=lessons/${lesson.name}.run`, onclick: () => (this.opens = true) }, "Show one way");
     const back = lesson ? element("a", { href: address("lesson", `lesson=${lesson.name}&beat=1`) }, "Back to the lesson") : element("a", { href: "lessons.html" }, "All lessons");
-    const status = isReached ? "✓ Done. The address of this page is your proof." : "Use the buttons below the cluster, or click a server. Pause between moves.";
+    const status = isReached ? "✓ Done. The address of this page is your proof." : "Use the buttons below the logs, or click a server. Pause between moves.";
     this.aside.replaceChildren(
       element("p", { className: "where" }, back),
       element("h1", {}, isRule ? "Break one rule" : lesson?.title ?? ""),

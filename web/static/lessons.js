@@ -1,15 +1,18 @@
 // The lessons and challenges, in their order, and what somebody has done of them: that is kept in this browser, and nowhere else.
 
+import { framed } from "./lesson-frame.js";
+import { localLinkNote } from "./local.js";
+
 /**
  * These are the types of `host/src/site/lessons.rs` and `host/explain/src/lesson.rs`.
  * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null }} Goal
  * @typedef {{ name: string, title: string, topic: string, level: string, minutes: number | null, keywords: string[], why: string, learnt: string,
  *   read: string[], word: string | null, rule: { name: string, on: string, off: string } | null, beats: number, scenarios: string[],
- *   goal: Goal | null, opens: number, exercise: boolean, lecture: boolean }} Lesson
+ *   goal: Goal | null, opens: number, exercise: boolean, lecture: boolean, own?: boolean, isFrame?: boolean }} Lesson
  * @typedef {{ name: string, title: string, bug: string, moves: number, hints: string[], rule: string, section: string, goal: Goal }} Challenge
- * @typedef {{ say: string, more?: string, tag?: string, scenario: string, at: number, figure: import("./figure-layout.js").Figure, options?: string[],
+ * @typedef {{ say: string, more?: string, tag?: string, scenario: string, at: number, diagram?: Element, figure?: import("./figure-layout.js").Figure, options?: string[],
  *   answers?: [question: number, option: number], isLast?: boolean }} Beat
- * @typedef {{ sides: Beat[][], fork: number | null, exercise: Beat[] }} Beats
+ * @typedef {{ sides: Beat[][], fork: number | null, exercise: Required<Beat>[] }} Beats
  */
 
 /** Where the whole page is one document, this finds its files. @type {{ file: (path: string) => Promise<Uint8Array<ArrayBuffer>> } | undefined} */
@@ -19,8 +22,10 @@ export const whole = Reflect.get(globalThis, "raftbox");
 export const load = async (path) => (whole ? new Response(await whole.file(path)) : fetch(new URL(path, document.baseURI)));
 
 const answer = await load("lessons.json");
-/** @type {{ lessons: Lesson[], challenges: Challenge[] }} */
-export const { lessons, challenges } = answer.ok ? await answer.json() : { lessons: [], challenges: [] };
+/** @type {{ lessons: Lesson[], challenges: Challenge[], nodes: { title: string, address: string }[] }} */
+const listed = answer.ok ? await answer.json() : { lessons: [], challenges: [], nodes: [] };
+export const { challenges, nodes } = listed;
+export const lessons = framed(listed.lessons);
 
 /** The name of the task with all six switches, which ends the lecture. */
 export const SIX_RULES = "six-rules";
@@ -43,7 +48,7 @@ export const address = (page, fragment) => `${whole ? "" : `${page}.html`}#${fra
  * @param {EventTarget | null} button
  */
 export async function copy(button) {
-  const told = await navigator.clipboard?.writeText(location.href).then(() => "Copied", () => undefined);
+  const told = await navigator.clipboard?.writeText(location.href).then(() => (localLinkNote() ? "Copied, but the link is local" : "Copied"), () => undefined);
   if (button instanceof HTMLElement) button.textContent = told ?? "Copy the address above";
 }
 

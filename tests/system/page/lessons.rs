@@ -16,10 +16,10 @@ const WALK: &str = "
         const found = [];
         for (;; key('PageDown')) {
             found.push(...flaws(least).map((flaw) => `${name}, ${$('#rule').ariaChecked} ${$('#count').textContent}: ${flaw}`));
-            if ($('#say .tag')?.textContent === 'Remember') return found;
+            if ($('#say .tag')?.textContent === 'Remember' || $('#choices a')) return found;
         }
     };
-    const titles = Object.fromEntries((await (await fetch('lessons.json')).json()).lessons.map(({ name, title }) => [name, title]));
+    const titles = Object.fromEntries((await import('./lessons.js')).lessons.map(({ name, title }) => [name, title]));
 ";
 
 /// Opens a task or a challenge of which nothing was done yet, and runs a script there.
@@ -30,7 +30,7 @@ fn taught(page: &Page<'_>, name: &str, body: &str) -> Value {
 }
 
 /// Opens a page, waits for an element, and runs a script there.
-fn at(page: &Page<'_>, address: &str, element: &str, body: &str) -> Value {
+pub(super) fn at(page: &Page<'_>, address: &str, element: &str, body: &str) -> Value {
     page.browser.leave().unwrap();
     page.browser.open(&format!("{}{address}", page.address)).unwrap();
     // The sandbox can lead on to another document, which ends the script.
@@ -55,7 +55,7 @@ fn walk_all(screens: &[(u32, u32, bool)]) {
     with_browser(|page| {
         for (width, height, is_presented) in screens {
             set_size(page, *width, *height);
-            lesson(page, "lesson=snapshot-race", if *is_presented { "key('f')" } else { "" });
+            lesson(page, "lesson=snapshot-race&beat=1", if *is_presented { "key('f')" } else { "" });
             let (names, least) =
                 (flaws(page, "return Object.keys(titles)", &json!(null)), if *is_presented { 22 } else { 9 });
             let found =
@@ -121,9 +121,9 @@ fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
         );
         lesson(page, "lesson=figure-8&beat=20", "");
         for (key, code, wanted) in [
-            ("PageDown", 34, json!(["#lesson=figure-8&rule=on&beat=11", "Same faults", "true"])),
+            ("PageDown", 34, json!(["#lesson=figure-8&rule=on&beat=11", "Rewind", "true"])),
             ("PageUp", 33, json!(["#lesson=figure-8&beat=20", "", "false"])),
-            (" ", 32, json!(["#lesson=figure-8&rule=on&beat=11", "Same faults", "true"])),
+            (" ", 32, json!(["#lesson=figure-8&rule=on&beat=11", "Rewind", "true"])),
             ("ArrowRight", 39, json!(["#lesson=figure-8&rule=on&beat=12", "◆ First difference", "true"])),
             ("r", 0, json!(["#lesson=figure-8&beat=12", "", "false"])),
         ] {
@@ -133,8 +133,9 @@ fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
         let script = "key('r');
             const rows = document.querySelectorAll('.figure .differs').length;
             for (const one of ['f', 'End', 'PageDown']) key(one);
-            await until('went on', () => location.hash === '#lesson=stale-read&beat=1' && $('#count').textContent.startsWith('1 of'));
-            key('r');
+            await until('went on', () => location.hash === '#lesson=stale-read&beat=0' && $('#say').innerText.includes('A read changes nothing'));
+            for (const one of ['r', 'End', 'PageDown']) key(one);
+            await until('summed up', () => document.title.startsWith('Two calls'));
             key('End');
             return [rows, document.body.matches('.presented'), $('#choices a').hash];";
         assert_eq!(page.js(script, &json!(null)), json!([1, true, "#lesson=six-rules:task"]));
@@ -168,7 +169,11 @@ fn a_prediction_is_judged_in_the_next_beat_by_key_or_by_touch() {
 #[test]
 fn the_list_has_the_lecture_with_times_and_finds_lessons() {
     with_browser(|page| {
-        lesson(page, "lesson=first-election&beat=3", "");
+        lesson(
+            page,
+            "lesson=first-election&beat=3",
+            "(await import('./lessons.js')).keep('problem', { answered: true })",
+        );
         let script = "const texts = (what) => [...document.querySelectorAll(what)].map((one) => one.hash?.slice(8) ?? one.textContent);
             const choose = (field, value) => {
                 $(field).value = value;
@@ -180,13 +185,42 @@ fn the_list_has_the_lecture_with_times_and_finds_lessons() {
         let found = at(page, "lessons.html", "#lessons li", script);
         assert_eq!(
             found[0],
-            json!(["#lesson=first-election", "Go on", ["first-election"], "1:17–1:30", CHALLENGES.len()])
+            json!(["#lesson=first-election", "Go on", ["first-election"], "1:23–1:30", CHALLENGES.len()])
         );
         assert!(found[1][0] == "figure-8" && found[2][0] == "disruptive-rejoin", "{found}");
         assert!(found[3] == json!([]) && found[4].as_str().unwrap().starts_with("None of"), "{found}");
         let script = "await until('drew all', () => [...document.querySelectorAll('.figure')].every((one) => one.children.length));
             return ['#questions', '#answers'].map((part) => $(part).querySelectorAll('section .figure').length)";
-        assert_eq!(at(page, "exercises.html", "#answers .figure", script), json!([8, 8]));
+        assert_eq!(at(page, "exercises.html", "#answers .figure", script), json!([9, 9]));
+    });
+}
+
+#[test]
+fn slides_have_a_title_each_beat_and_each_question_before_its_answer() {
+    with_browser(|page| {
+        let script = "await new Promise((printed) => {
+                window.print = printed;
+                $('#print').click();
+            });
+            return [...$('#deck').children].map((slide) => slide.textContent);";
+        let slides: Vec<String> =
+            serde_json::from_value(lesson(page, "lesson=figure-8&beat=3&word=kiwi", script)).unwrap();
+        assert_eq!(slides.len(), 1 + 20 + 16 + 1);
+        for (place, text) in [
+            (0, "A write looks safe"),
+            (12, "3 of 5 copies, term 2, not 4, but commits"),
+            (16, "store kiwi, and S5 doesn’t. Can S5 win?YesNo"),
+            (16, "RequestVotelastLogIndex 4, lastLogTerm 3"),
+            (17, "Answer: Yes"),
+            (21, "Rule on"),
+            (37, "Remember"),
+        ] {
+            assert!(slides[place].contains(text), "{text}: {}", slides[place]);
+        }
+        let print = |pages: &str| {
+            page.browser.devtools("Page.printToPDF", &json!({ "preferCSSPageSize": true, "pageRanges": pages }))
+        };
+        assert!(print("38").is_ok() && print("39").is_err(), "each slide is one page");
     });
 }
 
