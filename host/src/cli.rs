@@ -57,6 +57,7 @@ mod search;
 mod seeds;
 pub mod serve;
 mod shrink;
+mod site;
 mod state;
 mod tool_flags;
 mod waiting;
@@ -69,6 +70,7 @@ pub use {crate::environment::Environment as Surroundings, crate::site::page_data
 
 use crate::Error;
 use crate::cluster::Changes;
+use crate::site::address::SiteAddress;
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
 use deferred::DeferredErrors;
@@ -218,6 +220,8 @@ enum Command {
     /// Serve the page, to watch runs in a browser
     #[command(after_help = format!("{SERVE_EXAMPLES}\n\n{EXIT_CODES}"))]
     Serve(Serve),
+    /// Write the page for a static web host, with your own lessons and nodes
+    Site(site::Args),
     /// List the built-in scenarios, print one of them, or print the guide to writing them
     #[command(after_help = format!("{SCENARIOS_EXAMPLES}\n\n{EXIT_CODES}"))]
     Scenarios(Scenarios),
@@ -273,6 +277,9 @@ struct Run {
     /// Print a link to this run
     #[arg(long, help_heading = "Output")]
     share: bool,
+    /// Address of a site from `raftbox site`; the link then opens the run there
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url, requires = "share", help_heading = "Output")]
+    site: Option<SiteAddress>,
     #[command(flatten)]
     questions: account::Questions,
     #[command(flatten)]
@@ -534,6 +541,7 @@ impl Cli {
             Some(Command::New(args)) => new::run(&args, out),
             Some(Command::Lint(lint)) => lint::lint(&lint.guest, lint.arena, out),
             Some(Command::Lesson(args)) => lesson::lesson(&args, environment, out),
+            Some(Command::Site(args)) => site::site(&args, environment, out),
             Some(Command::Serve(args)) => serve::serve(&args, environment, out),
             Some(Command::Cache(args)) => cache::run(&args, environment, out),
             Some(Command::Completions(args)) => completions::print(&args, out),

@@ -4,18 +4,25 @@
 //! first use. Without this feature, the command builds them in its checkout, and prints a message first, because this
 //! takes a while.
 
+#[cfg(feature = "cli")]
+pub(crate) mod address;
+#[cfg(feature = "cli")]
+pub(crate) mod folder;
 pub(crate) mod html;
 #[cfg(feature = "cli")]
 pub(crate) mod lessons;
 #[cfg(feature = "cli")]
 pub mod page_data;
+#[cfg(feature = "cli")]
+pub(crate) mod published;
 
 use crate::Error;
 use crate::environment::Environment;
 use raftbox_tools::error::wrong;
 use std::collections::BTreeMap;
-use std::io::Write;
-use std::path::PathBuf;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The advice for a command that has neither an archive nor a checkout.
@@ -45,11 +52,41 @@ pub(crate) fn page(environment: &Environment, out: &mut dyn Write) -> Result<Pat
     }
 }
 
+/// The error for a page that lacks something.
+fn outdated() -> Error {
+    wrong("an older raftbox built the page; run `cargo web` to build it again")
+}
+
+/// Returns the files of the page by their paths, without compressed copies and without the paths that have one of these prefixes.
+fn read(folder: &Path, skipped: &[&str]) -> Result<BTreeMap<String, Vec<u8>>, Error> {
+    let mut files = BTreeMap::new();
+    gather(folder, "", skipped, &mut files)
+        .map_err(|error| wrong(format!("cannot read the page in {}: {error}", folder.display())))?;
+    Ok(files)
+}
+
+fn gather(folder: &Path, prefix: &str, skipped: &[&str], files: &mut BTreeMap<String, Vec<u8>>) -> io::Result<()> {
+    for entry in fs::read_dir(folder)? {
+        let entry = entry?;
+        let path = format!("{prefix}{}", entry.file_name().to_string_lossy());
+        let is_copy = (path.ends_with(".br") || path.ends_with(".gz")) && entry.path().with_extension("").exists();
+        if is_copy || path.starts_with('.') || skipped.iter().any(|start| path.starts_with(start)) {
+            continue;
+        }
+        if entry.file_type()?.is_dir() {
+            gather(&entry.path(), &format!("{path}/"), skipped, files)?;
+        } else {
+            files.insert(path, fs::read(entry.path())?);
+        }
+    }
+    Ok(())
+}
+
 /// Returns the modules of broken nodes by name.
 pub(crate) fn broken(names: &[&str], environment: &Environment) -> Result<BTreeMap<String, Vec<u8>>, Error> {
     if let Some((folder, _held)) = packed::folder(environment)? {
         let read = |name: &&str| {
-            let bytes = std::fs::read(folder.join("guests").join(format!("{name}.wasm")));
+            let bytes = fs::read(folder.join("guests").join(format!("{name}.wasm")));
             bytes
                 .map(|bytes| ((*name).to_owned(), bytes))
                 .map_err(|_| wrong(format!("there is no broken node {name:?}")))

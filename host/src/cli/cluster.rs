@@ -10,6 +10,7 @@ use super::search::{ClusterSearch, Layout};
 use super::shrink::Destination;
 use super::{EXIT_CODES, Environment, Error, Show, What, wrong};
 use crate::cluster::{Changes, Recipe};
+use crate::site::address::SiteAddress;
 use clap::{Arg, ValueHint};
 use std::io::Write;
 use std::path::PathBuf;
@@ -71,6 +72,9 @@ pub(super) struct Args {
     /// Print a link with the events of the first failing run, or of a single seed, if the run is small
     #[arg(long, help_heading = "Output")]
     share: bool,
+    /// Address of a site from `raftbox site`; the link then opens the run there
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url, requires = "share", help_heading = "Output")]
+    site: Option<SiteAddress>,
     /// Print every event of a single run with its number, one per line, instead of the timeline
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     events: bool,
@@ -121,6 +125,7 @@ pub(super) fn run(
         paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
         keep: keep.as_deref(),
         share: args.share,
+        site: args.site.clone(),
     };
     search.run(Ok(recipe), environment, out, err)
 }

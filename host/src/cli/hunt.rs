@@ -99,6 +99,7 @@ pub(super) fn hunt(
         paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
         keep: None,
         share: false,
+        site: None,
     };
     search.run(recipe, environment, out, err)
 }

@@ -13,6 +13,7 @@ use crate::Summary;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
+use crate::site::address::SiteAddress;
 use crate::site::html::Page;
 use raftbox_check::history::edn;
 use raftbox_event::Micros;
@@ -65,7 +66,9 @@ pub(super) fn run(
         Some(_) => plan::share(&header, report.digest, recorded).map_err(too_long),
         None => link_of_programs(nodes, &header),
     };
-    let shared = args.share.then(share).transpose()?;
+    let own_node = args.what.guest.as_ref().and(header.guests.first());
+    let shared =
+        args.share.then(share).transpose()?.map(|link| SiteAddress::of_link(args.site.as_ref(), link, own_node));
     if args.show.format == Format::Json {
         let mut json = report.json(accounts, conclusion);
         json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());

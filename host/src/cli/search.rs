@@ -12,6 +12,7 @@ use super::shrink::{self, Destination};
 use super::{Environment, Error, Show, code, files, harm, kept, notes, plan, wrong};
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
+use crate::site::address::SiteAddress;
 use crate::{Summary, pack};
 use raftbox_scenario::judgement::first_breach;
 use raftbox_tools::search::{About, examples};
@@ -48,6 +49,7 @@ pub(super) struct ClusterSearch<'a> {
     /// The folder for the files that the first failing seed wrote.
     pub(super) keep: Option<&'a Path>,
     pub(super) share: bool,
+    pub(super) site: Option<SiteAddress>,
 }
 
 impl ClusterSearch<'_> {
@@ -165,7 +167,11 @@ impl ClusterSearch<'_> {
         let reported = if is_aborted { Ok(()) } else { self.report(built, &summary, &mut accounts, inquirer, out) };
         let saved = files.save(built, example.as_ref(), &accounts, &mut notes(is_text, out));
         let kept = self.keep_files(built, &summary, out);
-        let shared = if self.share { share(built, examples::to_save(&summary), is_text, out) } else { Ok(()) };
+        let shared = if self.share {
+            share(built, examples::to_save(&summary), self.site.as_ref(), is_text, out)
+        } else {
+            Ok(())
+        };
         files::all_written([ended, junit, shrunk, harm, reported, saved, kept, shared, out.finish()])?;
         Ok(code_of(summaries))
     }
@@ -258,9 +264,15 @@ fn write_pack(file: &Path, built: &Built, out: &mut dyn Write) -> Result<u8, Err
 }
 
 /// Prints the link to the run of a seed.
-fn share(built: &Built, seed: Option<u64>, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+fn share(
+    built: &Built,
+    seed: Option<u64>,
+    site: Option<&SiteAddress>,
+    is_text: bool,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
     let Some(seed) = seed else { return Ok(writeln!(notes(is_text, out), "no seed failed, so there is no link")?) };
-    let link = link_of_programs(&built.nodes, &built.header(seed))?;
+    let link = SiteAddress::of_link(site, link_of_programs(&built.nodes, &built.header(seed))?, None);
     match is_text {
         true => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
         false => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),

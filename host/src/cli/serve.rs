@@ -17,6 +17,7 @@ use super::account::{Inquirer, Questions};
 use super::{Environment, Error, Serve, code, files, wrong};
 use crate::checked_lesson::Checked;
 use crate::cluster::{Changes, Nodes, Recipe, with_engine};
+use crate::site::folder::is_plain;
 use crate::{pack, site};
 use http::{Request, Response};
 use live::Live;
@@ -112,12 +113,6 @@ fn kind(path: &str) -> &'static str {
         "txt" | "toml" => "text/plain; charset=utf-8",
         _ => "application/octet-stream",
     }
-}
-
-/// Whether a path can belong to the page. It has only plain names, and none of them starts with a dot.
-fn is_plain(path: &str) -> bool {
-    let plain = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
-    path.split('/').all(|name| !name.is_empty() && !name.starts_with('.') && name.chars().all(plain))
 }
 
 impl Site {

@@ -16,7 +16,6 @@ use raftbox_event::trace::{Keep, Trace};
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release::{self, gzip};
-use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde_json::{Map, Value};
@@ -32,7 +31,7 @@ const MARK: &str = "<!doctype html>\n<!-- raftbox";
 const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsafe-eval' blob:; style-src 'unsafe-inline'; \
                       img-src data: blob:; base-uri 'none'; form-action 'none'";
 
-/// The prefixes of the files that `gather` skips. The document contains them directly, or does not need them. Of the
+/// The prefixes of the files that a document does not pack. It contains them directly, or does not need them. Of the
 /// guests, it contains only those of the run.
 const APART: [&str; 20] = [
     "exercises",
@@ -64,9 +63,11 @@ const RUN: &str = "given.run";
 pub(crate) const FINDINGS: &str = "findings.json";
 
 /// The files that show a lesson, and its task.
-const LESSON_FILES: [&str; 9] = [
+const LESSON_FILES: [&str; 11] = [
     "look.css",
     "lesson.js",
+    "lesson-deck.js",
+    "lesson-frame.js",
     "lesson-game.js",
     "lesson-task.js",
     "lesson-page.js",
@@ -152,7 +153,16 @@ pub(crate) fn lesson_files(
     lesson: &crate::checked_lesson::Checked,
     environment: &Environment,
 ) -> Vec<(String, Vec<u8>)> {
-    let mut all = Vec::from(super::lessons::alone(lesson));
+    super::lessons::alone(lesson).into_iter().chain(runs_of_lesson(lesson, environment)).collect()
+}
+
+/// Returns the runs of a lesson with their guests, which the sandbox needs.
+#[cfg(feature = "cli")]
+pub(super) fn runs_of_lesson(
+    lesson: &crate::checked_lesson::Checked,
+    environment: &Environment,
+) -> Vec<(String, Vec<u8>)> {
+    let mut all = Vec::new();
     let mut add = |path: String, header: &Header, guests: &Guests| {
         let files = run_and_guests(header, &header.bytes(), guests, environment).into_iter();
         all.extend(files.map(|(own, bytes)| (if own == RUN { path.clone() } else { own }, bytes)));
@@ -167,8 +177,7 @@ pub(crate) fn lesson_files(
 }
 
 fn page_text(folder: &Path, name: &str) -> Result<String, Error> {
-    fs::read_to_string(folder.join(name))
-        .map_err(|_| wrong("an older raftbox built the page; run `cargo web` to build it again"))
+    fs::read_to_string(folder.join(name)).map_err(|_| site::outdated())
 }
 
 /// Returns the page in `folder` as a document with more styles and files. It opens the lesson or the run among these.
@@ -179,12 +188,8 @@ fn document(
     more: impl IntoIterator<Item = (String, Vec<u8>)>,
 ) -> Result<String, Error> {
     let text = |name: &str| page_text(folder, name);
-    let mut files = Map::new();
-    gather(folder, "", &mut files)
-        .map_err(|error| wrong(format!("--html: cannot read the page in {}: {error}", folder.display())))?;
-    for (path, bytes) in more {
-        files.insert(path, packed(&bytes).into());
-    }
+    let files = site::read(folder, &APART)?.into_iter().chain(more);
+    let files = Map::from_iter(files.map(|(path, bytes)| (path, packed(&bytes).into())));
     let title = escaped(title);
     let style: String = STYLES.into_iter().chain(styles.iter().copied()).map(text).collect::<Result<_, _>>()?;
     let (script, files) = (text("whole.js")?, Value::from(files));
@@ -238,24 +243,6 @@ fn run_and_guests(
     let run = RunFile::of(header.store(), &Trace::new(identity, Keep::Nothing)).with_guests(held);
     files.push((RUN.into(), run.write()));
     files
-}
-
-/// Packs the files below a folder.
-fn gather(folder: &Path, prefix: &str, files: &mut Map<String, Value>) -> io::Result<()> {
-    for entry in fs::read_dir(folder)? {
-        let entry = entry?;
-        let path = format!("{prefix}{}", entry.file_name().to_string_lossy());
-        let is_copy = path.ends_with(".br") || path.ends_with(".gz");
-        if is_copy || APART.iter().any(|apart| path.starts_with(apart)) {
-            continue;
-        }
-        if entry.file_type()?.is_dir() {
-            gather(&entry.path(), &format!("{path}/"), files)?;
-        } else {
-            files.insert(path, packed(&fs::read(entry.path())?).into());
-        }
-    }
-    Ok(())
 }
 
 fn packed(bytes: &[u8]) -> String {

@@ -47,13 +47,21 @@ pub(super) fn list() -> Result<Value, Mistake> {
         }))
     };
     let lessons = Vec::from_iter(Lesson::all().map(|(name, lesson)| listed(name, &lesson, str::to_owned)));
-    Ok(json!({ "lessons": lessons, "challenges": CHALLENGES.iter().map(challenge).collect::<Result<Vec<_>, _>>()? }))
+    let challenges = CHALLENGES.iter().map(challenge).collect::<Result<Vec<_>, _>>()?;
+    Ok(json!({ "lessons": lessons, "challenges": challenges, "nodes": [] }))
+}
+
+/// Returns a user's lesson in the list. It is no part of the lecture, whatever its topic is.
+pub(super) fn own(checked: &Checked) -> Value {
+    let named = |run: &str| checked.run_of(run).map_or(run, |run| &run.header.plan.scenario.name).to_owned();
+    let mut listed = listed(&checked.name, &checked.lesson, named);
+    (listed["own"], listed["lecture"]) = (true.into(), false.into());
+    listed
 }
 
 /// Returns the paths and the contents of the two files by which the page shows one lesson in place of the built-in ones.
 pub(super) fn alone(checked: &Checked) -> [(String, Vec<u8>); 2] {
-    let named = |run: &str| checked.run_of(run).map_or(run, |run| &run.header.plan.scenario.name).to_owned();
-    let list = json!({ "lessons": [listed(&checked.name, &checked.lesson, named)], "challenges": [] });
+    let list = json!({ "lessons": [own(checked)], "challenges": [], "nodes": [] });
     [("lessons.json".into(), list.to_string().into()), (path(&checked.name), beats(checked))]
 }
 
@@ -62,7 +70,7 @@ pub(super) fn path(name: &str) -> String {
     format!("lessons/{name}.json")
 }
 
-fn beats(checked: &Checked) -> Vec<u8> {
+pub(super) fn beats(checked: &Checked) -> Vec<u8> {
     json!(checked.beats).to_string().into()
 }
 

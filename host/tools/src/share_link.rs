@@ -219,6 +219,8 @@ impl Written {
     fn decode_with(today: Library<'_>, text: &str) -> Result<Self, Broken> {
         let text = text.trim();
         let text = text.rsplit_once('#').map_or(text, |(_, fragment)| fragment);
+        // The page shares a list of names and values.
+        let text = text.split('&').find_map(|part| part.strip_prefix("link=")).unwrap_or(text);
         if text.is_empty() {
             return Err(Broken::Empty);
         }

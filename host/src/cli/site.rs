@@ -1,0 +1,47 @@
+//! `site`: writes the page for a static host.
+
+use super::paint::FAINT;
+use super::{EXIT_CODES, Environment, Error, code};
+use crate::site::address::SiteAddress;
+use crate::site::published::{Published, sources};
+use clap::ValueHint;
+use std::io::Write;
+use std::path::PathBuf;
+
+const EXAMPLES: &str = "\
+Examples:
+  raftbox site public                       write the page into the folder public
+  raftbox site public my.toml my-raft       add your own lesson, and your own node
+  raftbox site public course                add all lessons and nodes in the folder course
+  raftbox run tour --share --site https://example.org/raft/
+                                            print a link that opens a run in your site";
+
+#[derive(clap::Args, Debug)]
+#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+pub(super) struct Args {
+    /// Folder of the site; raftbox replaces only the files that it has written there
+    #[arg(value_name = "DIR", value_hint = ValueHint::DirPath)]
+    folder: PathBuf,
+    /// Your own lessons (.toml) and nodes (.wasm or a crate), or folders with them
+    #[arg(value_name = "FILE", value_hint = ValueHint::AnyPath)]
+    own: Vec<PathBuf>,
+    /// Public address of the folder, for the printed links and for their previews
+    #[arg(long, value_name = "URL", value_hint = ValueHint::Url)]
+    url: Option<SiteAddress>,
+}
+
+/// Writes the site, and prints the addresses in it.
+pub(super) fn site(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let own = args.own.iter().map(|path| sources(path)).collect::<Result<Vec<_>, _>>()?;
+    let mut site = Published::new(environment, out)?;
+    own.iter().flatten().try_for_each(|source| site.add(source))?;
+    site.write(&args.folder, args.url.as_ref())?;
+    let megabytes = site.files.values().map(Vec::len).sum::<usize>().div_ceil(1_000_000);
+    writeln!(out, "wrote {} files, {megabytes} MB, into {}", site.files.len(), args.folder.display())?;
+    let pages = [("start", "index.html"), ("lecture", "lesson.html"), ("sandbox", "sandbox.html")];
+    for (kind, path) in pages.into_iter().chain(site.own.iter().map(|(kind, path)| (*kind, path.as_str()))) {
+        writeln!(out, "{FAINT}{kind:<12}{FAINT:#}{}", SiteAddress::of(args.url.as_ref(), path))?;
+    }
+    writeln!(out, "Copy this folder to any static web host, under any path.")?;
+    Ok(code::WELL)
+}

@@ -1,0 +1,70 @@
+//! The public address of a site.
+
+use std::str::FromStr;
+
+/// The address of the folder with the page. It ends with a slash.
+#[derive(Clone, Debug)]
+pub(crate) struct SiteAddress(String);
+
+impl FromStr for SiteAddress {
+    type Err = String;
+
+    /// Also accepts the address of any page of the site, as a browser shows it.
+    fn from_str(text: &str) -> Result<Self, String> {
+        let expected =
+            || "expected an address that begins with https:// or http://, such as https://example.org/raft/".to_owned();
+        let (scheme, rest) = text.trim().split_once("://").ok_or_else(expected)?;
+        let path = rest.split(['#', '?']).next().unwrap_or_default();
+        let folder = match path.rsplit_once('/') {
+            Some((folder, file)) if file.is_empty() || file.ends_with(".html") => folder,
+            _ => path,
+        };
+        if !["http", "https"].contains(&&*scheme.to_lowercase())
+            || folder.is_empty()
+            || folder.contains(char::is_control)
+        {
+            return Err(expected());
+        }
+        Ok(Self(format!("{scheme}://{}/", folder.replace(' ', "%20"))))
+    }
+}
+
+impl SiteAddress {
+    /// Returns the address of a path in a site, or only the path if the site is unknown.
+    pub(crate) fn of(site: Option<&Self>, path: &str) -> String {
+        format!("{}{path}", site.map_or("", |site| &site.0))
+    }
+
+    /// Returns the address that opens a link in a site, or only the link if the site is unknown. `node` is the hash of a user's node.
+    pub(crate) fn of_link(site: Option<&Self>, link: String, node: Option<&String>) -> String {
+        match (site, node) {
+            (None, _) => link,
+            (_, None) => Self::of(site, &format!("sandbox.html#{link}")),
+            (_, Some(hash)) => Self::of(site, &format!("sandbox.html#link={link}&guest={}", node_path(hash))),
+        }
+    }
+}
+
+/// Returns the path of the user's node with this SHA-256.
+pub(super) fn node_path(hash: &str) -> String {
+    format!("guests/{hash:.8}.wasm")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_page_of_a_site_names_that_site() {
+        for end in ["", "/", "/index.html", "/lesson.html#lesson=a/b", "/?from=mail "] {
+            let site = format!("https://example.org/my raft{end}").parse().unwrap();
+            assert_eq!(
+                SiteAddress::of_link(Some(&site), "abc".into(), None),
+                "https://example.org/my%20raft/sandbox.html#abc"
+            );
+        }
+        for wrong in ["", "example.org/raft", "file:///raft", "https://", "https:///"] {
+            assert!(wrong.parse::<SiteAddress>().is_err(), "{wrong}");
+        }
+    }
+}

@@ -1,0 +1,150 @@
+//! The whole page for a static host, with a teacher's own lessons and nodes.
+
+use super::address::{SiteAddress, node_path};
+use super::{folder, html, lessons};
+use crate::Error;
+use crate::checked_lesson::Checked;
+use crate::cluster::crates::read_guest;
+use crate::cluster::guests::admit;
+use crate::environment::Environment;
+use raftbox_check::history::linearizability::drawing::escaped;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::lesson::LessonFile;
+use raftbox_scenario::plan::sha256;
+use raftbox_scenario::teaching::LESSONS;
+use raftbox_tools::error::wrong;
+use raftbox_tools::files;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::fs;
+use std::io::Write;
+use std::path::{Path, PathBuf};
+
+/// A site in memory.
+pub(crate) struct Published<'a> {
+    /// Its files by their paths.
+    pub(crate) files: BTreeMap<String, Vec<u8>>,
+    /// The kind and the address of each own lesson and node.
+    pub(crate) own: Vec<(&'static str, String)>,
+    environment: &'a Environment,
+}
+
+fn is_toml(path: &Path) -> bool {
+    path.extension().is_some_and(|end| end.eq_ignore_ascii_case("toml"))
+}
+
+fn is_node(path: &Path) -> bool {
+    path.extension().is_some_and(|end| end.eq_ignore_ascii_case("wasm")) || path.join("Cargo.toml").is_file()
+}
+
+/// Returns a lesson or a node, or all of them in a folder.
+pub(crate) fn sources(path: &Path) -> Result<Vec<PathBuf>, Error> {
+    let mistake = |what: &dyn std::fmt::Display| wrong(format!("{}: {what}", path.display()));
+    if !path.exists() {
+        return Err(mistake(&"there is no such file or folder"));
+    }
+    if is_toml(path) || is_node(path) {
+        return Ok(vec![path.to_owned()]);
+    }
+    let mut all = Vec::new();
+    if path.is_dir() {
+        for entry in fs::read_dir(path).map_err(|error| mistake(&error))? {
+            let entry = entry.map_err(|error| mistake(&error))?;
+            let (file, is_hidden) = (entry.path(), entry.file_name().to_string_lossy().starts_with('.'));
+            if !is_hidden && (is_node(&file) || is_toml(&file) && LessonFile::is_one(&files::read_scenario(&file)?)) {
+                all.push(file);
+            }
+        }
+    }
+    if all.is_empty() {
+        return Err(mistake(
+            &"expected a lesson (.toml with a `title`), a node (.wasm or a crate), or a folder with these",
+        ));
+    }
+    all.sort();
+    Ok(all)
+}
+
+/// Returns the name of a file in addresses. Its prefix keeps it apart from the built-in names, also from those of later releases.
+fn name_of(path: &Path) -> String {
+    let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    let plain = |letter: char| match letter {
+        _ if letter.is_ascii_alphanumeric() => letter.to_ascii_lowercase().to_string(),
+        _ if letter.is_ascii() => "-".into(),
+        _ => format!("{:x}", u32::from(letter)),
+    };
+    format!("our-{}", String::from_iter(path.file_stem().unwrap_or_default().to_string_lossy().chars().map(plain)))
+}
+
+impl<'a> Published<'a> {
+    /// Reads the page, and runs the built-in lessons that it lacks.
+    pub(crate) fn new(environment: &'a Environment, out: &mut dyn Write) -> Result<Self, Error> {
+        let mut files = super::read(&super::page(environment, out)?, &[])?;
+        let _shown = environment.spinner("running the lessons");
+        for (name, _) in LESSONS {
+            if !files.contains_key(&lessons::path(name)) {
+                files.insert(lessons::path(name), lessons::beats(&Checked::read(name, environment)?));
+            }
+        }
+        Ok(Self { files, own: Vec::new(), environment })
+    }
+
+    /// Checks a lesson or a node, and adds it.
+    pub(crate) fn add(&mut self, source: &Path) -> Result<(), Error> {
+        let name = name_of(source);
+        let own = if is_toml(source) { self.add_lesson(source, &name)? } else { self.add_node(source, &name)? };
+        if self.own.contains(&own) {
+            return Err(same_name(source, &name));
+        }
+        self.own.push(own);
+        Ok(())
+    }
+
+    fn add_lesson(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
+        let checked = Checked::read_as(&source.to_string_lossy(), Some(name), self.environment)?;
+        for (path, bytes) in html::runs_of_lesson(&checked, self.environment) {
+            // The page has the built-in scenarios and nodes already.
+            if path.contains(name) && self.files.get(&path).is_some_and(|other| *other != bytes) {
+                return Err(same_name(source, name));
+            }
+            self.files.entry(path).or_insert(bytes);
+        }
+        self.files.insert(lessons::path(name), lessons::beats(&checked));
+        self.append("lessons", lessons::own(&checked))?;
+        Ok(("lesson", format!("lesson.html#lesson={name}")))
+    }
+
+    fn add_node(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
+        let module = read_guest(source)?;
+        admit(&module, Scenario::default().arena.0, &source.display().to_string())?;
+        // A link of the command knows only the hash of its node.
+        let (named, hashed) = (format!("guests/{name}.wasm"), node_path(&sha256(&module)));
+        let address = format!("sandbox.html#scenario=practice&guest={named}");
+        let title = source.file_stem().map_or(name.into(), |stem| stem.to_string_lossy());
+        self.append("nodes", json!({ "title": title, "address": address }))?;
+        self.files.extend([(hashed, module.clone()), (named, module)]);
+        Ok(("node", address))
+    }
+
+    /// Appends an item to a list in `lessons.json`.
+    fn append(&mut self, list: &str, item: Value) -> Result<(), Error> {
+        let bytes = self.files.get_mut("lessons.json").ok_or_else(super::outdated)?;
+        let mut json: Value = serde_json::from_slice(bytes).map_err(|_| super::outdated())?;
+        json.get_mut(list).and_then(Value::as_array_mut).ok_or_else(super::outdated)?.push(item);
+        *bytes = json.to_string().into();
+        Ok(())
+    }
+
+    /// Writes the site. The previews of links need its address.
+    pub(crate) fn write(&mut self, folder: &Path, address: Option<&SiteAddress>) -> Result<(), Error> {
+        let preview = format!("content=\"{}\"", escaped(&SiteAddress::of(address, "preview.png")));
+        for (_, page) in self.files.iter_mut().filter(|(path, _)| path.ends_with(".html")) {
+            *page = String::from_utf8_lossy(page).replace("content=\"preview.png\"", &preview).into();
+        }
+        folder::write(folder, &self.files)
+    }
+}
+
+fn same_name(source: &Path, name: &str) -> Error {
+    wrong(format!("{}: another file already has the name {name} in the site; rename one of them", source.display()))
+}
