@@ -24,6 +24,7 @@
 //! | [`causality`] | the causal past and future of an event |
 //! | [`diagram`] | the content of a space-time diagram |
 //! | [`picture`] | a picture of the cluster after an event |
+//! | [`outlook`] | whether new writes can commit |
 //! | [`board`] | the subject of a lesson as a table |
 //! | [`program`] | what programs print, and how they end |
 //! | [`film`] | the speed of a run on the screen, and its captions |
@@ -73,6 +74,7 @@ pub mod machine;
 pub mod marker;
 pub mod message;
 pub mod node;
+pub mod outlook;
 pub mod picture;
 pub mod program;
 pub mod recording;
