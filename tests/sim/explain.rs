@@ -59,13 +59,13 @@ fn play(nodes: &Engine, chapter: Chapter, acts: &[&str]) -> (Option<&'static str
 fn each_chapter_shows_its_answer() {
     let nodes = nodes();
     let chapters: [(Chapter, &[&str], &str, &str); 18] = [
-        (Chapter::OneComputer, &[], "yes", "On one computer."),
+        (Chapter::OneComputer, &[], "yes", "On one server."),
         (Chapter::Copy, &["crash:1"], "yes", "Still on S2. One crash can’t take it away."),
         (Chapter::Leader, &["ask"], "yes", "On 3 of 5: now it can’t get lost."),
         (Chapter::Order, &["ask"], "yes", "The same order on all five."),
         (Chapter::Tie, &["go"], "yes", "S2 and S4 have two votes each. Nobody wins."),
-        (Chapter::Votes, &["campaign:4"], "yes", "S4 asks for votes, and has 2 of 3."),
-        (Chapter::Split, &["cut:3,4"], "two", "S4 has “new” on only 2 of 5: no “done”."),
+        (Chapter::Votes, &["campaign:4"], "yes", "S4 needs 3 votes, and has 2."),
+        (Chapter::Split, &["cut:3,4"], "two", "S4 has the next word, “new”, on only 2 of 5: no “done”."),
         (Chapter::Silence, &["crash-leader"], "yes", "S1 is down, but its disk keeps the copy."),
         (Chapter::Votes, &["campaign:4"], "yes", "S1 is down, but its disk keeps the copy."),
         (Chapter::Majority, &["crash-leader"], "forgot", "leads now and never had it."),
@@ -84,6 +84,26 @@ fn each_chapter_shows_its_answer() {
         assert_eq!(shown, Some(answer), "{chapter:?} {acts:?}");
         assert!(said.iter().any(|sentence| sentence.contains(says)), "{chapter:?} {acts:?} never says {says:?}");
     }
+}
+
+#[test]
+fn the_first_screen_stores_words_for_as_long_as_a_majority_is_connected() {
+    let mut tale = Tale::new(nodes(), Chapter::Welcome, "plum", false).unwrap();
+    for (button, says, stores) in [
+        ("Split the network", "S3 goes on without S1 and S2.", true),
+        ("Crash one too many", "No three servers reach each other.", false),
+        ("Repair everything", "leads, and copies each word.", true),
+        ("Crash the leader", "goes on without", true),
+    ] {
+        tale.act(tale.acts().iter().find(|act| act.text == button).expect(button).act).unwrap();
+        let before = tale.clusters[0].words.len();
+        (0..30 * 60).for_each(|_| tale.frame(FRAME).unwrap());
+        assert!(tale.sentence().0.contains(says), "{button}: {:?}", tale.sentence());
+        assert!(tale.sentence().1.ends_with("Words lost: 0."));
+        assert_eq!(tale.clusters[0].words.len() > before + 1, stores, "{button}");
+    }
+    tale.clusters[0].nodes[..3].iter_mut().for_each(|node| node.log.clear());
+    assert!(!tale.sentence().1.ends_with("Words lost: 0."));
 }
 
 #[test]

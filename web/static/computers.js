@@ -15,7 +15,7 @@ import { readTheme } from "./theme.js";
  * @property {number} term
  * @property {number} votes
  * @property {number} left how much of its timeout is left, in thousandths
- * @property {{ write: "here" | "replaced" | "other", term: number, committed: boolean }[]} log
+ * @property {{ write: "here" | "replaced" | "other", word?: string, term: number, committed: boolean }[]} log
  *
  * @typedef {object} Message
  * @property {string} name
@@ -32,6 +32,7 @@ import { readTheme } from "./theme.js";
  * @property {number[]} side
  * @property {number} copies
  * @property {"hand" | "asked" | "done"} receipt
+ * @property {string} word the word of the request
  * @property {string} other the word of the other client
  * @property {boolean} lost
  * @property {boolean} kept
@@ -70,7 +71,7 @@ function stand(count, { x, y, w, h }, isNarrow, isTwin) {
     const radius = Math.min(w * 0.15, h * 0.25, 88);
     return { radius, places: [[middle - radius * 1.75, centre], [middle + radius * 1.75, centre]] };
   }
-  const radius = Math.min(w * (w < 300 ? 0.118 : 0.096), h * (isNarrow ? 0.126 : 0.105), 76);
+  const radius = Math.min(w * (w < 300 ? 0.118 : 0.096), h * (isNarrow ? 0.126 : 0.112), 84);
   // There is room for a crown above, and for a name below.
   const [above, below] = [radius * 1.85 + 8, radius + (isNarrow ? 17 : 34)];
   const high = Math.min((h - above - below) / 1.81, (w / 2 - radius - 14) * 1.2);
@@ -88,7 +89,7 @@ export class Computers {
     this.canvas = canvas;
     this.pen = new Pen(context);
     this.theme = readTheme();
-    this.word = "hello";
+    this.word = "plum";
     /** The time on the screen, in seconds. */
     this.clock = 0;
     /** The computers of each cluster as they are drawn. @type {Map<number, Seen>[]} */
@@ -133,7 +134,7 @@ export class Computers {
     this.hand = /** @type {Point} */ ([word.x + word.w / 2, word.y + word.h / 2]);
     /** The place of the other client. @type {Point} */
     this.stranger = [room.x + Math.min(90, width * 0.12), room.y + (width < 500 ? 26 : 70)];
-    if (picture.worlds[0].other === "world" && picture.worlds[0].receipt === "hand") pen.entry(theme, this.stranger, [74, 30], { text: "world", term: 0 }, "sent");
+    if (picture.worlds[0].other === "pear" && picture.worlds[0].receipt === "hand") pen.entry(theme, this.stranger, [74, 30], { text: "pear", term: 0 });
     if (count === 2) pen.line([width / 2, room.y + 8], [width / 2, places.receipt.y - 14], theme.color.line, 1.5, [2, 8]);
     picture.worlds.forEach((world, n) => {
       const seen = (this.seen[n] ??= new Map());
@@ -176,12 +177,12 @@ export class Computers {
     const { radius, places } = stand(world.nodes.length, box, (this.width ?? 0) < 500, box.w < (this.width ?? 0));
     const part = still.matches ? 1 : 1 - Math.exp(-7 * seconds);
     world.nodes.forEach((node, n) => {
-      const word = node.log.map(({ write }) => write).join();
+      const word = node.log.map(({ write }) => (write === "here" ? `here ${world.word}` : write)).join();
       const one = seen.get(node.id) ?? { at: places[n], radius, word, since: -9 };
       one.at = between(one.at, places[n], part);
       one.radius += (radius - one.radius) * part;
       if (one.word !== word) {
-        if (one.word.includes("here") && !word.includes("here") && node.up) this.burst(one.at, this.theme.color.accent, 10);
+        if (one.word.includes(`here ${world.word}`) && !word.includes("here") && node.up) this.burst(one.at, this.theme.color.accent, 10);
         one.since = this.clock;
         one.word = word;
       }
@@ -264,16 +265,16 @@ export class Computers {
   }
 
   /** The log of a computer: its writes, one below the other, or an empty place. @type {(node: Computer, one: Seen, world: World) => void} */
-  place({ log, up }, { at: [x, y], radius: r, since }, { lost, other }) {
+  place({ log, up }, { at: [x, y], radius: r, since }, { lost }) {
     const { pen, theme: { color } } = this;
-    const [w, h] = log.length > 1 ? [r * 1.42, r * 0.48] : r < 40 ? [r * 1.76, r * 0.66] : [r * 1.58, r * 0.56];
+    const [w, h] = log.length > 2 ? [r * 1.2, r * 0.38] : log.length > 1 ? [r * 1.42, r * 0.48] : r < 40 ? [r * 1.76, r * 0.66] : [r * 1.58, r * 0.56];
     const age = this.clock - since;
     const pops = still.matches || age > 0.7 ? 1 : 1 + 0.28 * Math.exp(-6 * age) * Math.cos(16 * age);
-    const at = (/** @type {number} */ n) => /** @type {Point} */ ([x, y + (log.length > 1 ? r * (0.55 * n - 0.16) : r * (r < 40 ? 0.14 : 0.1))]);
+    const at = (/** @type {number} */ n) => /** @type {Point} */ ([x, y + (log.length > 2 ? r * (0.41 * n - 0.27) : log.length > 1 ? r * (0.55 * n - 0.16) : r * (r < 40 ? 0.14 : 0.1))]);
     pen.faint(up ? 1 : 0.5, () => {
-      log.forEach(({ write, term, committed }, n) => {
+      log.forEach(({ write, word, term, committed }, n) => {
         const size = write === "here" ? pops : 1;
-        pen.entry(this.theme, at(n), [w * size, h * size], { text: write === "other" ? other : this.word, term }, committed ? "committed" : "stored");
+        pen.entry(this.theme, at(n), [w * size, h * size], { text: word ?? this.word, term }, committed);
         // The disk still has this copy, but the log of the leader has replaced it.
         if (write === "replaced") pen.line([x - w * 0.42, at(n)[1]], [x + w * 0.42, at(n)[1]], color.faint, 1.5);
       });
@@ -313,7 +314,7 @@ export class Computers {
     // Each direction has its own side of the link. A copy flies into its place.
     const from = /** @type {Point} */ ([a[0] + ux * rim(message.from) - uy * 5, a[1] + uy * rim(message.from) + ux * 5]);
     const into = isBright ? 0 : rim(message.to);
-    const to = /** @type {Point} */ ([b[0] - ux * into - (isBright ? 0 : uy * 5), b[1] - uy * into + (isBright ? radius * 0.1 : ux * 5)]);
+    const to = /** @type {Point} */ ([b[0] - ux * into - (isBright ? 0 : uy * 5), b[1] - uy * into + (isBright ? radius * (world.nodes[message.to - 1]?.log.length > 1 ? 0.55 : 0.1) : ux * 5)]);
     const part = message.part / 1000;
     const end = message.cut && wall ? 0.5 : 1;
     if (part >= end && message.cut) {
@@ -327,13 +328,13 @@ export class Computers {
     const pill = (/** @type {string} */ text, /** @type {string} */ ink, /** @type {string} */ fill, /** @type {string} */ edge) =>
       pen.pill(text, spot, clamp(11, radius * 0.25, 15), theme.sans, { fill, ink, edge });
     if (isBright) {
-      const [w, h] = radius < 40 ? [radius * 1.66, radius * 0.62] : [radius * 1.36, radius * 0.5];
+      const [w, h] = radius < 40 ? [radius * 1.66, radius * 0.62] : [radius * 1.2, radius * 0.42];
       const ink = message.other ? color.faint : color.accent;
       if (!still.matches) pen.faint(0.25, () => pen.line(between(from, to, Math.max(0, moved - 0.18)), spot, ink, h * 0.5));
       pen.box(spot, [w + 5, h + 5], h * 0.32, color.paper);
       // A request has no term yet, so it has the colour of its client.
       const copied = world.nodes[message.from - 1]?.log.find(({ write }) => (write === "other") === message.other);
-      pen.entry(theme, spot, [w, h], { text: message.other ? world.other : this.word, term: copied?.term ?? Number(!message.other) }, "sent");
+      pen.entry(theme, spot, [w, h], { text: message.other ? world.other : this.word, term: copied?.term ?? Number(!message.other) });
     } else if (message.what === "done") pill("done ✓", color.paper, color.good, color.paper);
     else if (message.what === "vote") pill("vote?", color.ink, color.surface, color.faint);
     else if (message.what === "yes") pill("yes", color.paper, color.faint, color.paper);

@@ -18,7 +18,7 @@ if (document.documentElement.dataset.page === "sandbox" && plain) preload("openi
 
 // So are the beats of a lesson. An old address has more parts, and can have a name that no file has.
 const lesson = /^#lesson=([\w-]+)(&word=[^&]*)?$/.exec(location.hash);
-if (document.documentElement.dataset.page === "lesson" && lesson) preload(`lessons/${lesson[1]}.json`);
+if (document.documentElement.dataset.page === "lesson" && lesson) preload(/^(problem|summary)$/.test(lesson[1]) ? "lesson-frame.html" : `lessons/${lesson[1]}.json`);
 
 if (location.protocol === "file:") {
   addEventListener("DOMContentLoaded", () => {

@@ -13,10 +13,13 @@ function find(id) {
   return found;
 }
 
+const WORD = "plum";
+/** @param {number} id */
+const waiting = (id) => ({ id, up: true, role: id > 1 ? "follower" : "leader", term: 1, votes: 0, left: 1000, log: [{ write: "here", term: 1, committed: true }] });
 /** What is seen before the engine is there. @type {Picture} */
 const FIRST = {
-  worlds: [{ nodes: [{ id: 1, up: true, role: "leader", term: 1, votes: 0, left: 0, log: [] }], messages: [], side: [], copies: 0, receipt: "hand", other: "", lost: false, kept: false, numbered: false, name: null }],
-  say: ["Still in your hand.", ""],
+  worlds: [{ nodes: [1, 2, 3, 4, 5].map(waiting), messages: [], side: [], copies: 5, receipt: "done", word: WORD, other: "", lost: false, kept: false, numbered: false, name: null }],
+  say: ["S1 leads, and copies each word.", ""],
   acts: [],
   answer: null,
   ready: true,
@@ -49,6 +52,7 @@ const nodes = [];
 let chapter = "";
 /** Counts the chapters that were begun, because an engine may still be on its way. */
 let begun = 0;
+let word = WORD;
 let saved = false;
 let paused = false;
 /** When somebody did something last, on the clock of the picture. */
@@ -66,9 +70,9 @@ function write(element, text) {
 
 /** @param {string} text */
 function setWord(text) {
-  computers.word = text || "hello";
-  find("lecture").hash = new URLSearchParams({ lesson: "split-vote", word: computers.word });
-  document.querySelectorAll(".word").forEach((element) => write(element, computers.word));
+  word = text || WORD;
+  find("lecture").hash = new URLSearchParams({ lesson: "split-vote", word });
+  document.querySelectorAll(".word").forEach((element) => write(element, word));
 }
 
 /** The nodes for a chapter. @param {boolean} isTwin */
@@ -97,7 +101,7 @@ async function enter(id) {
     const [{ Film }, all] = [await engine, await nodesFor(isTwin)];
     if (mine !== begun) return;
     film?.free();
-    film = new Film(all, id, computers.word, saved);
+    film = new Film(all, id, id === "welcome" ? WORD : word, saved);
     filmed = id;
     if (mine === 1) performance.mark("interactive");
     computers.reset();
@@ -148,7 +152,9 @@ function speak() {
   const [fact, meaning] = find("say").children;
   write(fact, say[0]);
   write(meaning, say[1]);
-  const [left, , right] = find("receipt").children;
+  const [left, middle, right] = find("receipt").children;
+  computers.word = (filmed || "welcome") === "welcome" ? worlds[0].word : word;
+  write(middle, computers.word);
   const isTwin = worlds.length === 2;
   left.toggleAttribute("hidden", !isTwin);
   for (const [cell, { receipt }] of /** @type {[Element, World][]} */ (isTwin ? [[left, worlds[0]], [right, worlds[1]]] : [[right, worlds[0]]])) {
@@ -156,12 +162,13 @@ function speak() {
     cell.className = receipt;
   }
   find("names").hidden = !isTwin;
+  find("key").hidden = isTwin || worlds[0].nodes.length < 5;
   if (isTwin) worlds.forEach(name);
   const section = document.getElementById(chapter);
   if (!section || filmed !== chapter) return;
   answered ||= picture.answer !== null;
   if (picture.answer) section.querySelectorAll("[data-if]").forEach((text) => text.classList.toggle("off", text.getAttribute("data-if") !== picture.answer));
-  if (answered) section.classList.add("told");
+  if (answered && chapter !== "welcome") section.classList.add("told");
   else if (narrow.matches) section.classList.remove("told");
   section.classList.toggle("waits", !picture.ready);
   find("hint").hidden = !(picture.free && answered && worlds[0].nodes.length === 5);
@@ -177,17 +184,17 @@ function offer(row) {
   const acts = picture.acts.filter(({ style }) => style !== "quiet" || canRepeat);
   // The question is behind the reader, who looks at the picture now.
   row.closest("section")?.classList.toggle("went", picture.acts.every(({ style }) => style === "quiet"));
-  const key = acts.map(({ text }) => text).join();
+  const key = JSON.stringify(acts);
   if (row.getAttribute("data-acts") === key) return;
   row.setAttribute("data-acts", key);
   const hadFocus = row.contains(document.activeElement);
   const button = (/** @type {Act} */ { text, act: what, style }) => {
-    const one = Object.assign(document.createElement("button"), { type: "button", className: `act ${style}`, textContent: text });
+    const one = Object.assign(document.createElement("button"), { type: "button", className: `act ${style}`, textContent: text, disabled: !what });
     one.addEventListener("click", () => act(what));
     return one;
   };
   row.replaceChildren(...acts.map(button));
-  if (hadFocus) /** @type {HTMLElement} */ (row.firstElementChild ?? row.closest("section")).focus({ preventScroll: true });
+  if (hadFocus) /** @type {HTMLElement} */ (row.querySelector(":enabled") ?? row.closest("section")).focus({ preventScroll: true });
 }
 
 /** The last lines of the page: what the reader has done. */
@@ -195,7 +202,7 @@ function tell() {
   const some = (/** @type {number} */ count, /** @type {string} */ one, /** @type {string} */ many) => (count === 1 ? one : `${count} ${many}`);
   const { crash, cut, throw: thrown } = done;
   const parts = [
-    crash && `crashed ${some(crash, "a computer", "computers")}`,
+    crash && `crashed ${some(crash, "a server", "servers")}`,
     cut && `cut the network ${some(cut, "once", "times")}`,
     thrown && `threw ${some(thrown, "a message", "messages")} away`,
   ].filter(Boolean);
@@ -291,14 +298,14 @@ function go(section) {
 
 chapters.forEach((section, n) => {
   const heading = section.querySelector("h2");
-  const title = heading?.textContent ?? "One computer";
+  const title = heading?.textContent ?? "What is Raft?";
   if (heading) {
     const link = Object.assign(document.createElement("a"), { href: `#${section.id}` });
-    link.append(Object.assign(document.createElement("small"), { textContent: `${n + 1} of ${chapters.length}` }), title);
+    link.append(Object.assign(document.createElement("small"), { textContent: `${n} of ${chapters.length - 1}` }), title);
     heading.replaceChildren(link);
   }
   const mark = Object.assign(document.createElement("a"), { href: `#${section.id}`, title });
-  mark.setAttribute("aria-label", `${n + 1}. ${title}`);
+  mark.setAttribute("aria-label", n ? `${n}. ${title}` : title);
   find("chapters").append(mark);
   const next = chapters[n + 1] ?? find("end");
   section.querySelector(".answer")?.after(Object.assign(document.createElement("a"), { className: "on-to", href: `#${next.id}`, textContent: `${next.querySelector("h2")?.textContent} ↓` }));
@@ -328,7 +335,7 @@ find("form").addEventListener("submit", (event) => {
   event.preventDefault();
   saved = true;
   setWord(field.value.trim());
-  field.value = computers.word;
+  field.value = word;
   enter("one-computer");
   // The keyboard covers the picture.
   if (matchMedia("(pointer: coarse)").matches) field.blur();

@@ -6,11 +6,6 @@ import { hue } from "./theme.js";
 
 /** @typedef {[number, number]} Point */
 
-/** The label of a leader's first entry. */
-export const NOOP = "♛";
-/** The crown that is drawn for it. @type {Point[]} */
-const CROWN = [[-5.6, 4], [-7, -4], [-2.8, 0], [0, -5.5], [2.8, 0], [7, -4], [5.6, 4]];
-
 export const TURN = 2 * Math.PI;
 
 /** @type {(low: number, value: number, high: number) => number} */
@@ -105,29 +100,16 @@ export class Pen {
   }
 
   /**
-   * An entry of a log, in the hue of its term: dashed in memory, hollow on disk, and solid once its server has committed it.
-   * It shows its term and then its label. A small one has only the term, and one in a message only the label.
-   * @type {(theme: Theme, at: Point, size: Point, entry: { text: string, term: number }, state: "sent" | "memory" | "stored" | "committed") => void}
+   * An entry of a log, in the hue of its term. It is solid once its server knows that it is committed.
+   * @type {(theme: Theme, at: Point, size: Point, entry: { text: string, term: number }, isCommitted?: boolean) => void}
    */
-  entry(theme, [x, y], [w, h], { text, term }, state) {
+  entry(theme, [x, y], [w, h], { text, term }, isCommitted = false) {
     const color = theme.term[hue(term)];
-    const [fill, ink] = state === "committed" ? [color, theme.color["on-term"]] : [theme.color.surface, color];
-    this.context.setLineDash(state === "memory" ? [3, 4] : []);
+    const [fill, ink] = isCommitted ? [color, theme.color["on-term"]] : [theme.color.surface, color];
     this.box([x, y], [w - 1.5, h - 1.5], h * 0.22, fill, color, h < 28 ? 1.5 : 2.5);
-    this.context.setLineDash([]);
-    /** @type {(words: string, middle: number, room: number) => void} */
-    const fit = (words, middle, room) => {
-      const size = Math.max(h * 0.54, 10);
-      this.context.font = `700 ${size}px ${theme.sans}`;
-      this.write(words, [middle, y + 1], `700 ${size * Math.min(1, (room - 4) / this.context.measureText(words).width)}px ${theme.sans}`, ink);
-    };
-    const own = state === "sent" ? 0 : w < 20 ? w : Math.max(h, 18) * (term > 9 ? 0.8 : 0.62);
-    const [divider, middle] = [x - w / 2 + own, x + own / 2];
-    if (own) fit(`${term}`, divider - own / 2, own);
-    if (own === w) return;
-    if (own) this.line([divider, y - h / 2 + 2], [divider, y + h / 2 - 2], ink, 0.8);
-    if (text === NOOP) this.polygon(CROWN.map(([dx, dy]) => [middle + dx, y + dy]), ink);
-    else fit(text, middle, w - own - 2);
+    const size = Math.max(h * 0.6, 10);
+    this.context.font = `700 ${size}px ${theme.sans}`;
+    this.write(text, [x, y + 1], `700 ${size * Math.min(1, (w - 6) / this.context.measureText(text).width)}px ${theme.sans}`, ink);
   }
 
   /**

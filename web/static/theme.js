@@ -3,10 +3,8 @@
 /**
  * @typedef {object} Theme
  * @property {string} sans
- * @property {string} mono
  * @property {Record<string, string>} color by the name of the variable in look.css
  * @property {string[]} term a strong colour for each term; the first is for none
- * @property {string[]} soft the soft one beside it
  */
 
 const NAMES = ["paper", "surface", "ink", "faint", "line", "edge", "link", "accent", "bad", "bad-soft", "good", "crown", "on-term"];
@@ -24,10 +22,8 @@ export function readTheme() {
   const root = getComputedStyle(document.documentElement);
   const theme = {
     sans: root.getPropertyValue("--sans"),
-    mono: root.getPropertyValue("--mono"),
     color: Object.fromEntries(NAMES.map((name) => [name, read(name)])),
     term: terms.map((term) => read(`term-${term}`)),
-    soft: terms.map((term) => read(`soft-${term}`)),
   };
   probe.remove();
   return theme;

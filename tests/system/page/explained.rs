@@ -11,7 +11,7 @@ fn open(page: &Page<'_>, fragment: &str) {
 
 /// Helpers for scripts: press a button as soon as it is offered, and wait for words below the picture.
 const READER: &str = "
-    const shown = (text) => [...document.querySelectorAll('main button')].find((one) => one.textContent.startsWith(text) && one.checkVisibility({ visibilityProperty: true }));
+    const shown = (text) => [...document.querySelectorAll(`${location.hash || '#welcome'} button`)].find((one) => one.textContent.startsWith(text) && !one.disabled && one.checkVisibility({ visibilityProperty: true }));
     const press = async (text) => { await until(`offered ${text}`, () => shown(text)); shown(text).click(); };
     const hears = (words) => until(`said ${words}`, () => $('#say').textContent.includes(words));
     const chapter = async (name) => { $(`#chapters [href='#${name}']`).click(); await until(`began ${name}`, () => location.hash === `#${name}`); };
@@ -26,10 +26,13 @@ fn a_reader_follows_a_word_through_the_chapters() {
     with_browser(|page| {
         open(page, "");
         let script = "
+            await press('Crash the leader');
+            await hears('New words wait');
+            await chapter('one-computer');
             $('#word').value = '<b>ok</b>';
             $('#word').dispatchEvent(new Event('input'));
             $('#form').requestSubmit();
-            await hears('On one computer.');
+            await hears('On one server.');
             const word = $('.answer .word').textContent;
             await chapter('leader');
             await press('Send it');

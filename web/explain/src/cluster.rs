@@ -9,7 +9,7 @@ mod request;
 
 use crate::computer::Computer;
 use crate::scene::{Scene, Wish};
-use raftbox_abi::client::{Outcome, Reply};
+use raftbox_abi::client::{Attempt, Outcome, Reply};
 use raftbox_abi::note::{Body, Role};
 use raftbox_abi::{Boot, Note};
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId};
@@ -88,11 +88,15 @@ pub struct Cluster<E: Engine<Turn>> {
     pub receipt: Receipt,
     /// The node that got the last request, and the time.
     pub asked: Option<(NodeId, Micros)>,
+    /// The time of the answer "done".
+    pub done_at: Micros,
     /// The number of attempts.
     pub attempts: u64,
     /// The hash of the request, which marks its entry in each log.
     word: u64,
-    /// The same for the other client's write.
+    /// The hash and the word of each of the reader's requests, the current one last.
+    pub words: Vec<(u64, String)>,
+    /// The hash of the other client's write.
     other: u64,
     request: Vec<u8>,
     /// The sessions of the clients.
@@ -147,8 +151,10 @@ impl<E: Engine<Turn>> Cluster<E> {
             side: Vec::new(),
             receipt: Receipt::Hand,
             asked: None,
+            done_at: 0,
             attempts: 0,
             word: 0,
+            words: Vec::new(),
             other: 0,
             request: Vec::new(),
             sessions: BTreeMap::new(),
@@ -358,9 +364,11 @@ impl<E: Engine<Turn>> Cluster<E> {
                 self.schedule(self.now + SECOND / 50, Due::Synced(node, boot, sync));
             }
             Told::Note(node, body) => self.note(node, &body),
-            Told::Answer(client, bytes) => match Reply::decode(&bytes) {
+            Told::Answer(client, operation, bytes) => match Reply::decode(&bytes) {
                 Some(Reply::Ok(Outcome::Session(session))) => _ = self.sessions.insert(client, session),
-                Some(Reply::Ok(_)) if client == 1 => self.receipt = Receipt::Done,
+                Some(Reply::Ok(_)) if client == 1 && operation == self.words.len() as u64 => {
+                    (self.receipt, self.done_at) = (Receipt::Done, self.now);
+                }
                 _ => {}
             },
             // A correct node gives up rather than replace a confirmed write. As with any server, it is started again, and by then
@@ -476,8 +484,8 @@ enum Told {
         sync: u64,
     },
     Note(NodeId, Body),
-    /// A client gets an answer.
-    Answer(u32, Vec<u8>),
+    /// A client gets an answer to an operation.
+    Answer(u32, u64, Vec<u8>),
     GaveUp(NodeId),
 }
 
@@ -489,7 +497,9 @@ impl Told {
             Effect::WakeAt { node, alarm, at } => Self::Alarm { node, alarm, at },
             Effect::Sync { node, sync, .. } => Self::Sync { node, sync },
             Effect::Note { node, kind, body } => Self::Note(node, Note::decode(kind, body)?.body),
-            Effect::Received { client, body, .. } => Self::Answer(client, body.to_vec()),
+            Effect::Received { client, operation, body } => {
+                Self::Answer(client, Attempt::unpack(operation).operation, body.to_vec())
+            }
             Effect::Halted { node, .. } | Effect::Trapped { node, .. } => Self::GaveUp(node),
             _ => return None,
         })

@@ -10,6 +10,7 @@
 //! | [`computer`] | the state of a node, as its notes report it |
 //! | [`scene`] | how each chapter begins |
 //! | [`tale`] | a chapter: what the reader can do, when time stops, and when the answer has been shown |
+//! | [`welcome`] | the first screen, where words arrive by themselves |
 //! | [`sentence`] | says where the write is |
 //! | [`picture`] | all of it as JSON, for the page's script |
 
@@ -21,3 +22,4 @@ pub mod picture;
 pub mod scene;
 pub mod sentence;
 pub mod tale;
+pub mod welcome;

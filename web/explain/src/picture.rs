@@ -9,6 +9,9 @@ use raftbox_sim::engine::Engine;
 use raftbox_sim::world::turn::Turn;
 use serde::Serialize;
 
+/// The most blocks in a node. The first one can stand for all older writes, and then has no term.
+const WRITES: usize = 3;
+
 /// A node.
 #[derive(Clone, Debug, Serialize)]
 pub struct Node {
@@ -19,15 +22,17 @@ pub struct Node {
     votes: usize,
     /// How much of its timeout is left, in thousandths.
     left: u64,
-    /// The writes on its disk, in order.
+    /// The last writes on its disk, in order.
     log: Vec<Entry>,
 }
 
 /// A write in the log of a node.
 #[derive(Clone, Debug, Serialize)]
 pub struct Entry {
-    /// The reader's write is `here`, or `replaced` by the leader's log. The third is `other`.
+    /// The reader's write is `here`, or `replaced` by the leader's log. Each `other` one has its word.
     write: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    word: Option<String>,
     term: u64,
     /// Whether this node has committed it.
     committed: bool,
@@ -57,6 +62,8 @@ pub struct World {
     copies: usize,
     /// The state of the reader's request: `hand`, `asked` or `done`.
     receipt: &'static str,
+    /// The word of that request.
+    word: String,
     /// The word of the other client.
     other: &'static str,
     lost: bool,
@@ -91,12 +98,32 @@ fn part(begins: Micros, now: Micros, ends: Micros) -> u64 {
 impl Node {
     fn of<E: Engine<Turn>>(cluster: &Cluster<E>, node: &Computer) -> Self {
         let ring = node.ring.filter(|_| node.is_up && !node.leads());
-        let word =
-            cluster.word_of(node).map(|(index, _)| (index, if cluster.has_word(node) { "here" } else { "replaced" }));
-        let mut writes = [word, cluster.other_of(node).map(|index| (index, "other"))];
-        writes.sort_unstable();
-        let entry = |(index, write)| Entry { write, term: node.term_of(index), committed: index <= node.commit };
-        let log = writes.into_iter().flatten().map(entry).collect();
+        let entry =
+            |index, write, word| Entry { write, word, term: node.term_of(index), committed: index <= node.commit };
+        let own = cluster.word_of(node).map(|(index, _)| index);
+        let earlier = cluster
+            .words
+            .iter()
+            .rev()
+            .skip(1)
+            .filter_map(|(hash, word)| Some(entry(node.find(*hash)?.0, "other", Some(word.clone()))));
+        let mut log = Vec::from_iter(
+            own.map(|index| entry(index, if cluster.has_word(node) { "here" } else { "replaced" }, None)),
+        );
+        let mut earlier = Vec::from_iter(earlier);
+        if log.len() + earlier.len() > WRITES {
+            let older = earlier.split_off(WRITES - 1 - log.len()).len();
+            earlier.push(entry(0, "other", Some(format!("{older} older"))));
+        }
+        for write in earlier {
+            log.insert(0, write);
+        }
+        if let Some(index) = cluster.other_of(node) {
+            log.insert(
+                if own < Some(index) { log.len() } else { 0 },
+                entry(index, "other", Some(cluster.other_word().into())),
+            );
+        }
         let role = match node.role {
             _ if !node.is_up => "",
             Role::Leader => "leader",
@@ -151,6 +178,7 @@ impl World {
             side: cluster.side.clone(),
             copies: cluster.copies(),
             receipt,
+            word: cluster.words.last().map(|(_, word)| word.clone()).unwrap_or_default(),
             other: cluster.other_word(),
             lost,
             numbered: cluster.cuts > 0,

@@ -6,6 +6,8 @@ use raftbox_event::{Micros, NodeId};
 /// A chapter of the page. Its name is its address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Chapter {
+    /// A cluster stores one word after the other, and the reader can break it.
+    Welcome,
     /// One computer stores the word.
     OneComputer,
     /// A second one has a copy.
@@ -34,7 +36,8 @@ pub enum Chapter {
 
 impl Chapter {
     /// All chapters with their names, in the order of the page.
-    pub const ALL: [(&str, Self); 12] = [
+    pub const ALL: [(&str, Self); 13] = [
+        ("welcome", Self::Welcome),
         ("one-computer", Self::OneComputer),
         ("copy", Self::Copy),
         ("leader", Self::Leader),
@@ -163,6 +166,9 @@ impl Scene {
         let five = Self::five(rule);
         let s4_first = Some((4, [5, 3, 2, 1]));
         match chapter {
+            Chapter::Welcome => {
+                Self { holders: ALL.into(), patience: [(86, 88), (44, 46), (30, 32), (72, 74), (58, 60)], ..five }
+            }
             Chapter::OneComputer => {
                 let wishes = if has_word { vec![(0, Wish::Ask)] } else { Vec::new() };
                 Self { nodes: 1, wishes, ..five }
@@ -170,7 +176,7 @@ impl Scene {
             Chapter::Copy => Self { nodes: 2, holders: vec![1, 2], ..five },
             // So that the answer comes before the fourth copy.
             Chapter::Leader => Self { last_late: SECOND, ..five },
-            Chapter::Order => Self { other: "world", ..five },
+            Chapter::Order => Self { other: "pear", ..five },
             Chapter::Silence => {
                 Self { holders: ALL.into(), patience: [(60, 70), (60, 70), (33, 35), (60, 70), (60, 70)], ..five }
             }

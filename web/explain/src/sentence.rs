@@ -8,12 +8,12 @@ use raftbox_sim::world::turn::Turn;
 /// A fact, and its meaning.
 pub type Sentence = (String, String);
 
-fn say(fact: impl Into<String>, meaning: impl Into<String>) -> Sentence {
+pub(crate) fn say(fact: impl Into<String>, meaning: impl Into<String>) -> Sentence {
     (fact.into(), meaning.into())
 }
 
 /// The names of nodes as a list.
-fn names(nodes: &[NodeId]) -> String {
+pub(crate) fn names(nodes: &[NodeId]) -> String {
     raftbox_event::names(nodes.iter().map(|node| format!("S{node}")))
 }
 
@@ -67,7 +67,7 @@ pub fn of<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
 fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down: &[NodeId]) -> Sentence {
     let running = cluster.nodes.len() - down.len();
     if running < cluster.majority() {
-        let running = ["no computer runs", "only one computer runs", "only two computers run"][running];
+        let running = ["no server runs", "only one server runs", "only two servers run"][running];
         return say(format!("{on}, but {running}."), "Nobody can change it until three run.");
     }
     if !cluster.side.is_empty() {
@@ -100,11 +100,16 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
 fn stuck<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
     let have = || cluster.nodes.iter().filter(|node| cluster.other_of(node).is_some());
     let leader = have().find(|node| node.leads()).filter(|_| have().count() < cluster.majority())?;
-    Some(format!("S{} has “{}” on only {} of 5: no “done”.", leader.node, cluster.other_word(), have().count()))
+    Some(format!(
+        "S{} has the next word, “{}”, on only {} of 5: no “done”.",
+        leader.node,
+        cluster.other_word(),
+        have().count()
+    ))
 }
 
 /// The state of an election, from the crash of the leader to the new one.
-fn of_election<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
+pub(crate) fn of_election<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
     if let Some(leader) = cluster.leader() {
         return (cluster.elections > 0).then(|| format!("S{} leads now.", leader.node));
     }
@@ -113,7 +118,7 @@ fn of_election<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
         cluster.nodes.iter().filter(|node| node.campaigns_now() && Some(node.term) == newest).collect();
     Some(match asking[..] {
         [] => "Nobody leads.".into(),
-        [one] => format!("S{} asks for votes, and has {} of 3.", one.node, one.votes.len()),
+        [one] => format!("S{} needs 3 votes, and has {}.", one.node, one.votes.len()),
         [one, other] if one.votes.len() == 2 && other.votes.len() == 2 => {
             format!("S{} and S{} have two votes each. Nobody wins.", one.node, other.node)
         }
@@ -138,9 +143,9 @@ fn of_few<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
     let running: Vec<NodeId> = cluster.nodes.iter().filter(|node| node.is_up).map(|node| node.node).collect();
     match (cluster.nodes.len(), copies, &running[..]) {
         (_, 0, _) => say(if cluster.is_on_its_way() { "On its way." } else { "In your hand." }, ""),
-        (1, _, []) => say("Nobody can read it.", "Its only computer is down."),
-        (1, ..) => say("On one computer.", ""),
-        (_, _, []) => say("Nobody can read it.", "Both computers are down."),
+        (1, _, []) => say("Nobody can read it.", "Its only server is down."),
+        (1, ..) => say("On one server.", ""),
+        (_, _, []) => say("Nobody can read it.", "Both servers are down."),
         (_, 2, [one]) => say(format!("Still on S{one}."), "One crash can’t take it away."),
         (_, 2, _) => say("On 2 of 2.", ""),
         _ => say("On 1 of 2.", "A copy is on its way."),

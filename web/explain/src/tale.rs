@@ -4,6 +4,7 @@ use crate::cluster::{Cluster, Kind, Receipt, SECOND};
 use crate::picture::Picture;
 use crate::scene::{Chapter, Rule, Scene};
 use crate::sentence::{self, Sentence};
+use crate::welcome;
 use raftbox_event::{Micros, NodeId};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
@@ -23,7 +24,7 @@ pub struct Act {
     pub style: &'static str,
 }
 
-const fn act(text: &'static str, act: &'static str, style: &'static str) -> Act {
+pub(crate) const fn act(text: &'static str, act: &'static str, style: &'static str) -> Act {
     Act { text, act, style }
 }
 
@@ -126,11 +127,11 @@ impl<E: Engine<Turn>> Tale<E> {
     fn pace(&self) -> u64 {
         let of = |cluster: &Cluster<E>| {
             let votes = |kind: Kind| matches!(kind, Kind::Vote | Kind::Voted(_));
-            if cluster.is_bright() {
+            if cluster.is_bright() && self.chapter != Chapter::Welcome {
                 return if cluster.is_safe || cluster.attempts > 1 { 900 } else { 600 };
             }
             if cluster.flights.iter().any(|flight| votes(flight.kind)) {
-                return 700;
+                return if self.chapter == Chapter::Welcome { NORMAL } else { 700 };
             }
             if cluster.nodes.len() < 5 || cluster.leader().is_some() {
                 return NORMAL;
@@ -157,7 +158,11 @@ impl<E: Engine<Turn>> Tale<E> {
         let part = (time * 9).min(SECOND);
         self.speed = (self.speed * (SECOND - part) + wanted * part) / SECOND;
         self.run(time * self.speed / NORMAL)?;
-        self.notice();
+        match self.chapter {
+            Chapter::Welcome if self.first().words.len() > welcome::WORDS_MAX => self.act("again")?,
+            Chapter::Welcome => welcome::write_on(&mut self.clusters[0])?,
+            _ => self.notice(),
+        }
         Ok(())
     }
 
@@ -199,6 +204,7 @@ impl<E: Engine<Turn>> Tale<E> {
         let first = self.first();
         let has_crashed = first.copies_at_crash.is_some();
         match self.chapter {
+            Chapter::Welcome => welcome::acts(first),
             Chapter::OneComputer => vec![],
             Chapter::Copy if first.computer(1).is_up => vec![act("Crash S1", "crash:1", "danger")],
             Chapter::Copy => vec![act("Start S1", "start:1", "quiet")],
@@ -236,6 +242,7 @@ impl<E: Engine<Turn>> Tale<E> {
         let when = |is_shown: bool| is_shown.then_some("yes");
         let is_lost = self.second().is_some_and(Cluster::is_lost);
         match self.chapter {
+            Chapter::Welcome => when(true),
             Chapter::OneComputer | Chapter::Leader => when(first.receipt == Receipt::Done),
             Chapter::Copy => when(!first.computer(1).is_up && first.copies() == 2),
             Chapter::Silence => when(first.copies_at_crash.is_some() && first.campaigns > 0),
@@ -298,6 +305,14 @@ impl<E: Engine<Turn>> Tale<E> {
             }
             ("campaign", Some(node)) if self.first().computer(node).is_up => self.clusters[0].campaign(node)?,
             ("cut", Some(_)) => self.clusters[0].cut(&nodes),
+            ("cut-leader", _) => {
+                let leader = self.first().leader().map_or(1, |leader| leader.node);
+                self.clusters[0].cut(&[leader, leader % 5 + 1]);
+            }
+            ("repair", _) => {
+                self.clusters[0].cut(&[]);
+                (1..=5).try_for_each(|node| self.act(&format!("start:{node}")))?;
+            }
             ("mend", _) => self.clusters[0].cut(&[]),
             ("throw", _) => {
                 let thrown = self.first().flights.iter().find(|flight| flight.name.to_string() == object);
@@ -326,6 +341,7 @@ impl<E: Engine<Turn>> Tale<E> {
     pub fn sentence(&self) -> Sentence {
         match self.second() {
             Some(broken) => sentence::of_two(self.first(), broken),
+            None if self.chapter == Chapter::Welcome => welcome::sentence(self.first()),
             None if self.chapter == Chapter::Order => sentence::of_order(self.first()),
             None => sentence::of(self.first()),
         }

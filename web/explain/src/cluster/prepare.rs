@@ -26,9 +26,7 @@ impl<E: Engine<Turn>> Cluster<E> {
             self.side.clear();
             self.elect(leader)?;
         }
-        let session = self.sessions.get(&1).copied().unwrap_or_default();
-        self.request = encode(&Request { session, sequence: 1, operation: Operation::Put(b"word", word.as_bytes()) });
-        self.word = raftbox_abi::hash(&self.request);
+        self.take_word(word);
         let holders = self.scene.holders.clone();
         if !holders.is_empty() {
             for node in (1..=self.scene.nodes).filter(|node| !holders.contains(node)) {

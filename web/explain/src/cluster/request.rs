@@ -7,6 +7,15 @@ use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
 
 impl<E: Engine<Turn>> Cluster<E> {
+    /// The reader has another word to write.
+    pub fn take_word(&mut self, word: &str) {
+        let (session, sequence) = (self.sessions.get(&1).copied().unwrap_or_default(), self.words.len() as u64 + 1);
+        self.request = encode(&Request { session, sequence, operation: Operation::Put(b"word", word.as_bytes()) });
+        self.word = raftbox_abi::hash(&self.request);
+        self.words.push((self.word, word.into()));
+        (self.receipt, self.asked, self.attempts, self.is_safe) = (Receipt::Hand, None, 0, false);
+    }
+
     /// The reader sends the write, again and again until the answer is "done".
     ///
     /// # Errors
@@ -20,7 +29,7 @@ impl<E: Engine<Turn>> Cluster<E> {
             let attempt = self.attempts;
             (self.asked, self.attempts) = (Some((to, self.now)), self.attempts + 1);
             let body = self.request.clone();
-            self.apply(&Cause::Request { client: 1, operation: 1, attempt, to, body })?;
+            self.apply(&Cause::Request { client: 1, operation: self.words.len() as u64, attempt, to, body })?;
         }
         self.queue.retain(|_, due| *due != Due::Look);
         self.schedule(self.now + SECOND / 2, Due::Look);

@@ -1,0 +1,62 @@
+//! The first screen: a cluster stores one word after the other, while the reader breaks it.
+
+use crate::cluster::{Cluster, Receipt, SECOND};
+use crate::sentence::{Sentence, names, of_election, say};
+use crate::tale::{Act, act};
+use raftbox_event::NodeId;
+use raftbox_sim::engine::{Abort, Engine};
+use raftbox_sim::world::turn::Turn;
+
+/// The words, in turn.
+const WORDS: [&str; 7] = ["plum", "pear", "fig", "kiwi", "lime", "peach", "melon"];
+/// These nodes take no snapshots, so the chapter begins again after this number of words.
+pub(crate) const WORDS_MAX: usize = 100;
+
+/// Sends the next word, when the reader has had time to see the answer to the last one. The first word is there from the start.
+pub(crate) fn write_on<E: Engine<Turn>>(cluster: &mut Cluster<E>) -> Result<(), Abort> {
+    let count = cluster.words.len();
+    if cluster.receipt == Receipt::Done && (count == 1 || cluster.now > cluster.done_at + 2 * SECOND) {
+        cluster.take_word(WORDS[count % WORDS.len()]);
+        cluster.ask()?;
+    }
+    Ok(())
+}
+
+/// Whether some running nodes are a connected majority, without this one.
+fn has_majority<E: Engine<Turn>>(cluster: &Cluster<E>, without: Option<NodeId>) -> bool {
+    let running = || cluster.nodes.iter().filter(|node| node.is_up && Some(node.node) != without);
+    running().any(|one| running().filter(|other| cluster.reaches(one.node, other.node)).count() >= cluster.majority())
+}
+
+/// Returns the buttons. One without an act is disabled.
+pub(crate) fn acts<E: Engine<Turn>>(cluster: &Cluster<E>) -> Vec<Act> {
+    let crash = match cluster.leader() {
+        None => act("Crash the leader", "", "danger"),
+        Some(leader) if has_majority(cluster, Some(leader.node)) => act("Crash the leader", "crash-leader", "danger"),
+        Some(_) => act("Crash one too many", "crash-leader", "danger"),
+    };
+    let is_whole = cluster.side.is_empty() && cluster.nodes.iter().all(|node| node.is_up);
+    let mut acts = vec![crash, act("Split the network", if is_whole { "cut-leader" } else { "" }, "")];
+    acts.extend((!is_whole).then(|| act("Repair everything", "repair", "you")));
+    acts
+}
+
+/// Says whether words are stored, or else why not. A saved word counts as lost if no majority has it.
+pub(crate) fn sentence<E: Engine<Turn>>(cluster: &Cluster<E>) -> Sentence {
+    let fact = match cluster.leader().map(|leader| leader.node) {
+        _ if !has_majority(cluster, None) => "No three servers reach each other. New words wait.".into(),
+        None => format!("{} New words wait.", of_election(cluster).unwrap_or_default()),
+        Some(leader) if !cluster.decides() => format!("S{leader} is cut off. New words wait for a new leader."),
+        Some(leader) => {
+            let missing = cluster.nodes.iter().filter(|node| !node.is_up || !cluster.reaches(leader, node.node));
+            match Vec::from_iter(missing.map(|node| node.node)).as_slice() {
+                [] => format!("S{leader} leads, and copies each word."),
+                missing => format!("S{leader} goes on without {}.", names(missing)),
+            }
+        }
+    };
+    let done = cluster.words.len() - usize::from(cluster.receipt != Receipt::Done);
+    let copies = |hash| cluster.nodes.iter().filter(|node| node.find(hash).is_some()).count();
+    let lost = cluster.words[..done].iter().filter(|(hash, _)| copies(*hash) < cluster.majority()).count();
+    say(fact, format!("Words saved: {done}. Words lost: {lost}."))
+}
