@@ -13,7 +13,7 @@
 //! | [`actions`] | what people can do to it |
 //! | [`menu`] | the head of the page, and its menu |
 //!
-//! [`browser`] is what the page asks of the browser beside drawing.
+//! [`browser`] is what the page asks of the browser beside drawing, and [`list`] shows lists that change.
 
 #![allow(clippy::float_arithmetic, reason = "places on the screen are not integers; none of them reaches a run")]
 #![allow(clippy::cast_precision_loss, clippy::cast_possible_truncation, reason = "as above")]
@@ -22,6 +22,7 @@
 mod actions;
 mod browser;
 mod inspector;
+mod list;
 mod menu;
 mod panels;
 mod stage;
@@ -74,8 +75,10 @@ fn Shown() -> impl IntoView {
     let drawer = RwSignal::new(false);
     library::provide(page);
     Effect::new(|_| browser::ready());
+    // The panels open by themselves only for the user's own code.
+    let is_plain = move || page.run.get() > 0 && !page.has_programs.get() && session::brought().is_none();
     view! {
-        <div class="app" class:making=page.waits class:recorded=move || !page.can_act.get()>
+        <div class="app" class:plain=is_plain class:making=page.waits class:recorded=move || !page.can_act.get()>
             <menu::Head drawer=drawer />
             <main>
                 <section class="stage" aria-label="The cluster">

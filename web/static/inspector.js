@@ -5,7 +5,7 @@ import { describe, failure, logged, misses, place, shownRun } from "./raftbox.js
 import { failureView } from "./figure-failure.js";
 import { item, list, make, markTime, seconds } from "./inspector-lines.js";
 import { output } from "./inspector-output.js";
-import { shape } from "./studio-svg.js";
+import { shape } from "./figure-pen.js";
 
 /**
  * @typedef {import("./inspector-lines.js").Line} Line

@@ -10,16 +10,18 @@ export class Layout {
    * @param {number} width
    * @param {number} height
    * @param {number} count how many nodes there are
+   * @param {boolean} [hasLines] whether each has two lines of text, as programs have
    */
-  constructor(width, height, count) {
+  constructor(width, height, count, hasLines = false) {
+    this.below = hasLines ? 20 : 0;
     this.width = width;
     this.height = height;
     this.count = count;
-    this.wide = width > 620 && height > 330;
-    // Long blocks have room beside few nodes only.
+    this.wide = width > 620 && height > 270;
+    // Long labels have room beside few nodes only.
     this.roomy = this.wide && count <= 5;
     const beside = this.roomy ? 140 : this.wide ? 90 : 20;
-    this.radius = clamp(14, Math.min(width * 0.09, height * 0.105), 60);
+    this.radius = clamp(14, Math.min(width * 0.09, height * 0.11), 60);
     /** @type {Point} */
     this.middle = [width / 2, height / 2];
     /** @type {Point[]} */
@@ -27,21 +29,19 @@ export class Layout {
     // Neighbours keep apart, with a label between them.
     const isTight = () => count > 1 && this.nodes.some((node, place) => {
       const other = this.nodes[(place + 1) % count];
-      // Between one above another there are a role, a log and a crown.
+      // Between one above another there are a label and a crown.
       const isBelow = Math.abs(node[0] - other[0]) < 1.7 * this.radius;
-      const room = isBelow ? (this.roomy ? 100 : this.wide ? 82 : 60) : 56;
-      return distance(node, other) < Math.max(2 * this.radius + room, this.roomy ? 168 : 0);
+      const room = isBelow ? (this.wide ? 68 : 36) + this.below : 40;
+      return distance(node, other) < 2 * this.radius + room;
     });
     while (this.radius > 14 && isTight()) {
       this.radius -= 2;
       this.nodes = this.ring(beside);
     }
-    /** The width of an entry on a roomy stage. The logs of the two lowest nodes must fit side by side. */
-    this.entry = count > 1 ? clamp(36, distance(this.nodes[count >> 1], this.nodes[((count >> 1) + 1) % count]) / 5, 54) : 54;
-    const half = this.roomy ? 2 * this.entry + 5 : 40;
+    const half = this.roomy ? (hasLines ? 110 : 60) : 40;
     /** @type {Point[]} */
     this.labels = this.nodes.map(([x, y], place) => {
-      if (place === 0 && count > 1) return [x + this.radius + 18 + half, y - (this.roomy ? 20 : 14)];
+      if (place === 0 && count > 1) return [x + this.radius + 18 + half, y - this.below];
       const side = Math.sign(Math.round(x - this.middle[0]));
       // Links to the nodes below leave on the inner side.
       const out = y < this.middle[1] + this.radius && count > 2 ? side * (this.roomy ? half - 29 : 14) : 0;
@@ -55,14 +55,12 @@ export class Layout {
    * @returns {Point[]}
    */
   ring(beside) {
-    const { width, count, radius } = this;
-    // The lowest logs need room for the line below an entry.
-    const height = this.height - 6;
+    const { width, height, count, radius } = this;
     if (count === 1) return [this.middle];
     const low = count % 2 ? Math.cos(TURN / 2 / count) : 1;
-    const top = radius + (this.roomy ? 58 : 50);
-    const high = Math.max(30, (height - top - radius - (this.roomy ? 62 : 42)) / (1 + low));
-    const across = Math.max(30, Math.min(width / 2 - radius - beside, high * 1.34));
+    const top = 1.6 * radius + 22;
+    const high = Math.max(30, (height - top - radius - this.below - (this.roomy ? 42 : 28)) / (1 + low));
+    const across = Math.max(30, Math.min(width / 2 - radius - beside, Math.max(high * 1.7, 220)));
     this.middle = [width / 2, top + high];
     return Array.from({ length: count }, (_, place) => {
       const angle = TURN * (place / count - 0.25);
@@ -98,6 +96,9 @@ export class Layout {
     // A program talks to all nodes, so it stands between them.
     if (!client.node && this.count === 1) return [Math.max(32, this.middle[0] - 300), this.middle[1] + 56 * clients.indexOf(client)];
     if (!client.node) return [this.middle[0] + (clients.length < 4 ? 72 : 46) * clients.indexOf(client), this.middle[1]];
+    // A crowded stage has room in its corners.
+    const own = clients.indexOf(client);
+    if (!this.roomy && clients.length <= 4) return [own % 2 ? this.width - 30 : 30, own < 2 ? 22 : this.height - 20];
     const place = clients.filter((other) => other.node === client.node && other.id < client.id).length;
     const here = this.beside(client.node, place);
     return walked >= 1 ? here : between(this.beside(client.moved[0], place), here, walked);

@@ -83,9 +83,9 @@ export class Marks {
     const words = label(flight);
     /** @type {(fill: string, ink: string, edge: string) => void} */
     const pill = (fill, ink, edge) => pen.pill(words, at, words.length > 6 ? size - 2 : size, sans, { fill, ink, edge });
-    if (shape === "append" && text) {
-      pen.entry(this.theme, at, this.wide ? [42, 24] : [34, 20], { text, term }, "sent");
-    } else if (shape === "ask") pill(colors.ink, colors.paper, colors.paper);
+    if (shape === "append" && words) {
+      pen.entry(this.theme, at, this.wide ? [50, 26] : [38, 20], { text: words, term });
+    } else if (shape === "ask" && words) pill(colors.ink, colors.paper, colors.paper);
     else if (shape === "reply" && text === "done") pill(colors.good, colors.paper, colors.paper);
     else if (shape === "reply") pill(colors.surface, colors.ink, colors.faint);
     else if (shape === "data" && text) pill(grants === false ? colors.bad : colors.ink, colors.paper, colors.paper);

@@ -16,6 +16,7 @@ import { Stage } from "./stage.js";
  * @property {object[]} nodes
  * @property {object[]} flights
  * @property {[number, any][]} pictures
+ * @property {[number, object][]} figures
  * @property {[number, string, string, { label: string, index: number, term: number } | null][]} captions when each sentence begins, and the write that it is about
  */
 
@@ -64,7 +65,8 @@ class Opening {
     }
     const [, text, more, subject] = reel.captions.findLast(([at]) => at <= film) ?? [0, "", "", null];
     this.say(text, more);
-    this.stage.follow(subject?.label ?? "", subject?.index ?? 0, subject?.term ?? 0);
+    this.stage.follow(subject?.label ?? "");
+    this.showRows?.(JSON.stringify(reel.figures.findLast(([at]) => at <= film)?.[1] ?? null), subject?.index ?? 0);
     this.stage.draw(film / 1e6);
   }
 }
@@ -90,6 +92,10 @@ export async function begin() {
     if (text.textContent !== one) text.textContent = one;
     if (more.textContent !== other) more.textContent = other;
   });
+  // The ring does not wait for the scripts of the rows.
+  const [{ showRows }, rows] = [await import("./rows.js"), document.querySelector("#first .rows")];
+  opening.showRows = (json, marked) => showRows(rows, json, marked);
+  opening.draw();
 }
 
 /** Whether somebody has already pressed "Crash the leader". */

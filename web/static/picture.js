@@ -1,15 +1,7 @@
 // The cluster after an event, as the engine describes it, and the map between the time of a run and the time on the screen.
 // All times in a picture are microseconds of the run.
 
-import { NOOP } from "./pen.js";
-
 /**
- * @typedef {object} Entry
- * @property {number} index
- * @property {number} term
- * @property {string} text
- * @property {number} copies how many voters have it, up to a majority; 0 if it is committed
- *
  * @typedef {object} Node
  * @property {number} id
  * @property {"up" | "down" | "paused" | "halted" | "trapped"} state
@@ -19,7 +11,6 @@ import { NOOP } from "./pen.js";
  * @property {number} term
  * @property {[number, number]} votes what it has, and what it needs
  * @property {[number, number] | null} timer when it was set, and when it runs out
- * @property {Entry[]} log
  * @property {[[number, boolean], [number, number], [number, number]]} changed when role, log and commit index changed, and what was before
  * @property {string} note
  * @property {string[]} [more] lines about a program
@@ -81,7 +72,7 @@ export function role(node) {
   if (!isUp(node)) return "";
   const [votes, need] = node.votes;
   // Some programs do not print their votes.
-  if (asks(node) && need) return `${votes} of ${need} ${node.role === "candidate" ? "votes" : "would vote"}`;
+  if (asks(node) && need) return `${node.role === "candidate" ? "votes" : "pre-votes"}: ${votes}, needs ${need}`;
   return node.member === "voter" ? node.role : node.member;
 }
 
@@ -90,36 +81,25 @@ export function label({ shape, text, grants }) {
   if (shape === "vote" || shape === "prevote") return "vote?";
   if (shape === "answer") return grants ? "yes" : "no";
   if (shape === "lead") return "lead!";
+  // These labels are those of `view::label` and `view::entry`. The rows hide sessions too.
+  if (text === "session") return "";
+  if (text === "♛" && shape === "append") return "no-op";
   if (shape === "ask") return text || "?";
   return ["append", "reply", "data"].includes(shape) ? text : "";
 }
 
-/** The places in a log that a picture holds. The last one is that of the next entry. */
-const PLACES = 5;
-
-/**
- * How many entries a node lacks, if its log ends before all that is shown; otherwise 0.
- * @type {(node: Node, first: number, places?: number) => number}
- */
-export function behind(node, first, places = PLACES) {
-  return first > 1 && node.last < first + PLACES - places ? first + PLACES - 2 - node.last : 0;
-}
-
-/** @type {(node: Node, first: number) => string} */
-function tell(node, first) {
-  const entries = (/** @type {string} */ words, /** @type {Entry[]} */ log) => log.length ? `${words} ${log.map(({ text }) => (text === NOOP ? "a new leader's entry" : text)).join(", ")}` : "";
-  const is = [role(node), node.status, isUp(node) || node.note === SUSPECT ? node.note : "", ...(node.more ?? [])].filter(Boolean).join(", ");
-  const lacks = behind(node, first);
-  const committed = entries("committed", node.log.filter(({ copies }) => !copies));
-  return `S${node.id}: ${[is, committed, entries("not yet", node.log.filter(({ copies }) => copies)), lacks && `${lacks} entries behind`].filter(Boolean).join("; ")}.`;
+/** @param {Node} node */
+function tell(node) {
+  const is = [role(node), node.status, isUp(node) || node.note === SUSPECT ? node.note : "", ...(node.more ?? [])];
+  return `S${node.id}: ${is.filter(Boolean).join(", ")}.`;
 }
 
 /**
  * A picture in words, for people who do not see it; with its messages, if they stand still.
  * @type {(picture: Picture, stands: boolean) => string}
  */
-export function describe({ nodes, first, clients, sides, cuts, flights }, stands) {
-  const told = [...nodes.map((node) => tell(node, first)), ...clients.map(({ id, node, words }) => (node ? `C${id} asks S${node}.` : `C${id}: ${words}.`))];
+export function describe({ nodes, clients, sides, cuts, flights }, stands) {
+  const told = [...nodes.map(tell), ...clients.map(({ id, node, words }) => (node ? `C${id} asks S${node}.` : `C${id}: ${words}.`))];
   if (sides.length) told.push(`The network is split: ${sides.map(names).join(" | ")}.`);
   else told.push(...cuts.map(([from, to]) => `S${from} can't reach S${to}.`));
   const seen = stands ? flights.filter((flight) => flight.flies && label(flight)) : [];

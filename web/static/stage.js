@@ -5,7 +5,7 @@
 import { Layout } from "./layout.js";
 import { MARK, Marks } from "./marks.js";
 import { between, clamp, distance, ease, Pen, spring, TURN } from "./pen.js";
-import { asks, behind, describe, EMPTY, isUp, Pace, role, SUSPECT } from "./picture.js";
+import { asks, describe, EMPTY, isUp, Pace, role, SUSPECT } from "./picture.js";
 import { hue, readTheme } from "./theme.js";
 
 /** @import { Point } from "./pen.js" */
@@ -25,9 +25,6 @@ const PIECES = 0.6;
  * @property {string} sign what happens if the pointer lets go
  * @property {string | null} near the message under the pointer
  */
-
-/** No write is followed. */
-const NOBODY = { label: "", index: 0, term: 0 };
 
 /** Whether somebody wants nothing to move: then there is one still picture after each event. */
 const still = matchMedia("(prefers-reduced-motion: reduce)");
@@ -52,8 +49,8 @@ export class Stage {
     this.parted = [];
     /** The message that is chosen. */
     this.chosen = "";
-    /** The write that the sentence is about. Its entries are underlined, and other writes travel as grey dots. */
-    this.subject = NOBODY;
+    /** The write that the sentence is about. Other writes travel as grey dots. */
+    this.followed = "";
     /** Calls whoever wants to know that nodes stand elsewhere. @type {() => void} */
     this.moved = () => {};
     this.theme = readTheme();
@@ -85,7 +82,7 @@ export class Stage {
     canvas.height = height * scale;
     this.pen = new Pen(this.pen.context);
     this.pen.context.setTransform(scale, 0, 0, scale, 0, 0);
-    this.layout = new Layout(width, height, this.picture.nodes.length);
+    this.layout = new Layout(width, height, this.picture.nodes.length, this.picture.programs);
     this.marks = new Marks(this.theme, this.layout.wide, scale);
     if (draws) this.draw(this.now);
     this.moved();
@@ -107,7 +104,7 @@ export class Stage {
 
   /** @param {Picture} picture */
   set(picture) {
-    const other = picture.nodes.length !== this.picture.nodes.length;
+    const other = picture.nodes.length !== this.picture.nodes.length || picture.programs !== this.picture.programs;
     this.picture = picture;
     if (other) this.fit();
     this.tell();
@@ -139,21 +136,15 @@ export class Stage {
     this.chosen = message;
   }
 
-  /** The write that is followed from now on; none, without a label. @type {(label: string, index: number, term: number) => void} */
-  follow(label, index, term) {
-    this.subject = label ? { label, index, term } : NOBODY;
-  }
-
-  /** The write that the sentence is about, as long as its place in the log is shown. */
-  get followed() {
-    const { subject, picture } = this;
-    return !subject.index || subject.index >= picture.first + 5 - this.places ? subject : NOBODY;
+  /** The write that is followed from now on; none, without a label. @param {string} label */
+  follow(label) {
+    this.followed = label;
   }
 
   /** Whether a message carries another write than the one that is followed. @param {Flight} flight */
   isAside({ shape, text }) {
     const { followed } = this;
-    return followed !== NOBODY && ["append", "ask", "ack"].includes(shape) && text !== "" && text !== followed.label;
+    return followed !== "" && ["append", "ask", "ack"].includes(shape) && text !== "" && text !== followed;
   }
 
   /** Where a node stands, and how large it is. @param {number} node */
@@ -171,8 +162,8 @@ export class Stage {
     if (this.picture.programs) return between(...walls[0], 0.7);
     // The sign is wider than high, and hangs where it lies on no node: in the middle, if it can.
     const places = [0, 0.2, 0.4, 0.6, 0.8].flatMap((part) => walls.map((wall) => between(...wall, part)));
-    const room = places.map(([x, y]) => Math.min(...this.layout.nodes.map((node) => Math.hypot((node[0] - x) / 1.7, node[1] - y))));
-    const free = room.findIndex((room) => room > this.layout.radius + 26);
+    const room = places.map(([x, y]) => Math.min(...this.layout.nodes.map((node) => Math.hypot((node[0] - x) / 1.7, node[1] - 12 - y))));
+    const free = room.findIndex((room) => room > this.layout.radius + 40);
     return places[free < 0 ? room.indexOf(Math.max(...room)) : free];
   }
 
@@ -283,7 +274,7 @@ export class Stage {
 
   /** Where a client is now. @param {Client} client @returns {Point} */
   clientAt(client) {
-    const walked = ease((this.now - this.map.film(client.moved[1])) / 0.5);
+    const walked = this.stands ? 1 : ease((this.now - this.map.film(client.moved[1])) / 0.5);
     return this.layout.client(client, this.picture.clients, walked);
   }
 
@@ -310,7 +301,7 @@ export class Stage {
     if (!at) return;
     const down = !isUp(node);
     const [leads, wants] = [!down && node.role === "leader", asks(node)];
-    const color = node.member === "voter" ? theme.term[hue(node.term)] : theme.color.faint;
+    const color = leads || wants ? theme.color.crown : theme.color.edge;
     const changed = node.changed[0][0];
     const age = changed ? this.now - this.map.film(changed) : 99;
     const radius = layout.radius * (node.member === "voter" ? 1 : 0.8);
@@ -318,25 +309,25 @@ export class Stage {
     /** @type {Point} */
     const [x, y] = [at[0] + (down && age < 0.45 && age >= 0 ? Math.sin(age * 70) * 9 * (1 - age / 0.45) : 0), at[1]];
     this.ripples([x, y], radius, age, { down, leads, wakes: wants || (!down && !node.changed[0][1]), color });
-    if (!down && !leads && node.member === "voter" && !this.picture.programs) this.timer([x, y], radius, node, run, color);
+    if (!down && !leads && node.member === "voter" && !this.picture.programs) this.timer([x, y], radius, node, run);
     if (this.marked === node.id) pen.disc([x, y], radius + 17, null, theme.color.accent, 3);
 
     const grown = this.stands ? 99 : age;
     const size = radius + (leads ? 5 * spring(grown / 0.7) : 0);
     if (leads) pen.faint(0.16, () => pen.disc([x, y], size + 8, color));
-    pen.disc([x, y], size, down ? theme.color.paper : leads ? color : theme.soft[hue(node.term)]);
+    pen.disc([x, y], size, down ? theme.color.paper : theme.color.surface);
     pen.context.setLineDash(wants ? [9, 6] : down ? [4, 6] : node.member === "voter" ? [] : [2, 5]);
     pen.context.lineDashOffset = wants ? -this.now * 14 : 0;
-    pen.disc([x, y], size - 1.5, null, down ? theme.color.faint : color, wants ? 4 : 2.5);
+    pen.disc([x, y], size - 1.5, null, down ? theme.color.faint : color, wants || leads ? 3.5 : 1.5);
     pen.context.setLineDash([]);
     pen.context.lineDashOffset = 0;
 
-    const ink = leads ? theme.color["on-term"] : down ? theme.color.faint : theme.color.ink;
+    const ink = down ? theme.color.faint : theme.color.ink;
     // A small circle has room for the name alone.
     const isSmall = radius < 30;
     pen.write(`S${node.id}`, [x, y - (isSmall ? 0 : radius * 0.1)], `700 ${Math.max(15, radius * 0.46)}px ${theme.sans}`, ink);
     const small = Math.max(11, radius * 0.235);
-    if (!isSmall) pen.write(node.status, [x, y + radius * 0.34], `500 ${small}px ${node.state === "up" ? theme.mono : theme.sans}`, ink);
+    if (!isSmall) pen.write(node.status, [x, y + radius * 0.34], `500 ${small}px ${theme.sans}`, theme.color.faint);
     if (node.state === "paused") for (const side of [-5, 5]) pen.box([x + side, y - radius * 0.66], [5, 14], 2, ink);
     if (node.note === SUSPECT) {
       // The account has the same sign at its wrong step.
@@ -353,7 +344,8 @@ export class Stage {
       const points = need || 3;
       this.crown([x, y - size - (layout.roomy ? 9 : 7) - drop], radius * 0.82, points, points);
     }
-    this.label(node, down, wants || leads || node.note === SUSPECT);
+    // The rows have the roles too, so a small stage only counts votes.
+    if (layout.wide || wants || node.note || this.picture.programs) this.label(node, down, wants || leads || node.note === SUSPECT);
   }
 
   /** What just changed spreads from a node. @type {(at: Point, radius: number, age: number, what: { down: boolean, leads: boolean, wakes: boolean, color: string }) => void} */
@@ -366,12 +358,11 @@ export class Stage {
     };
     if (down) ripple(0.9, this.theme.color.bad, 70);
     if (leads) ripple(1.3, color, 120);
-    if (leads) ripple(0.9, this.theme.color.crown, 70);
     if (wakes) ripple(0.8, color, 50);
   }
 
-  /** The ring is the election timer. It runs in the time of the run, so it stands almost still while votes travel. @type {(at: Point, radius: number, node: Node, run: number, color: string) => void} */
-  timer(at, radius, { timer }, run, color) {
+  /** The ring is the election timer. It runs in the time of the run, so it stands almost still while votes travel. @type {(at: Point, radius: number, node: Node, run: number) => void} */
+  timer(at, radius, { timer }, run) {
     const { pen, theme } = this;
     pen.disc(at, radius + 9, null, theme.color.line, 5);
     if (!timer) return;
@@ -379,7 +370,7 @@ export class Stage {
     const late = left < 0.3;
     pen.context.beginPath();
     pen.context.arc(...at, radius + 9, -TURN / 4, -TURN / 4 + TURN * Math.max(0.004, left));
-    pen.paint(null, late ? theme.color.bad : color, late ? 7 : 5);
+    pen.paint(null, late ? theme.color.bad : theme.color.edge, late ? 7 : 5);
   }
 
   /** Enough votes make a crown: each of them lights a point. @type {(at: Point, size: number, votes: number, need: number) => void} */
@@ -409,7 +400,7 @@ export class Stage {
     });
   }
 
-  /** Its role, what is not as it should be, and the end of its log. @type {(node: Node, down: boolean, strong: boolean) => void} */
+  /** Its role, what is not as it should be, and the lines about a program. @type {(node: Node, down: boolean, strong: boolean) => void} */
   label(node, down, strong) {
     const { pen, theme, layout } = this;
     const [x, y] = layout.labels[node.id - 1];
@@ -418,58 +409,12 @@ export class Stage {
     const words = note ? (layout.roomy && is ? `${is}, ${note}` : note) : is;
     const color = note ? theme.color.bad : strong ? theme.color.ink : theme.color.faint;
     pen.write(words, [x, y], `${strong ? 700 : 500} ${layout.roomy ? 14 : 12}px ${theme.sans}`, color);
-    if (this.picture.programs) {
-      const lines = (node.more ?? []).slice(0, words ? 1 : 2);
-      const font = (pen.context.font = `500 ${layout.roomy ? 13 : 11}px ${theme.sans}`);
-      lines.forEach((line, place) => {
-        // On a phone, the outer servers stand close to the edges.
-        const half = pen.context.measureText(line).width / 2 + 2;
-        pen.write(line, [Math.min(Math.max(x, half), layout.width - half), y + 18 * (place + (words ? 1 : 0))], font, theme.color.faint);
-      });
-      return;
-    }
-    const below = y + (layout.roomy ? 24 : 15);
-    // Four empty boxes would look like an empty log.
-    const lacks = behind(node, this.picture.first, this.places);
-    if (lacks) pen.write(`${lacks} ${layout.roomy ? "entries " : ""}behind`, [x, below], `600 ${layout.roomy ? 13 : 11}px ${theme.sans}`, down ? theme.color.faint : theme.color.bad);
-    else pen.faint(down ? 0.45 : 1, () => this.log(node, [x, below]));
-  }
-
-  /** How many places of a log there is room for. */
-  get places() {
-    return this.layout.roomy ? 4 : 5;
-  }
-
-  /** The last entries. All nodes show the same places, so that a gap can be seen. @type {(node: Node, at: Point) => void} */
-  log(node, [x, y]) {
-    const { pen, theme, layout, picture } = this;
-    const [count, [w, h]] = [this.places, layout.roomy ? [layout.entry, 23] : [13, 13]];
-    const first = picture.first + 5 - count;
-    const [, [grew, had], [rose, safe]] = node.changed;
-    const [grown, risen] = this.stands ? [99, 99] : [this.now - this.map.film(grew), this.now - this.map.film(rose)];
-    // The places that a snapshot holds are one block.
-    const folded = clamp(0, Math.min(node.commit, node.last, (node.log[0]?.index ?? Infinity) - 1) + 1 - first, count);
-    const middle = x + ((folded - count) * (w + 3)) / 2;
-    if (folded) pen.box([middle, y], [folded * (w + 3) - 3, h], h * 0.22, theme.soft[0], theme.color.edge, 1);
-    if (folded > 1 && layout.roomy) pen.write("snapshot", [middle, y + 1], `500 12px ${theme.sans}`, theme.color.faint);
-    for (let index = first + folded; index < first + count; index++) {
-      const entry = node.log.find((entry) => entry.index === index);
-      /** @type {Point} */
-      const at = [x + (index - first - (count - 1) / 2) * (w + 3), y];
-      if (!entry) {
-        pen.faint(0.6, () => pen.box(at, [w - 1, h - 1], h * 0.24, null, theme.color.line, 1.5));
-        continue;
-      }
-      const pops = !entry.copies && index > safe && risen >= 0 && risen < 0.5;
-      const size = (index > had && grown >= 0 ? spring(grown / 0.6) : 1) * (pops ? 1 + 0.13 * Math.sin((Math.PI * risen) / 0.5) : 1);
-      pen.context.save();
-      pen.context.translate(...at);
-      pen.context.scale(size, size);
-      const { followed } = this;
-      pen.entry(theme, [0, 0], [w, h], entry, !entry.copies ? "committed" : index <= node.durable ? "stored" : "memory");
-      if (index === followed.index && entry.term === followed.term) pen.box([0, h / 2 + 4], [w - 4, 3], 1.5, theme.color.ink);
-      pen.context.restore();
-    }
+    const font = (pen.context.font = `500 ${layout.roomy ? 13 : 11}px ${theme.sans}`);
+    (node.more ?? []).slice(0, words ? 1 : 2).forEach((line, place) => {
+      // On a phone, the outer servers stand close to the edges.
+      const half = pen.context.measureText(line).width / 2 + 2;
+      pen.write(line, [Math.min(Math.max(x, half), layout.width - half), y + 18 * (place + (words ? 1 : 0))], font, theme.color.faint);
+    });
   }
 
   /** How long a message is on its way, in seconds on the screen. @param {Flight} flight */

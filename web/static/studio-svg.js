@@ -1,20 +1,9 @@
 // Saves a canvas or a part of the page as an SVG file, with the colours and fonts that it has on the screen.
 
-const SVG = "http://www.w3.org/2000/svg";
+import { shape } from "./figure-pen.js";
+
 /** The styles that shapes take along into the file. */
 const STYLES = ["fill", "fill-opacity", "stroke", "stroke-width", "stroke-dasharray", "opacity", "visibility", "font-family", "font-size", "font-weight", "text-anchor"];
-
-/**
- * @param {string} tag
- * @param {Record<string, string | number>} attributes
- * @param {(Node | string)[]} children
- */
-export function shape(tag, attributes, ...children) {
-  const made = document.createElementNS(SVG, tag);
-  for (const [name, value] of Object.entries(attributes)) made.setAttribute(name, `${value}`);
-  made.append(...children);
-  return made;
-}
 
 /** The part of a canvas context that the stage uses. It makes shapes instead of pixels. */
 class Tracer {
@@ -144,7 +133,7 @@ function words(text, { color, fontFamily, fontSize, fontWeight }) {
 function drawn(element) {
   if (element instanceof HTMLCanvasElement) return traced(element);
   if (element instanceof SVGSVGElement) return copied(element);
-  if (!element.checkVisibility({ visibilityProperty: true }) || element.matches(".pager, .switch")) return [];
+  if (!element.checkVisibility({ visibilityProperty: true }) || element.matches(".pager, .switch, .hint")) return [];
   const style = getComputedStyle(element);
   const { x, y, width, height } = element.getBoundingClientRect();
   // Such a box has a text only for screen readers.

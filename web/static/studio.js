@@ -6,6 +6,25 @@ const SIZE = { width: 1280, height: 720 };
 /** The longest film. */
 const SECONDS = 120;
 
+/** Paints the shapes of the rows, in the pixels of their picture. @type {(context: CanvasRenderingContext2D, rows: Element) => void} */
+function paintRows(context, rows) {
+  for (const part of rows.querySelectorAll("rect, path, text")) {
+    const [style, { a, b, c, d, e, f }] = [getComputedStyle(part), part.getCTM()];
+    const [x, y, width, height, corner] = ["x", "y", "width", "height", "rx"].map((name) => Number(part.getAttribute(name)));
+    const path = new Path2D(part.getAttribute("d") ?? "");
+    if (width) path.roundRect(x, y, width, height, corner);
+    context.save();
+    context.transform(a, b, c, d, e, f);
+    context.setLineDash(style.strokeDasharray.split(",").map(Number.parseFloat));
+    Object.assign(context, { fillStyle: style.fill, strokeStyle: style.stroke, lineWidth: Number.parseFloat(style.strokeWidth) });
+    Object.assign(context, { font: `${style.fontWeight} ${style.fontSize} ${style.fontFamily}`, textAlign: style.textAnchor.replace("middle", "center") });
+    if (style.fill !== "none") context.fill(path);
+    if (style.stroke !== "none") context.stroke(path);
+    context.fillText(part.textContent, x, y);
+    context.restore();
+  }
+}
+
 /** @param {CanvasRenderingContext2D} context */
 function draw(context) {
   const stage = document.querySelector("#cluster canvas");
@@ -15,11 +34,17 @@ function draw(context) {
   context.fillStyle = color.paper;
   context.fillRect(0, 0, width, height);
   const room = { width: width - 40, height: height - 130 };
-  const scale = Math.min(room.width / stage.width, room.height / stage.height);
-  const [w, h] = [stage.width * scale, stage.height * scale];
-  context.drawImage(stage, (width - w) / 2, 16 + (room.height - h) / 2, w, h);
+  const rows = document.querySelector(".own .rows");
+  const [w, h] = [stage.clientWidth, stage.clientHeight + rows.clientHeight];
+  const scale = Math.min(room.width / w, room.height / h);
+  context.save();
+  context.transform(scale, 0, 0, scale, (width - w * scale) / 2, 16 + (room.height - h * scale) / 2);
+  context.drawImage(stage, 0, 0, w, stage.clientHeight);
+  context.translate((w - rows.clientWidth) / 2, stage.clientHeight);
+  if (!rows.hidden) paintRows(context, rows);
+  context.restore();
 
-  const words = ["#sentence", "#caption i"].map((what) => document.querySelector(what)?.textContent ?? "");
+  const words = (document.querySelector("#caption .silent") ? ["#commits b", "#commits span"] : ["#sentence", "#caption i"]).map((what) => document.querySelector(what)?.textContent ?? "");
   const fonts = [`700 28px ${sans}`, `500 28px ${sans}`];
   const widths = words.map((text, place) => {
     context.font = fonts[place];

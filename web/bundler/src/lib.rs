@@ -30,7 +30,7 @@ pub const BUDGET: u64 = 822_500;
 /// What is loaded later, or only one of it: paths that begin so do not count for the budget.
 const LATER: [&str; 22] = [
     "exercises",
-    "figure",
+    "figure-failure",
     "inspector",
     "findings",
     "install",

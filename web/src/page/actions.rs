@@ -72,7 +72,7 @@ fn joining(page: Page, nodes: u32) -> Option<impl IntoView> {
     let all = session::with(|session| session.header().plan.scenario.nodes).unwrap_or(0);
     let next = Some(nodes + 1).filter(|next| *next <= all)?;
     let members = Question::Members { voters: vec![next], learners: Vec::new(), gone: Vec::new() };
-    Some(group("Computers", button(page, format!("Add S{next}"), Act::Request(1, Ask::new("", members), None))))
+    Some(group("Servers", button(page, format!("Add S{next}"), Act::Request(1, Ask::new("", members), None))))
 }
 
 /// What can be done to the cluster.

@@ -88,6 +88,13 @@ extern "C" {
     pub(crate) fn title(text: &str);
 }
 
+#[wasm_bindgen(raw_module = "./local.js")]
+extern "C" {
+    /// Returns a warning if a link to this page works only on this machine.
+    #[wasm_bindgen(js_name = localLinkNote)]
+    pub(crate) fn local_link_note() -> Option<String>;
+}
+
 #[wasm_bindgen(raw_module = "./opening.js")]
 extern "C" {
     /// Whether somebody has asked to crash the leader before the engine was there.

@@ -8,6 +8,7 @@ use super::state::{Goal, Page, branches, page, session};
 use super::time::branch_lanes::{Branches, Changes, Former, Undo};
 use super::time::transport::{Detail, SPEEDS};
 use super::{Logo, browser};
+use crate::page::list::keyed;
 use leptos::prelude::*;
 use raftbox_explain::view::film::Speed;
 use raftbox_explain::view::film::script::upper;
@@ -59,6 +60,7 @@ pub(crate) fn Head(drawer: RwSignal<bool>) -> impl IntoView {
     let share = move |_| {
         address::share(page, move |copied| {
             shared.set(if copied { "Link copied" } else { "Copy the address" });
+            page.notice.set(browser::local_link_note());
             set_timeout(move || shared.set("Share"), std::time::Duration::from_secs(3));
         });
     };
@@ -83,11 +85,12 @@ pub(crate) fn Head(drawer: RwSignal<bool>) -> impl IntoView {
             <span class="run" id="title"><b>{name}</b><span class="wide" title=subtitle>{subtitle}</span></span>
             <span class="right">
                 <Undo />
+                <a class="quiet wide course-link" href="lesson.html">"Lecture"</a>
                 <a class="quiet wide course-link" href="lessons.html">"Lessons"</a>
                 <button type="button" class="quiet wide" id="theme" aria-label="Light or dark" on:click=|_| browser::theme()>
                     <svg width="18" height="18" viewBox="0 0 18 18" aria-hidden="true"><circle cx="9" cy="9" r="7" fill="none" stroke="currentColor" stroke-width="2" /><path d="M9 2a7 7 0 0 1 0 14Z" fill="currentColor" /></svg>
                 </button>
-                <button type="button" class="quiet drawer" id="drawer" on:click=move |_| drawer.set(true)>{move || if page.has_programs.get() { "Details" } else { "Log" }}</button>
+                <button type="button" class="quiet drawer" id="drawer" on:click=move |_| drawer.update(|open| *open = !*open)>"Details"</button>
                 <button type="button" class="quiet" id="menu" aria-label="Menu" aria-expanded=move || open.get().to_string() aria-controls="sheet" on:click=move |_| open.update(|open| *open = !*open)>
                     <svg width="18" height="18" viewBox="0 0 18 18" aria-hidden="true"><path d="M2 4.5h14M2 9h14M2 13.5h14" stroke="currentColor" stroke-width="2" stroke-linecap="round" /></svg>
                 </button>
@@ -168,7 +171,7 @@ fn Choice(shown: Shown, listed: RwSignal<Vec<Listed>>) -> impl IntoView {
             <label>"Scenario "
                 <select id="scenario" on:change=move |event| { choose(event_target_value(&event)); browser::leave(); }>
                     {move || unlisted.get().map(|name| view! { <option selected=true>{name}</option> })}
-                    <For each=move || listed.get() key=|listed| listed.name.clone() children=option />
+                    {keyed(move || listed.get(), |listed| listed.name.clone(), option)}
                 </select>
             </label>
             {move || item.get().map(|(listed, _)| listed).filter(|listed| !listed.variants.is_empty()).map(|listed| variants(shown, choose, listed))}
@@ -314,7 +317,7 @@ fn Keeping() -> impl IntoView {
                 <button type="button" class="act" id="built-in" title=format!("The nodes run guest {hash}") on:click=move |_| branches::run_by(page, None)>"Use the built-in guest"</button>
             })}
             <button type="button" class="act" id="draw" on:click=move |_| browser::picture(&file_name(""))>"Save picture"</button>
-            <button type="button" class="act" id="draw-svg" on:click=move |_| browser::drawing("#cluster canvas", &file_name(""))>"Save cluster as SVG"</button>
+            <button type="button" class="act" id="draw-svg" on:click=move |_| browser::drawing(".own", &file_name(""))>"Save cluster as SVG"</button>
             <button type="button" class="act" id="draw-panel" on:click=move |_| browser::drawing("#panel", &file_name("-panel"))>"Save panel as SVG"</button>
             <button type="button" class="act" id="perfetto" title="A trace that ui.perfetto.dev opens" on:click=move |_| browser::perfetto(&file_name(".json"))>"Save for Perfetto"</button>
             <button type="button" class="act" id="film" title="Plays from here, and films until you pause" on:click=film>"Film from here"</button>
@@ -347,20 +350,18 @@ fn Pace() -> impl IntoView {
 }
 
 /// What is drawn on the stage, and what it means.
-const LEGEND: [(&str, &str); 14] = [
+const LEGEND: [(&str, &str); 12] = [
     ("crown", "the leader; a dashed one fills with votes"),
-    ("ring", "the time that a node still waits for a leader"),
-    ("blocks", "the end of the log: filled when committed, half full while copies are made"),
+    ("ring", "the time that a server still waits for a leader"),
+    ("rows", "the logs. A grey block stands for committed entries that don't matter here"),
     ("vote?", "asks for a vote; outlined: asks whether it would get one"),
     ("yes, no", "the answer"),
     ("x=9", "a new entry on its way; x?: a read; a2+16, c0+1: an append, an increment"),
-    ("session", "a client opens a session, so that its retries count only once"),
-    ("full colour", "the write that the sentence is about: half full where it is saved, filled when committed"),
     ("✓", "the follower has saved it"),
     ("small dot", "a heartbeat, or its answer"),
     ("stacked squares", "a part of a snapshot"),
     ("brackets", "a message that is held"),
-    ("dotted rim", "a learner, or a node that is no member"),
+    ("dotted rim", "a learner, or a server that is no member"),
     ("red dots", "a link that is cut; the arrow shows the closed way"),
 ];
 

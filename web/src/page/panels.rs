@@ -2,7 +2,6 @@
 //!
 //! | file | concept |
 //! |---|---|
-//! | [`logs`] | the logs of all nodes, side by side |
 //! | [`story`] | what has happened, and what will |
 //! | [`diagram`], [`events`] | messages: who sent what when, and every event |
 //! | [`clients`] | what clients asked, and how it ended |
@@ -13,7 +12,6 @@ mod checks;
 mod clients;
 mod diagram;
 pub(crate) mod events;
-mod logs;
 mod node;
 mod story;
 
@@ -25,7 +23,7 @@ use raftbox_scenario::Scenario;
 /// The panels.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Panel {
-    Log,
+    Output,
     Story,
     Messages,
     Clients,
@@ -35,7 +33,7 @@ pub(crate) enum Panel {
 
 impl Panel {
     const ALL: [(Self, &'static str); 6] = [
-        (Self::Log, "Log"),
+        (Self::Output, "Output"),
         (Self::Story, "Story"),
         (Self::Messages, "Messages"),
         (Self::Clients, "Clients"),
@@ -94,41 +92,31 @@ fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
 #[component]
 pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
     let page = page();
-    let panel = RwSignal::new(Panel::Log);
+    let panel = RwSignal::new(Panel::Story);
     let failed = failed();
-    // Programs have no log, and may print nothing.
-    Effect::new(move |_| {
-        if page.has_programs.get() {
-            panel.set(Panel::Story);
-        }
-    });
+    // Only programs print, and a watched Raft has no clients.
+    let has = move |tab| match tab {
+        Panel::Output => page.has_programs.get(),
+        Panel::Clients => page.run.get() > 0 && !session::with(|session| session.is_watched()).unwrap_or_default(),
+        _ => true,
+    };
     // A run of the user's own code that opens at its failure has the account beside its ring.
     Effect::new(move |_| {
         page.run.track();
         let is_own = page.has_programs.get() || session::brought().is_some();
         if is_own && failed.get_untracked().is_some_and(|event| event + 1 == page.cursor.get_untracked()) {
             panel.set(Panel::Checks);
+        } else if !has(panel.get_untracked()) {
+            panel.set(Panel::Story);
         }
     });
-    // A watched Raft has logs and no clients, so its output takes the other tab.
-    let output = move || {
-        let is_watched = page.run.get() > 0 && session::with(|session| session.is_watched()).unwrap_or_default();
-        page.has_programs.get().then_some(if is_watched { Panel::Clients } else { Panel::Log })
-    };
     let title = move |tab, name| match tab {
-        _ if output() == Some(tab) => "Output",
         Panel::Checks if failed.get().is_some() => "Cause",
         _ => name,
     };
     let wide = move || match panel.get() {
-        // Beside many logs, an entry has little room.
-        Panel::Log => {
-            page.has_programs.get()
-                || page.run.get() > 0
-                    && session::with(|session| session.header().plan.scenario.nodes > 7).unwrap_or_default()
-        }
         Panel::Checks => failed.get().is_some(),
-        panel => matches!(panel, Panel::Messages | Panel::Clients | Panel::Node),
+        panel => panel != Panel::Story,
     };
     // Whoever selects a message in the diagram wants to know more about it.
     let about = move || matches!(page.selected.get(), Some(Selected::Message(_) | Selected::Link(..)));
@@ -136,14 +124,13 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
         <aside class="side" aria-label="Details" class:open=open class:broad=wide>
             <div class="tabs"><div role="tablist" aria-label="Panels">
                 {Panel::ALL.map(|(tab, name)| view! {
-                    <button type="button" role="tab" id=format!("tab-{name}") aria-controls="panel"
+                    <button type="button" role="tab" id=format!("tab-{name}") aria-controls="panel" hidden=move || !has(tab)
                         aria-selected=move || (panel.get() == tab).to_string() on:click=move |_| { panel.set(tab); open.set(true); }>{move || title(tab, name)}</button>
                 }).collect_view()}
             </div><button type="button" class="quiet drawer" aria-label="Close" on:click=move |_| open.set(false)>"✕"</button></div>
             <div class="panel" id="panel" role="tabpanel" tabindex="0">
                 {move || match panel.get() {
-                    shown if output() == Some(shown) => inspected("output", Memo::new(|_| Some(0))),
-                    Panel::Log => view! { <logs::Logs /> }.into_any(),
+                    Panel::Output => inspected("output", Memo::new(|_| Some(0))),
                     Panel::Story => view! { <story::Story /> }.into_any(),
                     Panel::Messages => view! { <Messages /> }.into_any(),
                     Panel::Clients => view! { <clients::Lanes /> }.into_any(),

@@ -6,6 +6,7 @@
 //! | file | concept |
 //! |---|---|
 //! | `drawn` | the canvas |
+//! | `rows` | the logs below it |
 //! | [`node_menu`] | buttons over the nodes, and what opens there |
 //! | [`in_flight`] | messages that are chosen and moved by keys |
 //! | [`compare`] | another run beside the one that is shown |
@@ -19,10 +20,11 @@ pub(crate) mod compare;
 mod drawn;
 pub(crate) mod in_flight;
 mod node_menu;
+mod rows;
 pub(crate) mod svg;
 pub(crate) mod worlds;
 
-use super::state::{Page, Selected, branches, page};
+use super::state::{Page, Selected, branches, page, session};
 use drawn::Canvas;
 use leptos::prelude::*;
 pub(crate) use node_menu::toggle as toggle_menu;
@@ -126,7 +128,7 @@ pub(crate) fn Stage() -> impl IntoView {
         <div class="scene" id="scene">
             <Canvas picture=page.picture id="cluster" spots=Some(spots) subject=subject />
             {move || hint().then(|| view! {
-                <p class="hint">"Click a node, grab a message,"<br />"or draw a line to split the network."</p>
+                <p class="hint">"Click a server, grab a message,"<br />"or draw a line to split the network."</p>
             })}
             <NodeButtons spots=spots />
             {move || spots.read().split.map(|(x, y)| view! {
@@ -136,5 +138,6 @@ pub(crate) fn Stage() -> impl IntoView {
             })}
             <NodeMenu spots=spots />
         </div>
+        {rows::rows(page.picture, subject, |events| session::with(|session| rows::json(session, events)))}
     }
 }

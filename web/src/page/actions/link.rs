@@ -1,6 +1,7 @@
 //! All that can be done to the link between two nodes, and what it carries.
 
 use super::{button, group, later, names, number};
+use crate::page::list::keyed;
 use crate::page::state::{Page, Selected, branches};
 use leptos::prelude::*;
 use raftbox_event::{Endpoint, NodeId};
@@ -46,7 +47,7 @@ fn carried(page: Page, from: NodeId, to: NodeId) -> impl IntoView {
         {move || cut.get().then(|| view! { <p class="bad-words">"Cut: no messages arrive."</p> })}
         {move || flights.read().is_empty().then(|| view! { <p class="faint">"No message is on its way."</p> })}
         <ol class="carried">
-            <For each=move || flights.get() key=|flight| (flight.name, flight.ends, flight.again, flight.overtaken) children=row />
+            {keyed(move || flights.get(), |flight| (flight.name, flight.ends, flight.again, flight.overtaken), row)}
         </ol>
     }
 }

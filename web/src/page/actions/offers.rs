@@ -1,12 +1,14 @@
-//! The three buttons below the cluster: what makes sense now. The large one is the most telling.
+//! The three buttons below the cluster: what makes sense now. The large one is the suggestion. A button says if it would stop all writes.
 
 use crate::page::inspector::failed;
 use crate::page::stage::split;
-use crate::page::state::{Page, branches, is_untouched, page};
+use crate::page::state::{Page, branches, is_untouched, page, session};
 use leptos::prelude::*;
 use raftbox_abi::note::Role;
 use raftbox_event::NodeId;
+use raftbox_explain::view::outlook::has_majority_without;
 use raftbox_explain::view::picture::{Node, Picture};
+use raftbox_observe::members::NodeSet;
 use raftbox_observe::nodes::State;
 use raftbox_scenario::step::{Act, Ask, Question, Target};
 
@@ -16,11 +18,15 @@ struct Offer {
     words: String,
     act: Option<Act>,
     parts: Vec<NodeId>,
+    is_suggested: bool,
 }
+
+/// The words of the lecture. People write them in turn.
+const WORDS: [&str; 3] = ["plum", "pear", "fig"];
 
 impl Offer {
     fn new(words: impl Into<String>, act: Option<Act>) -> Self {
-        Self { words: words.into(), act, parts: Vec::new() }
+        Self { words: words.into(), act, parts: Vec::new(), is_suggested: false }
     }
 }
 
@@ -29,11 +35,43 @@ fn leader(picture: &Picture) -> Option<NodeId> {
     picture.nodes.iter().filter(|node| node.leads()).max_by_key(|node| node.term).map(|node| node.id)
 }
 
-/// The next value that somebody writes by hand.
-pub(crate) fn write(page: Page) -> Act {
+/// The number of steps of one kind that people have added to the run.
+fn steps(page: Page, is: fn(&Act) -> bool) -> usize {
     page.run.track();
-    let written = branches::changes().len();
-    Act::Request(1, Ask::new("w", Question::Put(((written + 1) % 10).to_string())), None)
+    session::with(|session| session.header().plan.interventions.iter().filter(|step| is(&step.act)).count())
+        .unwrap_or(0)
+}
+
+/// The next word that somebody writes by hand.
+fn word(page: Page) -> &'static str {
+    WORDS[steps(page, |act| matches!(act, Act::Request(..))) % WORDS.len()]
+}
+
+/// Writes that word. It is also the key, because the film follows the first write to each key.
+pub(crate) fn write(page: Page) -> Act {
+    Act::Request(1, Ask::new(word(page), Question::Put(word(page).into())), None)
+}
+
+/// Whether the cluster has a connected majority without some nodes.
+fn survives(picture: &Picture, gone: &[NodeId]) -> bool {
+    let gone = NodeSet::from_iter(gone.iter().copied());
+    session::with(|session| has_majority_without(session.view(picture.events), gone)).unwrap_or(true)
+}
+
+/// Returns the words of a button that takes some nodes away, with a warning if that ends the last majority.
+fn announced(words: &str, picture: &Picture, gone: &[NodeId]) -> String {
+    let stops = !picture.programs && survives(picture, &[]) && !survives(picture, gone);
+    if stops { format!("{words} (stops writes)") } else { words.into() }
+}
+
+/// Cuts a node off, together with a neighbour if the others are still a majority then.
+fn split_off(page: Page, picture: &Picture, victim: NodeId) -> Offer {
+    let nodes = (picture.nodes.len() as NodeId).max(1);
+    let neighbours = [(victim + nodes - 2) % nodes + 1, victim % nodes + 1];
+    let mut parts = vec![victim];
+    parts.extend(neighbours.into_iter().find(|other| survives(picture, &[victim, *other])));
+    let offer = Offer::new(announced("Split the network", picture, &parts), (nodes > 1).then(|| split(page, &parts)));
+    Offer { parts, ..offer }
 }
 
 /// Does what one of the buttons does.
@@ -55,15 +93,20 @@ fn offers(page: Page) -> [Offer; 3] {
     let restart = match down[..] {
         [only] => Offer::new(format!("Restart S{only}"), Some(Act::Restart(Target::Node(only), None))),
         // One after the other: each is a step of its own.
-        [.., last] => {
-            Offer::new(format!("Restart S{last}, one of {}", down.len()), Some(Act::Restart(Target::Node(last), None)))
-        }
+        [first, ..] => Offer::new(
+            format!("Restart S{first}, one of {}", down.len()),
+            Some(Act::Restart(Target::Node(first), None)),
+        ),
         [] => Offer::new("Restart", None),
     };
-    let crash = |words: &str, node| Offer::new(words, Some(Act::Crash(Target::Node(node), None)));
+    let crash =
+        |words: &str, node| Offer::new(announced(words, &picture, &[node]), Some(Act::Crash(Target::Node(node), None)));
     let stuck = picture.nodes.len() - down.len() <= picture.nodes.len() / 2 && !down.is_empty();
     let first = match (stuck, leader, candidate) {
         (true, ..) => restart.clone(),
+        (_, Some(leader), _) if picture.nodes.iter().filter(|node| node.leads()).count() > 1 => {
+            crash(&format!("Crash S{leader}"), leader)
+        }
         (_, Some(leader), _) => crash("Crash the leader", leader),
         (_, None, Some(candidate)) => crash("Crash the candidate", candidate),
         _ if picture.programs => {
@@ -73,12 +116,7 @@ fn offers(page: Page) -> [Offer; 3] {
         _ => Offer::new("No leader yet", None),
     };
     let second = if picture.cuts.is_empty() {
-        let nodes = picture.nodes.len() as NodeId;
-        let victim = leader.or(candidate).unwrap_or(1);
-        let off: Vec<NodeId> =
-            if nodes > 3 { vec![victim, (victim + nodes - 2) % nodes.max(1) + 1] } else { vec![victim] };
-        let act = (nodes > 1).then(|| split(page, &off));
-        Offer { words: "Split the network".into(), act, parts: off }
+        split_off(page, &picture, leader.or(candidate).unwrap_or(1))
     } else {
         Offer::new("Heal the network", Some(Act::Heal(Vec::new(), Vec::new())))
     };
@@ -88,9 +126,17 @@ fn offers(page: Page) -> [Offer; 3] {
         None if picture.programs => {
             Offer::new("Pause S2", (picture.nodes.len() > 1).then_some(Act::Pause(Target::Node(2))))
         }
-        None => Offer::new("Write a value", Some(write(page))),
+        None => Offer::new(format!("Write “{}”", word(page)), Some(write(page))),
     };
-    [first, second, third]
+    let mut all = [first, second, third];
+    // The order is that of the ideas in the caption: a repair, then a fault that is new.
+    let place_of = |is: fn(&Act) -> bool| all.iter().position(|offer| offer.act.as_ref().is_some_and(is));
+    let repair = place_of(|act| matches!(act, Act::Restart(..) | Act::Resume(_)))
+        .or(place_of(|act| matches!(act, Act::Heal(..))));
+    let is_split_new = steps(page, |act| matches!(act, Act::Crash(..))) > 0
+        && steps(page, |act| matches!(act, Act::Partition(_) | Act::Isolate(..))) == 0;
+    all[if picture.programs { 0 } else { repair.unwrap_or(is_split_new.into()) }].is_suggested = true;
+    all
 }
 
 #[component]
@@ -112,8 +158,8 @@ pub(crate) fn Offers() -> impl IntoView {
         };
         let class = move || match offer.read().act {
             // In a failing run of programs, the failure is the subject.
-            _ if place > 0 || page.has_programs.get() && failed.get().is_some() => "act",
-            Some(Act::Restart(..)) => "act primary go",
+            _ if !offer.read().is_suggested || page.has_programs.get() && failed.get().is_some() => "act",
+            Some(Act::Restart(..) | Act::Heal(..) | Act::Resume(_)) => "act primary go",
             _ if untouched.get() => "act primary inviting",
             _ => "act primary",
         };

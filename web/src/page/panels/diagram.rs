@@ -9,6 +9,7 @@ mod message;
 mod shapes;
 
 use super::clients::without_server;
+use crate::page::list::keyed;
 use crate::page::stage::svg::{Px, moved_to, px};
 use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, SPANS, Selected, USUAL_ZOOM, page};
@@ -362,12 +363,12 @@ fn Frame(drawn: Memo<Arc<Drawn>>, current: Memo<Option<Current>>) -> impl IntoVi
                     {times}
                     {move || { let drawn = drawn.get(); drawn.bands.iter().map(|one| band(one, &drawn)).collect_view() }}
                     {move || current.get().map(|current| bars(&current, &drawn.get()))}
-                    <For each=letters key=|(basis, letter)| (*basis, letter.key()) let:one>
-                        {letter_view(page, one.1, &drawn.get_untracked(), current)}
-                    </For>
-                    <For each=marks key=|(basis, marked)| (*basis, marked.mark.moment.event, marked.worded) let:one>
-                        {mark(page, one.1, &drawn.get_untracked())}
-                    </For>
+                    {keyed(letters, |(basis, letter)| (*basis, letter.key()), move |one| {
+                        letter_view(page, one.1, &drawn.get_untracked(), current)
+                    })}
+                    {keyed(marks, |(basis, marked)| (*basis, marked.mark.moment.event, marked.worded), move |one| {
+                        mark(page, one.1, &drawn.get_untracked())
+                    })}
                     {move || { let drawn = drawn.get(); drawn.bands.iter().map(|one| band_name(one, &drawn)).collect_view() }}
                     <rect class="later" x=px(LEFT) y=now width=move || px(drawn.read().width()) height=px(HEIGHT) />
                     <line class="now" x1="0" x2=move || px(drawn.read().width()) y1=now y2=now />

@@ -1,6 +1,7 @@
 //! Every event, a sentence each: those around the one that is shown. And the same for who listens: when a person steps,
 //! the sentence of the event is told aloud.
 
+use crate::page::list::keyed;
 use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, page};
 use leptos::prelude::*;
@@ -95,9 +96,9 @@ pub(crate) fn Events() -> impl IntoView {
             </label>
         </div>
         <ol class="story events" id="events">
-            <For each=move || rows.get() key=|(run, entry)| (*run, entry.event, entry.text.clone()) let:row>
-                {item(page, row.1)}
-            </For>
+            {keyed(move || rows.get(), |(run, entry)| (*run, entry.event, entry.text.clone()), move |row| {
+                item(page, row.1)
+            })}
         </ol>
         {move || rows.read().is_empty().then(|| view! { <p class="faint">"No such event is near."</p> })}
     }

@@ -1,6 +1,7 @@
 //! One node, field by field, with what the last event changed; and what the guest tells of itself.
 
 use crate::page::inspector::inspected;
+use crate::page::list::keyed;
 use crate::page::state::{Selected, page, session};
 use leptos::prelude::*;
 use raftbox_event::NodeId;
@@ -30,6 +31,11 @@ fn fields(id: NodeId, events: u64) -> Vec<Field> {
             .map(|(field, value)| (was(&field), field, value))
             .map(|(was, field, value)| (field, value, was))
             .collect();
+        let (view, recording) = session.seen(events);
+        for known in recording.tables().replications.at(view).iter().filter(|known| known.leader == id) {
+            let progress = format!("matchIndex {}, nextIndex {}, {}", known.matched, known.next, known.mode);
+            fields.push((format!("follower S{}", known.follower), progress, None));
+        }
         if let (Some(programs), Some(event)) = (&session.recording().tables().programs, events.checked_sub(1)) {
             fields.extend(programs.fields(id, event).into_iter().map(|(field, value)| (field.to_owned(), value, None)));
         }
@@ -98,12 +104,12 @@ pub(crate) fn NodePanel() -> impl IntoView {
         <h2>{move || format!("S{}", id.get())}</h2>
         <p class="faint">"Select a node to see it. Values that the last event changed are marked."</p>
         <table class="fields" id="fields"><tbody>
-            <For each=move || fields.get() key=Clone::clone let:field>
+            {keyed(move || fields.get(), Clone::clone, move |field| view! {
                 <tr class:changed=field.2.is_some()>
                     <th scope="row">{field.0}</th>
                     <td>{field.1}{field.2.clone().map(|was| view! { <span class="was">" (was "{was}")"</span> })}</td>
                 </tr>
-            </For>
+            })}
         </tbody></table>
         {inspected("machine-files", Memo::new(move |_| page.has_programs.get().then(|| id.get().into())))}
         {move || (!page.has_programs.get()).then(|| view! {

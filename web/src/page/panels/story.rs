@@ -1,5 +1,6 @@
 //! The run as a story: what matters of it, a sentence each; a press goes there.
 
+use crate::page::list::keyed;
 use crate::page::state::{Page, page};
 use leptos::prelude::*;
 use raftbox_event::Micros;
@@ -67,7 +68,7 @@ pub(super) fn Story() -> impl IntoView {
     };
     view! {
         <ol class="story" id="story" node_ref=list>
-            <For each=rows key=|line| line.clone() children=item />
+            {keyed(rows, Clone::clone, item)}
         </ol>
     }
 }

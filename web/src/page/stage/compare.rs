@@ -1,6 +1,7 @@
 //! Another run beside the one that is shown: both at the same time, and how they differ.
 
 use super::drawn::Canvas;
+use super::rows;
 use super::worlds::{self, Fates};
 use crate::page::state::beside::{self, Other, Parting, along, parting};
 use crate::page::state::branches::{self, Listed};
@@ -81,6 +82,7 @@ fn OtherRun() -> impl IntoView {
         <section class="beside" aria-label="The other run">
             <h2 class="course">{called}" "<button type="button" class="quiet" id="close-beside" on:click=move |_| beside::close(page)>"Close"</button></h2>
             <div class="scene"><Canvas picture=picture id="cluster-beside" spots=None subject=subject /></div>
+            {rows::rows(picture, subject, |events| session::with_beside(|session| rows::json(session, events)))}
         </section>
         {move || match guess.get() {
             Some(breaks) => view! { <section class="fates" aria-label="What became of the promise"><Fates breaks=breaks evidence=evidence others=events /></section> }.into_any(),

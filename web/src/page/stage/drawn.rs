@@ -24,7 +24,7 @@ extern "C" {
     #[wasm_bindgen(method)]
     fn mark(this: &Stage, node: u32, parted: &[u32], message: &str);
     #[wasm_bindgen(method)]
-    fn follow(this: &Stage, label: &str, index: f64, term: f64);
+    fn follow(this: &Stage, label: &str);
     #[wasm_bindgen(method)]
     fn place(this: &Stage, node: u32) -> Vec<f64>;
     #[wasm_bindgen(method)]
@@ -92,7 +92,7 @@ pub(super) fn Canvas(
         with(&|stage| stage.mark(page.menu.get().unwrap_or(node), &parted, &message));
         with(&|stage| stage.pause(!page.playing.get()));
         let write = subject.get().unwrap_or_default();
-        with(&|stage| stage.follow(&write.label, write.index as f64, write.term as f64));
+        with(&|stage| stage.follow(&write.label));
         let (picture, pace, seconds) = (picture.get(), pace.get(), page.place.get() as f64 / 1e6);
         if before.as_ref().is_none_or(|(_, before)| *before != pace) {
             let (run, film): (Vec<f64>, Vec<f64>) =

@@ -46,7 +46,7 @@ pub(crate) fn Question() -> impl IntoView {
         asks.get().then(|| {
             view! {
                 <div class="decide" id="decide">
-                    <p>"These nodes lack a rule of Raft. "{missing}"Would the same run go wrong with the rule?"</p>
+                    <p>"These servers lack a rule of Raft. "{missing}"Would the same run go wrong with the rule?"</p>
                     {option("Yes, it would", true)}
                     {option("No, it wouldn't", false)}
                 </div>

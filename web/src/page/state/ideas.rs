@@ -4,6 +4,7 @@ use super::FIRST;
 use super::session::{self, Session};
 use raftbox_explain::view::film::script::{Told, Weight};
 use raftbox_explain::view::{EventRef, Recording};
+use raftbox_observe::nodes::State;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, When};
 
@@ -20,8 +21,8 @@ pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<Told> {
     let split = Told::new(
         Weight::Calm,
         "Now split the network:",
-        "draw a line between the nodes.",
-        "Only a side with more than half of the nodes can save writes. It elects a leader if it has none. The other side can't save anything, even if the old leader is there.",
+        "draw a line between the servers.",
+        "Only a side with more than half of the servers can save writes. It elects a leader if it has none. The other side can't save anything, even if the old leader is there.",
     );
     let message = Told::new(
         Weight::Calm,
@@ -30,7 +31,12 @@ pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<Told> {
         "Networks delay and lose messages all the time. Raft has to work in spite of it, and here you can be the network.",
     );
     let mut ideas = Vec::new();
-    if !tried(|act| matches!(act, Act::Partition(_) | Act::Isolate(..))) {
+    // While a server is missing, most lines leave no majority on either side.
+    if let Some((id, node)) = recording.last().shown().find(|(_, node)| node.noted.state != State::Up) {
+        let text = format!("Now {} S{id},", if node.noted.state.is_up() { "wake" } else { "restart" });
+        let because = "The leader sends it all entries that it has missed.";
+        ideas.push(Told { moment, ..Told::new(Weight::Calm, text, "and watch its row catch up.", because) });
+    } else if !tried(|act| matches!(act, Act::Partition(_) | Act::Isolate(..))) {
         ideas.push(Told { moment, ..split });
     }
     if !tried(|act| matches!(act, Act::Drop(_) | Act::Delay(..) | Act::Deliver(_))) {

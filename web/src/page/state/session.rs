@@ -15,6 +15,7 @@ use raftbox_event::trace::{Digest, Keep, Trace};
 use raftbox_event::{Endpoint, Micros, NodeId, datagram};
 use raftbox_explain::event_lines::log_line;
 use raftbox_explain::judged_run::JudgedRun;
+use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, View};
 use raftbox_guest_bytes::BYTES;
@@ -517,6 +518,13 @@ impl Session {
     pub(crate) fn picture(&mut self, events: u64, since: Micros) -> Picture {
         let (view, recording) = self.seen(events);
         Picture::new(recording, view, since)
+    }
+
+    /// Whether new writes can commit after a number of events. The faults of a recorded run are not all known.
+    pub(crate) fn outlook(&mut self, events: u64) -> Option<Outlook> {
+        self.simulation()?;
+        let (view, recording) = self.seen(events);
+        Outlook::of(recording, view)
     }
 
     /// The state when so many events had happened, and all that is recorded.

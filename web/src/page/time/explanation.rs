@@ -1,9 +1,10 @@
-//! What happens, one sentence at a time, for as long as it takes to read; and why it is so: what was compared, and the rule.
+//! The caption: whether writes can commit, and one sentence about the latest event. On request it shows the compared values and the rule.
 
 use crate::page::state::{page, session};
 use leptos::prelude::*;
 use raftbox_explain::timeline::seconds;
-use raftbox_explain::view::film::script::Told;
+use raftbox_explain::view::film::script::{Told, Weight};
+use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::why::Why;
 
 #[component]
@@ -35,8 +36,19 @@ pub(crate) fn Caption() -> impl IntoView {
             drop(on.focus());
         }
     });
+    let outlook = Memo::new(move |_| {
+        let events = page.picture.read().events;
+        session::with(|session| session.outlook(events)).flatten()
+    });
+    // News about single servers would distract from a cluster that is stuck.
+    let is_silent = move || {
+        outlook.read().as_ref().is_some_and(Outlook::is_stuck)
+            && told.read().as_ref().is_some_and(|told| told.weight < Weight::Now)
+    };
     view! {
-        <div class="caption" id="caption"><p aria-live="polite">
+        <div class="caption" id="caption">
+        <div class="commits" id="commits" role="status">{move || { page.run.track(); outlook.get().as_ref().map(commits) }}</div>
+        <p aria-live="polite" class:silent=is_silent>
             {move || told.get().map(|told| view! { <span id="sentence">{told.text}</span>" "<i>{told.more}</i>" " })}
             {move || told.read().as_ref().is_some_and(|told| !told.because.is_empty()).then(|| view! {
                 <button type="button" class="why" id="why" aria-expanded=move || asked.get().to_string() on:click=ask>"Why?"</button>
@@ -49,6 +61,18 @@ pub(crate) fn Caption() -> impl IntoView {
             </div>
         })}
     }
+}
+
+/// Says whether new writes can commit.
+fn commits(outlook: &Outlook) -> AnyView {
+    let has_bugs = session::with(|session| session.recording().tables().has_bugs).unwrap_or_default();
+    let (verdict, reason) = outlook.words(has_bugs || session::brought().is_some());
+    let class = match outlook {
+        Outlook::Commits => "can",
+        _ if outlook.is_stuck() => "stuck",
+        _ => "waits",
+    };
+    view! { <b class=class>{verdict}</b>" "<span>{reason}</span> }.into_any()
 }
 
 /// Why something is so: in plain words, then the values that were compared, and the rule.
@@ -73,11 +97,6 @@ fn compared(why: Why) -> impl IntoView {
         </dl>
         <p class="rule">{rule}</p>
     }
-}
-
-/// The same for an event or an entry that somebody asks about in a panel.
-pub(crate) fn explained(why: Why) -> impl IntoView {
-    view! { <div class="explained" id="explained">{compared(why)}</div> }
 }
 
 /// The event that is shown, where somebody steps from one to the next.

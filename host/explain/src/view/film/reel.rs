@@ -3,6 +3,7 @@
 use super::Film;
 use super::script::Told;
 use super::subject::Subject;
+use crate::figure::Figure;
 use crate::view::Recording;
 use crate::view::picture::Picture;
 use raftbox_event::Micros;
@@ -31,6 +32,8 @@ pub struct Reel {
     flights: Vec<Value>,
     /// The start of each picture, and the picture with the places of its nodes and messages.
     pictures: Vec<(Micros, Value)>,
+    /// The start of each state of the rows.
+    figures: Vec<(Micros, Figure)>,
     /// The start of each sentence, its text, its second sentence, and the write that it is about.
     captions: Vec<(Micros, String, String, Option<Subject>)>,
 }
@@ -50,16 +53,27 @@ impl Reel {
     #[must_use]
     pub fn new(recording: &Recording, film: &Film, (from, to): (Micros, Micros)) -> Self {
         let (run, times) = film.pace.knots().iter().copied().unzip();
-        let mut reel =
-            Self { from, to, run, film: times, nodes: vec![], flights: vec![], pictures: vec![], captions: vec![] };
+        let mut reel = Self {
+            from,
+            to,
+            run,
+            film: times,
+            nodes: vec![],
+            flights: vec![],
+            pictures: vec![],
+            figures: vec![],
+            captions: vec![],
+        };
         let mut view = recording.start().clone();
         for at in (from..to).step_by(usize::try_from(EVERY).unwrap_or(1)) {
             let Some(event) = recording.event_at(film.pace.run(at)) else { continue };
             recording.seek(&mut view, event);
             let since = film.pace.run(at.saturating_sub(TRAIL));
-            reel.take(at, &Picture::new(recording, &view, since));
+            reel.take(at, Picture::new(recording, &view, since));
+            reel.figures.push((at, Figure::live(recording, &view)));
             reel.say(at, film.said(at, recording, &view, false));
         }
+        reel.figures.dedup_by(|(_, figure), (_, before)| figure == before);
         reel
     }
 
@@ -71,7 +85,9 @@ impl Reel {
         }
     }
 
-    fn take(&mut self, at: Micros, picture: &Picture) {
+    fn take(&mut self, at: Micros, mut picture: Picture) {
+        // The rows show the logs.
+        picture.nodes.iter_mut().for_each(|node| node.log.clear());
         let mut value = serde_json::to_value(picture).unwrap_or_default();
         for (field, all) in [("nodes", &mut self.nodes), ("flights", &mut self.flights)] {
             if let Some(Value::Array(items)) = value.get_mut(field).map(Value::take) {
