@@ -91,6 +91,8 @@ pub(super) fn way(page: &Page<'_>) -> Value {
         await turn();
         const name = $('#target').value.replace('Message ', '');
         $('#close-more').click();
+        // Without the panel, the ring gets another size.
+        for (let frame = 0; frame < 3; frame++) await new Promise(requestAnimationFrame);
         const canvas = $('#cluster canvas');
         const middle = (node) => {
             const { x, y, width, height } = $(`[data-node='${node}']`).getBoundingClientRect();

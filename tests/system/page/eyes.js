@@ -9,7 +9,7 @@
     const { a, b, c, d, e, f } = context.getTransform();
     if (!text || context.globalAlpha < 0.2 || Math.abs(a * d - b * c) < 0.05) return;
     if (!texts.has(context.canvas)) texts.set(context.canvas, []);
-    texts.get(context.canvas).push({ text, marked, x: a * x + c * y + e, y: b * x + d * y + f });
+    texts.get(context.canvas).push({ text, marked, x: a * x + c * y + e, y: b * x + d * y + f, font: context.font });
   };
 
   prototype.clearRect = function (...box) {
@@ -26,6 +26,15 @@
       note(this, mark.text, [x + (width * mark.x) / image.width, y + (height * mark.y) / image.height], true);
     }
     return drawImage.call(this, image, x, y, width, height);
+  };
+
+  // The areas of the words that stand still: all but those on messages.
+  globalThis.writtenOn = (canvas) => {
+    const context = canvas.getContext("2d");
+    return texts.get(canvas).filter(({ marked }) => !marked).map(({ text, x, y, font }) => {
+      const { width, actualBoundingBoxAscent: above, actualBoundingBoxDescent: below } = Object.assign(context, { font }).measureText(text);
+      return { name: text, left: x - width / 2, right: x + width / 2, top: y - above, bottom: y + below };
+    });
   };
 
   // What is written on a cluster: the words of each node and client by its name, and those on messages.

@@ -40,7 +40,7 @@ pub(super) fn set_size(page: &Page<'_>, width: u32, height: u32) {
 }
 
 #[test]
-fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_logs() {
+fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_labels() {
     with_page(|page| {
         let script = "
             const { Layout } = await import('./layout.js');
@@ -48,12 +48,12 @@ fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_logs() {
             for (const [width, height] of [[909, 470], [390, 475], [1480, 760]]) {
                 for (let count = 1; count <= 9; count++) {
                     const stage = new Layout(width, height, count);
-                    const log = stage.roomy ? 77 : 40;
+                    const half = stage.roomy ? 60 : 32;
                     for (let node = 1; node <= count; node++) for (const place of [0, 1, 2]) {
                         const [x, y] = stage.beside(node, place);
                         const isOut = !Number.isFinite(x + y) || x < 18 || x > width - 18 || y < 12 || y > height - 14;
                         const isOn = stage.nodes.some(([a, b]) => Math.hypot(a - x, b - y) < stage.radius + 17);
-                        const isOver = stage.labels.some(([a, b]) => Math.abs(a - x) < log + 14 && y > b - 22 && y < b + 34);
+                        const isOver = stage.labels.some(([a, b]) => Math.abs(a - x) < half + 14 && Math.abs(y - b) < 22);
                         if (isOut || isOn || isOver) hidden.push(`${width} wide, ${count} nodes: client ${place} of S${node}`);
                     }
                 }
@@ -73,7 +73,7 @@ fn no_panel_takes_the_room_of_the_cluster_on_a_phone() {
             for (const tab of ['Story', 'Messages', 'Clients', 'Node']) {
                 $(`#tab-${tab}`).click();
                 await turn();
-                heights.push($('.scene').clientHeight);
+                heights.push($('.scene').clientHeight + $('.rows').clientHeight);
             }
             return heights.map((height) => height > 300);";
         assert_eq!(page.js(script, &json!(null)), json!([true, true, true, true]));

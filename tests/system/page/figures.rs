@@ -9,7 +9,7 @@ use std::fs;
 
 /// `spoken` returns the figure's text for a screen reader, and `saved` the words of a saved SVG file.
 const FIGURE: &str = "
-    const spoken = () => $('.figure')?.checkVisibility() && $('.figure').getAttribute('aria-label');
+    const spoken = () => $('#failure .figure')?.checkVisibility() && $('#failure .figure').getAttribute('aria-label');
     const says = (text) => until(`said ${text}`, () => $('#say, #failure .line')?.textContent.includes(text));
     const caught = async (act) => {
         let blob;
@@ -55,7 +55,7 @@ fn a_failure_opens_at_its_wrong_step_and_ends_with_its_harm() {
             [&found[0], &found[1], &found[2], &found[4]],
             [&json!(false), &json!(true), &json!(false), &json!([false, true])]
         );
-        let leader = "S1: leader, term 4, voted for S1; entries 1 to 3; entry 4 plum from term 2, committed; 3 of 5 copies: commits.";
+        let leader = "S1: leader, term 4, voted for S1; entries 1 to 3; entry 4 plum from term 2, committed; 3 of 5 copies, term 2, not 4, but commits.";
         assert!(found[3][0].as_str().unwrap().contains(leader), "{found}");
         assert_eq!(found[3].as_array().unwrap()[1..], [true, true, true]);
     });
@@ -111,7 +111,7 @@ fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
     with_page(|page| {
         let script = "
             const files = [await saved('#draw-svg')];
-            for (const tab of ['Log', 'Messages', 'Clients']) {
+            for (const tab of ['Story', 'Messages', 'Clients']) {
                 $(`#tab-${tab}`).click();
                 await turn();
                 files.push(await saved('#draw-panel'));
@@ -125,7 +125,7 @@ fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
         prefer(page, "prefers-reduced-motion", "no-preference");
         page.open("scenario=two-leaders&seed=1&at=1.2");
         let found = run(page, script);
-        for (place, word) in ["leader", "x=3", "S5", "C1"].into_iter().enumerate() {
+        for (place, word) in ["x=3", "leads", "S5", "C1"].into_iter().enumerate() {
             assert!(found[0][place].as_str().unwrap().contains(word), "{word}: {found}");
         }
         assert_eq!(found[1], true);

@@ -1,4 +1,4 @@
-// Finds the flaws in the look of a beat: parts that overlap, parts that are cut off, and texts that are too small.
+// Finds the flaws in the look of a beat or of the sandbox: parts that overlap, parts that are cut off, and texts that are too small.
 
 /** @typedef {{ name: string, left: number, right: number, top: number, bottom: number }} Area */
 
@@ -39,18 +39,19 @@ export function flaws(least) {
   const screen = { name: "the screen", left: 0, top: 0, right: innerWidth, bottom: innerHeight };
   const [figure] = visible(".figure").map(areaOf);
   const [texts, entries] = [visible(".figure text").map(areaOf), visible(".figure .entry")];
-  const blocks = visible("nav > *, #title, #why, #rule, #word, #keys, #say, #choices > *, #figure, #time").map(areaOf);
+  const blocks = visible("nav > *, #title, p#why, #rule, #word, #keys, #say, #choices > *, .beat #figure, #time, .scene, .rows, .caption > *, .offers > *, #event, footer").map(areaOf);
   const hasText = (/** @type {Element} */ element) => [...element.childNodes].some((child) => child instanceof Text && child.data.trim());
-  const written = [...document.querySelectorAll("body *")].filter((element) => hasText(element) && element.checkVisibility());
+  const written = [...document.querySelectorAll("body :not(.logo)")].filter((element) => hasText(element) && element.checkVisibility());
   const spills = (/** @type {Element} */ entry) => [...entry.querySelectorAll("text")].some((text) => !isWithin(areaOf(text), areaOf(entry.children[0])));
   return [
-    ...(texts.length ? [] : ["the figure is empty"]),
+    ...(texts.length || visible(".statement, .diagram").length ? [] : ["the figure is empty"]),
     ...[texts, blocks, entries.map((entry) => areaOf(entry.children[0]))].flatMap(overlapping),
-    ...crossed(texts, figure),
+    ...(figure ? crossed(texts, figure) : []),
     ...entries.filter(spills).map((entry) => `“${entry.textContent}” is wider than its entry`),
     ...[...texts, ...visible(".figure rect").map(areaOf)].filter((part) => !isWithin(part, figure)).map((part) => `${part.name} leaves the figure`),
     ...blocks.filter((block) => !isWithin(block, screen)).map((block) => `${block.name} leaves the screen`),
     ...visible("#about").filter((about) => about.scrollHeight > about.clientHeight + 1).map(() => "the introduction is cut off"),
+    ...visible(".diagram").filter((one) => one.scrollWidth > one.clientWidth || (innerWidth > innerHeight && one.scrollHeight > one.clientHeight)).map(() => "the diagram is cut off"),
     ...written.filter((element) => Number.parseFloat(getComputedStyle(element).fontSize) < least).slice(0, 1).map((element) => `“${element.textContent}” has ${getComputedStyle(element).fontSize}`),
   ];
 }

@@ -50,7 +50,7 @@ fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
             await turn();
             seen.time = time();
             const lines = () => [...document.querySelectorAll('#output li span')].map((one) => one.textContent);
-            $('#tab-Log').click();
+            $('#tab-Output').click();
             await until('showed the output', () => lines().length);
             seen.lines = lines().sort();
             $('#output [name=S1]').click();

@@ -62,7 +62,7 @@ fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
         let served = Page { browser: page.browser, address: address.to_owned() };
         served.open(fragment);
         served.go(2.0);
-        served.js("$('#tab-Log').click(); await turn()", &json!(null));
+        served.js("$('#tab-Output').click(); await turn()", &json!(null));
         served
             .js("await until('showed the output', () => $('#output').textContent.includes('S1 ready'))", &json!(null));
         let before = served.text("#digest");
@@ -146,7 +146,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
         page.browser.open(&format!("file://{}", document.display())).unwrap();
         let script = "
             await until('showed the account', () => $('#rule-lesson'));
-            await until('marked the wrong step', () => $('#failure .figure .wrong') && $('.figure').getAttribute('aria-label').includes('but says yes'));
+            await until('marked the wrong step', () => $('#failure .figure .wrong') && $('#failure .figure').getAttribute('aria-label').includes('but says yes'));
             const [account, lesson] = [$('#account').textContent, $('#rule-lesson').href];
             $('#tab-Clients').click();
             await until('showed the output', () => $('#output')?.textContent.includes('lines'));

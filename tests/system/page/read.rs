@@ -9,7 +9,7 @@ use raftbox::explain::view::entry::NOOP;
 use raftbox::explain::view::film::script::Told;
 use raftbox::explain::view::film::{Film, Speed};
 use raftbox::explain::view::message::Shape;
-use raftbox::explain::view::picture::{Flight, Member, Node, Picture};
+use raftbox::explain::view::picture::{Entry, Flight, Member, Node, Picture};
 use raftbox::observe::nodes::State;
 use raftbox::scenario::plan::{Header, Plan};
 use raftbox::scenario::step::{Act, Step, Target, When};
@@ -33,6 +33,8 @@ struct Read {
     cluster: Words,
     /// What people are told of the canvas who do not see it.
     label: String,
+    /// The same of the rows.
+    rows: String,
     /// The sentence below it.
     said: String,
     /// What the run is called.
@@ -49,6 +51,7 @@ impl Read {
             place: number("place"),
             cluster: serde_json::from_value(read["cluster"].clone()).unwrap(),
             label: text("label"),
+            rows: text("rows"),
             said: text("said"),
             title: text("title"),
         }
@@ -65,7 +68,8 @@ const LOOK: &str = "
             place: Number($('#scrub').value),
             cluster: window.readCluster(canvas),
             label: canvas.getAttribute('aria-label'),
-            said: $('#caption p').firstElementChild?.parentElement.innerText.replace(/ *Why\\?$/, '') ?? '',
+            rows: $('.rows svg')?.ariaLabel,
+            said: $('#caption p').firstElementChild?.parentElement.textContent.replace(/Why\\?$/, '').trim() ?? '',
             title: $('#title b').textContent,
         };
     };";
@@ -95,11 +99,14 @@ impl Truth {
         Picture::new(&self.recording, &view, view.at())
     }
 
-    /// Whether what is read of the nodes is so when no time has passed, on a stage that has room for their roles alone.
+    /// Whether what is read of the nodes is so when no time has passed. A small stage has only their names.
     pub(super) fn confirm_start(&self, cluster: &Value, label: &str) {
         for node in self.picture(self.recording.events_at(0)).nodes {
             let name = format!("S{}", node.id);
-            assert_eq!(cluster[&name], json!([role(&node)]), "{cluster}");
+            assert!(
+                cluster[&name].as_array().unwrap().iter().all(|word| *word == role(&node) || *word == status(&node)),
+                "{cluster}"
+            );
             assert!(label.contains(&format!("{name}: {}, {}.", role(&node), status(&node))), "{label}");
         }
     }
@@ -120,9 +127,8 @@ impl Truth {
             told.iter().flatten().find(|told| sentence(told) == read.said).and_then(|told| told.subject.as_ref());
         // Of writes, only the one that the sentence is about has its words.
         let is_aside = |flight: &Flight| {
-            let followed = subject.filter(|write| write.index == 0 || write.index > picture.first);
             let carries = matches!(flight.shape, Shape::Append(_) | Shape::Request | Shape::AppendReply);
-            carries && followed.is_some_and(|write| write.label != flight.text)
+            carries && subject.is_some_and(|write| write.label != flight.text)
         };
         let written = |flight: &&Flight| flight.flies && !on_message(flight).is_empty() && !is_aside(flight);
         let flights: Vec<&Flight> = picture.flights.iter().filter(written).collect();
@@ -133,6 +139,12 @@ impl Truth {
             let told = read.label.split(". ").find(|told| told.starts_with(&format!("S{}: ", node.id)));
             let told = told.unwrap_or_else(|| panic!("no S{} in {}", node.id, read.label));
             assert!(told.contains(&role(node)) && told.contains(&status(node)), "{told}, and it is {node:?}");
+            let row = read.rows.split(". ").find(|row| row.starts_with(&format!("S{}: ", node.id))).unwrap();
+            let is_last = |entry: &&Entry| entry.index == node.last && entry.text.contains('=');
+            if let Some(Entry { index, text, term, copies }) = node.log.iter().find(is_last) {
+                let (_, state) = row.split_once(&format!("entry {index} {text} from term {term}")).expect(row);
+                assert_eq!(state.starts_with(", committed"), *copies == 0, "{row}");
+            }
         }
         assert_eq!(read.label.contains("The network is split: "), !picture.sides.is_empty(), "{}", read.label);
         let said = told.each_ref().map(|told| told.as_ref().map(sentence).unwrap_or_default());
@@ -160,8 +172,8 @@ fn role(node: &Node) -> String {
     let (votes, need) = node.votes;
     match (node.state.is_up(), node.role, node.member) {
         (false, ..) => String::new(),
-        (_, Some(Role::Candidate), _) => format!("{votes} of {need} votes"),
-        (_, Some(Role::PreCandidate), _) => format!("{votes} of {need} would vote"),
+        (_, Some(Role::Candidate), _) => format!("votes: {votes}, needs {need}"),
+        (_, Some(Role::PreCandidate), _) => format!("pre-votes: {votes}, needs {need}"),
         (_, _, Member::Learner) => "learner".into(),
         (_, _, Member::Spare) => "spare".into(),
         (_, role, Member::Voter) => role.map_or("", Role::word).into(),
@@ -175,24 +187,18 @@ fn on_message(flight: &Flight) -> String {
         Shape::VoteReply | Shape::PreVoteReply => if flight.grants == Some(true) { "yes" } else { "no" }.into(),
         Shape::TimeoutNow => "lead!".into(),
         Shape::Request if flight.text.is_empty() => "?".into(),
-        Shape::Append(_) | Shape::Request | Shape::Reply if flight.text != NOOP => flight.text.clone(),
+        Shape::Append(_) if flight.text == NOOP => "no-op".into(),
+        Shape::Append(_) | Shape::Request | Shape::Reply if flight.text != "session" => flight.text.clone(),
         _ => String::new(),
     }
 }
 
-/// What is written on the stage of a picture, if it has room for five nodes with their logs.
+/// What is written on the stage of a picture, if it has room for five nodes with their labels.
 fn words(picture: &Picture) -> Words {
     let node = |node: &Node| {
         let notes = [role(node), if node.state.is_up() { node.note.clone() } else { String::new() }];
         let notes: Vec<String> = notes.into_iter().filter(|note| !note.is_empty()).collect();
-        let entries = node.log.iter().filter(|entry| entry.index > picture.first);
-        let entries =
-            entries.flat_map(|entry| [entry.term.to_string(), entry.text.clone()]).filter(|text| text != NOOP);
-        let folded = node.log.first().map_or(node.last, |entry| entry.index - 1).saturating_sub(picture.first);
-        let snapshot = if folded > 1 { "snapshot" } else { "" };
-        let lacks = (picture.first > 1 && node.last <= picture.first).then(|| picture.first + 3 - node.last);
-        let behind = lacks.map_or_else(String::new, |lacks| format!("{lacks} entries behind"));
-        let all = [status(node), notes.join(", "), behind, snapshot.into()].into_iter().chain(entries);
+        let all = [status(node), notes.join(", ")].into_iter();
         (format!("S{}", node.id), all.filter(|words| !words.is_empty()).collect())
     };
     let named = if picture.clients.len() < 4 { vec!["client".to_owned()] } else { Vec::new() };
@@ -246,7 +252,7 @@ const FIRST: &str = "
         const canvas = $('.live canvas, #first canvas');
         if (!canvas) break;
         const nodes = Object.entries(readCluster(canvas)).filter(([name]) => /^S\\d$/.test(name));
-        const said = $('.live .caption p, #first .caption p').innerText;
+        const said = $('.live .caption p, #first .caption p').textContent;
         if (nodes.length) frames.push({ states: nodes.flatMap(([, words]) => words.slice(0, 2)), said, label: canvas.getAttribute('aria-label') });
     }
     return frames;";
@@ -401,22 +407,12 @@ fn the_page_and_the_terminal_number_events_alike() {
 #[test]
 fn an_entry_shows_its_term_first_and_is_solid_once_its_node_has_committed_it() {
     with_browser(|page| {
-        page.open("scenario=joint-consensus&seed=1");
-        page.go(1.2);
-        let script = "
-            const colours = Object.fromEntries(['term-1', 'on-term'].map((name) => {
-                document.body.style.outlineColor = `var(--${name})`;
-                return [getComputedStyle(document.body).outlineColor, name];
-            }));
-            return [3, 5].map((index) => {
-                const cell = $(`#logs tbody tr:nth-child(${index}) td:nth-of-type(3)`);
-                const { backgroundColor, borderTopColor, color } = getComputedStyle(cell);
-                const words = [...cell.querySelectorAll('b, span')].map((one) => one.textContent);
-                return [...words, ...[backgroundColor, borderTopColor, color].map((one) => colours[one] ?? 'none')].join(' ');
-            });";
-        assert_eq!(
-            page.js(script, &json!(null)),
-            json!(["1 session term-1 term-1 on-term", "1 x=1 none term-1 term-1"])
-        );
+        page.open("scenario=lecture-commits:own-entry&seed=1");
+        page.go(0.8);
+        let script = "return [...document.querySelectorAll('.rows .entry')].map((one) => `${one.textContent} ${one.firstChild.getAttribute('fill')}`)";
+        let entries = || serde_json::from_value::<BTreeSet<String>>(page.js(script, &json!(null))).unwrap();
+        assert_eq!(Vec::from_iter(entries()), ["1older var(--soft-0)", "2plum var(--surface)"]);
+        page.go(1.63);
+        assert!(entries().contains("2plum var(--term-2)") && entries().contains("3pear var(--surface)"));
     });
 }

@@ -53,14 +53,13 @@ fn who_has_colours_of_their_own_gets_them_and_is_told_all_the_same() {
             await over();
             await go(6);
             const probe = document.body.appendChild(document.createElement('p'));
-            probe.style.backgroundColor = 'Canvas';
             probe.style.color = 'CanvasText';
-            const { backgroundColor: canvas, color: text } = getComputedStyle(probe);
+            const { color: text } = getComputedStyle(probe);
             probe.remove();
             const of = (what, property) => [...new Set([...document.querySelectorAll(what)].map((one) => getComputedStyle(one)[property]))];
             return {
                 active: matchMedia('(forced-colors: active)').matches,
-                logs: of('#logs .safe:not(.folded)', 'backgroundColor').every((fill) => fill === canvas),
+                logs: of('.rows .committed rect', 'fill').some((fill) => !of('.rows .committed text', 'fill').includes(fill)),
                 head: of('#title b', 'color').every((fill) => fill === text),
                 told: [...document.querySelectorAll('[data-node]')].map((node) => node.ariaLabel).join(' '),
             };";

@@ -5,7 +5,7 @@ use super::stage::{Page, with_browser};
 use serde_json::{Value, json};
 
 /// Opens the run of the sandbox. Its end is not known, so nobody waits for it.
-fn sandbox(page: &Page<'_>, body: &str) -> Value {
+pub(super) fn sandbox(page: &Page<'_>, body: &str) -> Value {
     page.browser.leave().unwrap();
     page.browser.open(&format!("{}sandbox.html#scenario=first-sight&seed=1", page.address)).unwrap();
     let ready = "await until('showed a run', () => $('#clock') && Number($('#scrub').max) > 9000);";
