@@ -16,9 +16,11 @@ mod found;
 mod guests;
 mod inspector;
 mod lessons;
+mod monkey;
 mod programs;
 mod read;
 mod released;
+mod site;
 mod stage;
 mod taught;
 mod wishes;
@@ -61,6 +63,8 @@ impl Page<'_> {
     /// The middle of an element on the screen: the one of a CSS selector, the button with a text, or the field of a label.
     fn middle(&self, what: &str) -> (Value, Value) {
         let script = "
+            if (found(args).closest('.side')?.checkVisibility() === false) $('#drawer').click();
+            await turn();
             found(args).scrollIntoView({ block: 'center' });
             await turn();
             const { x, y, width, height } = found(args).getBoundingClientRect();
@@ -418,6 +422,7 @@ fn the_keyboard_reaches_everything_and_everything_has_a_name() {
     with_page(|page| {
         page.text("#digest");
         // What opens is reached too.
+        page.click("#drawer");
         page.click("#menu");
         let script = "
             const controls = 'a[href], button, select, input, summary, [tabindex=\"0\"]';

@@ -1,0 +1,115 @@
+//! A seeded monkey presses the buttons of the sandbox. Wasmtime repeats each run, and its commits judge the caption.
+
+use super::eyes::set_size;
+use super::stage::{Page, with_browser};
+use super::worlds::sandbox;
+use raftbox::event::Micros;
+use raftbox::explain::view::Recording;
+use raftbox::explain::view::marker::Kind;
+use raftbox::sim::draw::{Concern, Draw};
+use raftbox::tools::share_link::ShareLink;
+use raftbox_test_support::{header, recorded};
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+
+/// The presses of one session.
+const PRESSES: usize = 6;
+const SCREENS: [(u32, u32); 3] = [(1440, 900), (390, 844), (1280, 720)];
+/// The clients of the sandbox find a leader within this time, and an acknowledgement arrives within the second one.
+const WITHIN: (Micros, Micros) = (3_000_000, 10_000);
+
+/// Presses a button: by its words, or else by three numbers. Then it reads the page twice.
+const PRESS: &str = "
+    const [kind, first, second, wait] = args;
+    const pick = (what, number) => {
+        const all = [...document.querySelectorAll(what)].filter((one) => !one.disabled && one.textContent !== 'More…');
+        return all[number % all.length];
+    };
+    const run = () => location.hash.split('&at=')[0];
+    const isMenu = kind >= 7;
+    if (isMenu) pick('[data-node]', first).click();
+    await turn();
+    const button = [...$('.offers').children].find((one) => kind.length && one.textContent.endsWith(kind)) ?? pick(isMenu ? '#node-menu button' : kind < 2 ? '.offers .primary' : '.offers button, #undo', second) ?? $('#second-offer');
+    const [before, pressed, isOffer, wasStuck] = [run(), button.textContent, button.matches('.offers *'), Boolean($('#commits .stuck'))];
+    button.click();
+    await until(`did ${pressed}`, () => run() !== before && !$('.making'));
+    const looks = [];
+    for (const at of [time() + 0.002, time() + wait / 1000]) {
+        for (let step = 200; time() < at; step *= 2) await scrub(Number($('#scrub').value) + step);
+        looks.push({ events: happened(), said: $('#commits').textContent.trim(), flaws: [...flaws(9), ...overlapping(writtenOn($('#cluster canvas')))] });
+    }
+    return { pressed, looks, link: run(), at: Math.ceil(time()), isUnannounced: isOffer && !wasStuck && Boolean($('#commits .stuck')) !== pressed.includes('stops writes') };";
+
+/// Whether a caption agrees with the commits that follow a number of events.
+fn agrees(said: &str, recording: &Recording, events: u64) -> bool {
+    let (now, ticks) = (recording.before(events).at(), &recording.tables().ticks);
+    let commit = ticks.of(Kind::Commit).iter().find(|tick| (now + WITHIN.1..now + WITHIN.0).contains(&tick.moment.at));
+    let election = ticks.next(Kind::Election, events - 1);
+    match said {
+        "New writes can commit." => commit.is_some(),
+        "New writes can't commit. The majority has no leader yet." => {
+            election.is_some_and(|election| commit.is_none_or(|commit| election.moment < commit.moment))
+        }
+        _ => said.starts_with("New writes can't commit. No ") && commit.is_none(),
+    }
+}
+
+/// Presses a button, and returns the last caption with all that is wrong.
+fn press(page: &Page<'_>, choice: &Value) -> (String, Vec<String>) {
+    let seen = page.js(&[&include_str!("flaws.js").replace("export ", ""), PRESS].concat(), choice);
+    let (link, pressed) = (seen["link"].as_str().unwrap(), &seen["pressed"]);
+    let end = seen["at"].as_u64().unwrap() * 1_000_000 + WITHIN.0;
+    let mut header = header("first-sight", 1, |scenario| scenario.duration.0 = end);
+    if link.contains("link=") {
+        header.plan.interventions = ShareLink::decode(link).unwrap().plan.interventions;
+    }
+    let (recording, mut wrong, mut said) = (recorded(&header), Vec::new(), "");
+    for look in seen["looks"].as_array().unwrap() {
+        let events = look["events"].as_u64().unwrap();
+        said = look["said"].as_str().unwrap();
+        if !agrees(said, &recording, events) || look["flaws"] != json!([]) || seen["isUnannounced"] == true {
+            wrong.push(format!("{pressed}: {look} in {link}"));
+        }
+        // The control: no run agrees with both.
+        let both = ["New writes can commit.", "New writes can't commit. No side has a majority."];
+        assert!(!both.iter().all(|said| agrees(said, &recording, events)));
+    }
+    (said.into(), wrong)
+}
+
+#[test]
+fn the_caption_agrees_with_the_run_and_nothing_overlaps() {
+    let sessions = std::env::var("RAFTBOX_SEEDS").map_or(2, |count| count.parse().unwrap());
+    with_browser(|page| {
+        let (mut captions, mut wrong) = (BTreeMap::<String, u32>::new(), Vec::new());
+        for (seed, (width, height)) in (0..sessions).zip(SCREENS.into_iter().cycle()) {
+            let mut draw = Draw::new(seed, Concern::Clock, [0; 3]);
+            set_size(page, width, height);
+            sandbox(page, &format!("sessionStorage.clear(); await go(1.{})", draw.below(1000)));
+            for _ in 0..PRESSES {
+                let (said, found) = press(page, &json!([10, 60, 60, 1500].map(|count| draw.below(count))));
+                *captions.entry(said).or_default() += 1;
+                wrong.extend(found.iter().map(|what| format!("seed {seed}, {what}")));
+            }
+        }
+        println!("{sessions} sessions: {captions:#?}");
+        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+    });
+}
+
+#[test]
+fn a_split_after_a_crash_leaves_a_majority_and_a_dead_end_is_announced() {
+    with_browser(|page| {
+        sandbox(page, "await go(2)");
+        for (button, caption) in [
+            ("Crash the leader", "New writes can commit."),
+            ("Split the network", "New writes can commit."),
+            ("(stops writes)", "New writes can't commit. No side has a majority."),
+        ] {
+            assert_eq!(press(page, &json!([button, 0, 0, 1200])), (caption.into(), Vec::new()), "{button}");
+            assert_eq!(page.js("return $('.offers .primary').textContent.split(' ')[0]", &json!(null)), "Restart");
+        }
+        let rows = page.js("return $('.rows svg').ariaLabel", &json!(null)).to_string();
+        assert!(rows.contains("to be replaced") && rows.contains("lacks ") && !rows.contains("session"), "{rows}");
+    });
+}
