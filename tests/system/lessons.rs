@@ -86,6 +86,8 @@ fn a_figure_shows_the_evidence_of_its_decision_and_no_other() {
         ("lecture-commits", "at = '1615ms', shows = 'copies'", "✗ 3 of 5 copies, but term 2, not 4", "[2 plum]"),
         ("lecture-commits:off", "at = '1615ms', shows = 'copies, C1'", "✓ “done” on 3 of 5 servers", "lost"),
         ("lecture-commits:off", "at = '1615ms', shows = 'copies'", "✗ 3 of 5 copies, term 2, not 4, but commits", "✓"),
+        ("lecture-commits:off", "until = 'commit of S5 = 4', shows = 'copies'", "✗ 4 of 5 copies, term 3, not 5, but commits", "✓"),
+        ("lecture-restriction:off", "until = 'commit of S5 = 3', shows = 'copies'", "copies, but a 2nd commit here", "✓"),
         ("lecture-commits:own-entry", "at = '1630ms', shows = 'copies, entry 4'", "✓ 3 of 5 copies: commits", "✗"),
         ("lecture-votes:off", "at = '910ms', shows = 'votes'", "yes, but before it saves", "✓ yes"),
         ("lecture-votes:off", "until = 'commit of S3 = 3', shows = 'copies of S3'", "✓ 2 of 3 copies", "✗"),

@@ -37,11 +37,15 @@ impl<'a> Scene<'a> {
 
     /// Returns the rule that a leader has broken when it committed an index in its current term.
     pub(super) fn wrong_commit(&self, leader: NodeId, index: u64) -> Option<&'a Breach> {
-        self.breaches_by(leader).filter(|breach| breach.is_wrong_step).find(|Breach { event, .. }| {
+        self.breaches_by(leader).find(|Breach { event, is_wrong_step, .. }| {
             let Some((_, Body::Commit { index: last })) = self.notes(*event..event + 1).next() else { return false };
-            self.recording.before(*event).node(leader).is_some_and(|before| {
-                before.noted.term == self.node(leader).noted.term && (before.noted.commit + 1..=last).contains(&index)
-            })
+            let view = self.recording.before(*event);
+            // A correct first commit can reveal the mistake of another server.
+            (*is_wrong_step || view.commit >= index)
+                && view.node(leader).is_some_and(|before| {
+                    before.noted.term == self.node(leader).noted.term
+                        && (before.noted.commit + 1..=last).contains(&index)
+                })
         })
     }
 }
