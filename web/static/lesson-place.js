@@ -44,7 +44,7 @@ export class Place {
 
   /** The words before its sentence. */
   get tag() {
-    if (this.hasRewound) return "Rewind";
+    if (this.hasRewound) return "Again, rule on";
     return this.side > 0 && this.at === this.fork ? "◆ First difference" : this.beat.tag;
   }
 

@@ -121,9 +121,9 @@ fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
         );
         lesson(page, "lesson=figure-8&beat=20", "");
         for (key, code, wanted) in [
-            ("PageDown", 34, json!(["#lesson=figure-8&rule=on&beat=11", "Rewind", "true"])),
+            ("PageDown", 34, json!(["#lesson=figure-8&rule=on&beat=11", "Again, rule on", "true"])),
             ("PageUp", 33, json!(["#lesson=figure-8&beat=20", "", "false"])),
-            (" ", 32, json!(["#lesson=figure-8&rule=on&beat=11", "Rewind", "true"])),
+            (" ", 32, json!(["#lesson=figure-8&rule=on&beat=11", "Again, rule on", "true"])),
             ("ArrowRight", 39, json!(["#lesson=figure-8&rule=on&beat=12", "◆ First difference", "true"])),
             ("r", 0, json!(["#lesson=figure-8&beat=12", "", "false"])),
         ] {
@@ -185,7 +185,7 @@ fn the_list_has_the_lecture_with_times_and_finds_lessons() {
         let found = at(page, "lessons.html", "#lessons li", script);
         assert_eq!(
             found[0],
-            json!(["#lesson=first-election", "Go on", ["first-election"], "1:23–1:30", CHALLENGES.len()])
+            json!(["#lesson=first-election", "Go on", ["first-election"], "1:27–1:30", CHALLENGES.len()])
         );
         assert!(found[1][0] == "figure-8" && found[2][0] == "disruptive-rejoin", "{found}");
         assert!(found[3] == json!([]) && found[4].as_str().unwrap().starts_with("None of"), "{found}");
@@ -205,7 +205,7 @@ fn slides_have_a_title_each_beat_and_each_question_before_its_answer() {
             return [...$('#deck').children].map((slide) => slide.textContent);";
         let slides: Vec<String> =
             serde_json::from_value(lesson(page, "lesson=figure-8&beat=3&word=kiwi", script)).unwrap();
-        assert_eq!(slides.len(), 1 + 20 + 16 + 1);
+        assert_eq!(slides.len(), 1 + 20 + 17 + 1);
         for (place, text) in [
             (0, "A write looks safe"),
             (12, "3 of 5 copies, term 2, not 4, but commits"),
@@ -213,7 +213,7 @@ fn slides_have_a_title_each_beat_and_each_question_before_its_answer() {
             (16, "RequestVotelastLogIndex 4, lastLogTerm 3"),
             (17, "Answer: Yes"),
             (21, "Rule on"),
-            (37, "Remember"),
+            (38, "Remember"),
         ] {
             assert!(slides[place].contains(text), "{text}: {}", slides[place]);
         }
