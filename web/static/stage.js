@@ -240,7 +240,7 @@ export class Stage {
     const [x, y] = this.sign();
     if (x === undefined) return;
     const { bad, surface } = this.theme.color;
-    this.pen.pill("network split", [x, y], this.layout.wide ? 14 : 12, this.theme.sans, { fill: surface, ink: bad, edge: bad });
+    this.pen.pill(this.layout.wide ? "network split" : "split", [x, y], this.layout.wide ? 14 : 12, this.theme.sans, { fill: surface, ink: bad, edge: bad });
   }
 
   /** The nodes that would be parted from the others. */

@@ -50,6 +50,18 @@ fn agrees(said: &str, recording: &Recording, events: u64) -> bool {
         "New writes can't commit. The majority has no leader yet." => {
             election.is_some_and(|election| commit.is_none_or(|commit| election.moment < commit.moment))
         }
+        _ if let Some(old) = said.strip_prefix("New writes can commit. But not on S") => {
+            let commit_of = |events| {
+                recording
+                    .before(events)
+                    .node(old[..1].parse().unwrap())
+                    .map(|node| (node.noted.term, node.noted.commit))
+            };
+            let [(term, first), (later_term, last)] =
+                [WITHIN.1, WITHIN.0].map(|wait| commit_of(recording.events_at(now + wait)).unwrap());
+            let has_followed = later_term > commit_of(events).unwrap().0;
+            commit.is_some() && (has_followed || (term, first) == (later_term, last))
+        }
         _ => said.starts_with("New writes can't commit. No ") && commit.is_none(),
     }
 }
@@ -103,7 +115,7 @@ fn a_split_after_a_crash_leaves_a_majority_and_a_dead_end_is_announced() {
         sandbox(page, "await go(2)");
         for (button, caption) in [
             ("Crash the leader", "New writes can commit."),
-            ("Split the network", "New writes can commit."),
+            ("Split the network", "New writes can commit. But not on S4, an old leader."),
             ("(stops writes)", "New writes can't commit. No side has a majority."),
         ] {
             assert_eq!(press(page, &json!([button, 0, 0, 1200])), (caption.into(), Vec::new()), "{button}");

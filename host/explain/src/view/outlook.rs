@@ -11,8 +11,8 @@ use raftbox_observe::nodes::State;
 /// The fate of a new write under the rules of Raft, as long as nothing changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outlook {
-    /// A leader reaches a majority that has no later term.
-    Commits,
+    /// A leader reaches a majority that has no later term. It has a leader of an earlier term, if one still runs.
+    Commits(Option<NodeId>),
     /// That majority needs a slow disk or a slow link.
     Slow,
     /// A majority is connected, but has no leader.
@@ -44,14 +44,15 @@ impl Outlook {
         if recording.tables().programs.is_some() || !has_roles {
             return None;
         }
-        for (id, leader) in view.nodes().filter(|(id, node)| running.has(*id) && node.noted.role == Some(Role::Leader))
-        {
+        let leaders = || view.nodes().filter(|(id, node)| running.has(*id) && node.noted.role == Some(Role::Leader));
+        for (id, leader) in leaders() {
             let Tally { members, nodes } = Tally::reached(id, view);
             let followers =
                 nodes.filter(|other| view.node(other).is_some_and(|node| node.noted.term <= leader.noted.term));
             if members.is_quorum(followers) {
                 let is_quick = members.is_quorum(followers - slow_for(id, recording, event));
-                return Some(if is_quick { Self::Commits } else { Self::Slow });
+                let old = leaders().find(|(_, other)| other.noted.term < leader.noted.term).map(|(id, _)| id);
+                return Some(if is_quick { Self::Commits(old) } else { Self::Slow });
             }
         }
         let voters = Tally { members: view.members(), nodes: running };
@@ -73,7 +74,10 @@ impl Outlook {
     pub fn words(&self, may_have_bugs: bool) -> (&'static str, String) {
         let no = if may_have_bugs { "New writes must not commit." } else { "New writes can't commit." };
         match self {
-            Self::Commits => ("New writes can commit.", String::new()),
+            Self::Commits(Some(old)) if !may_have_bugs => {
+                ("New writes can commit.", format!("But not on S{old}, an old leader."))
+            }
+            Self::Commits(_) => ("New writes can commit.", String::new()),
             Self::Slow => ("New writes wait.", "A disk or a link is slow.".into()),
             Self::NoLeader => (no, "The majority has no leader yet.".into()),
             Self::Split => (no, "No side has a majority.".into()),

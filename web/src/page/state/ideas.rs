@@ -36,10 +36,15 @@ pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<Told> {
         let text = format!("Now {} S{id},", if node.noted.state.is_up() { "wake" } else { "restart" });
         let because = "The leader sends it all entries that it has missed.";
         ideas.push(Told { moment, ..Told::new(Weight::Calm, text, "and watch its row catch up.", because) });
+    } else if matches!(last.act, Act::Partition(_) | Act::Isolate(..)) {
+        let because = "The newest leader's log wins. It replaces the entries that the other side could not commit.";
+        ideas.push(Told {
+            moment,
+            ..Told::new(Weight::Calm, "Now heal the network,", "and watch the rows agree.", because)
+        });
     } else if !tried(|act| matches!(act, Act::Partition(_) | Act::Isolate(..))) {
         ideas.push(Told { moment, ..split });
-    }
-    if !tried(|act| matches!(act, Act::Drop(_) | Act::Delay(..) | Act::Deliver(_))) {
+    } else if !tried(|act| matches!(act, Act::Drop(_) | Act::Delay(..) | Act::Deliver(_))) {
         ideas.push(Told { moment, ..message });
     }
     ideas

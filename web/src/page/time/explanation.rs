@@ -68,7 +68,7 @@ fn commits(outlook: &Outlook) -> AnyView {
     let has_bugs = session::with(|session| session.recording().tables().has_bugs).unwrap_or_default();
     let (verdict, reason) = outlook.words(has_bugs || session::brought().is_some());
     let class = match outlook {
-        Outlook::Commits => "can",
+        Outlook::Commits(_) => "can",
         _ if outlook.is_stuck() => "stuck",
         _ => "waits",
     };
