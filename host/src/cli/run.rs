@@ -66,9 +66,7 @@ pub(super) fn run(
         Some(_) => plan::share(&header, report.digest, recorded).map_err(too_long),
         None => link_of_programs(nodes, &header),
     };
-    let own_node = args.what.guest.as_ref().and(header.guests.first());
-    let shared =
-        args.share.then(share).transpose()?.map(|link| SiteAddress::of_link(args.site.as_ref(), link, own_node));
+    let shared = args.share.then(share).transpose()?.map(|link| in_site(link, args, &header));
     if args.show.format == Format::Json {
         let mut json = report.json(accounts, conclusion);
         json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());
@@ -104,6 +102,12 @@ pub(super) fn run(
         args.bug_report.write(drawn.iter().map(|one| &one.account), &mut notes(args.show.format == Format::Text, out));
     files::all_written([written.map(drop), reported, out.finish()])?;
     Ok(scope::exit_code(conclusion))
+}
+
+/// Returns the address of a link in the site that `--site` names, or else the link.
+fn in_site(link: String, args: &Run, header: &Header) -> String {
+    let own_node = args.what.guest.as_ref().and(header.guests.first());
+    SiteAddress::of_link(args.site.as_ref(), link, own_node)
 }
 
 /// The only seed of a search, after the user has seen its run.

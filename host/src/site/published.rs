@@ -15,7 +15,7 @@ use raftbox_scenario::teaching::LESSONS;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
+use std::collections::btree_map::{BTreeMap, Entry};
 use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -82,8 +82,8 @@ impl<'a> Published<'a> {
         let mut files = super::read(&super::page(environment, out)?, &[])?;
         let _shown = environment.spinner("running the lessons");
         for (name, _) in LESSONS {
-            if !files.contains_key(&lessons::path(name)) {
-                files.insert(lessons::path(name), lessons::beats(&Checked::read(name, environment)?));
+            if let Entry::Vacant(file) = files.entry(lessons::path(name)) {
+                file.insert(lessons::beats(&Checked::read(name, environment)?));
             }
         }
         Ok(Self { files, own: Vec::new(), environment })

@@ -90,6 +90,7 @@ fn press(page: &Page<'_>, choice: &Value) -> (String, Vec<String>) {
 }
 
 #[test]
+#[allow(clippy::disallowed_methods, reason = "the variable only says how many seeds are tried")]
 fn the_caption_agrees_with_the_run_and_nothing_overlaps() {
     let sessions = std::env::var("RAFTBOX_SEEDS").map_or(2, |count| count.parse().unwrap());
     with_browser(|page| {
