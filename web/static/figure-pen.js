@@ -2,7 +2,7 @@
 
 /**
  * These are the types of `host/explain/src/figure.rs`.
- * @typedef {{ term: number, label: string, state: "memory" | "stored" | "committed" | "unsaved" | "deleted" | "folded" }} Entry
+ * @typedef {{ term: number, terms?: number | string, label: string, state: "memory" | "stored" | "committed" | "unsaved" | "deleted" | "folded" }} Entry
  * @typedef {{ text?: string, good?: string, bad?: string, fault?: string, entry?: Entry, members?: [number[], number[]], timer?: number }} Token
  * @typedef {{ size?: number, color?: string, weight?: number, anchor?: string }} Type
  * @typedef {{ fill?: string, stroke?: string, width?: number, round?: number, dashed?: boolean }} Frame
@@ -101,27 +101,27 @@ export class Pen {
   }
 
   /** @param {Entry} entry */
-  entryWidth({ term, label, state }) {
-    if (state === "folded" && this.labels && label) return measure(term) + measure(label, 500) * this.small + 1.1;
-    const tab = Math.max(1.4, measure(term) + 0.6);
+  entryWidth({ term, terms = term, label, state }) {
+    if (state === "folded" && this.labels && label) return measure(terms) + measure(label, 500) * this.small + 1.1;
+    const tab = Math.max(1.4, measure(terms) + 0.6);
     return this.labels && label ? tab + measure(label) * this.notes + 0.7 : tab + 0.1;
   }
 
   /** An entry is hollow while it is only stored, and solid once its server knows that it is committed. @type {(x: number, y: number, w: number, h: number, entry: Entry) => SVGElement[]} */
-  entry(x, y, w, h, { term, label, state }) {
+  entry(x, y, w, h, { term, terms = term, label, state }) {
     if (state === "folded") {
-      const tab = this.labels && label ? measure(term) + 0.6 : w;
+      const tab = this.labels && label ? measure(terms) + 0.6 : w;
       const words = tab < w ? [this.path(`M${x + tab} ${y - h / 2} v${h}`, "edge", 0.04), this.faint(x + (w + tab) / 2, y, label)] : [];
-      return [this.box(x, y, w, h, { fill: "soft-0", stroke: "line", width: 0.04 }), this.text(x + tab / 2, y, term || "", { color: "faint" }), ...words];
+      return [this.box(x, y, w, h, { fill: "soft-0", stroke: "line", width: 0.04 }), this.text(x + tab / 2, y, terms || "", { color: "faint" }), ...words];
     }
     const [isDeleted, isSolid] = [state === "deleted", ["committed", "unsaved"].includes(state)];
     const color = isDeleted ? "bad" : hue(term);
     const ink = isSolid ? "on-term" : color;
     const frame = this.box(x, y, w, h, { fill: isSolid ? color : "surface", ...(state === "unsaved" ? { stroke: "surface", width: 0.3 } : { stroke: color }), dashed: !["stored", "committed"].includes(state) });
     const strike = isDeleted ? [this.path(`M${x + 0.2} ${y + 0.06} H${x + w - 0.2}`, "bad", 0.07)] : [];
-    if (!this.labels || !label) return [frame, this.text(x + w / 2, y, term, { color: ink }), ...strike];
-    const tab = Math.max(1.4, measure(term) + 0.6);
-    const words = [this.text(x + tab / 2 + 0.03, y, term, { color: ink }), this.text(x + (w + tab) / 2, y, label, { color: ink, size: this.notes })];
+    if (!this.labels || !label) return [frame, this.text(x + w / 2, y, terms, { color: ink }), ...strike];
+    const tab = Math.max(1.4, measure(terms) + 0.6);
+    const words = [this.text(x + tab / 2 + 0.03, y, terms, { color: ink }), this.text(x + (w + tab) / 2, y, label, { color: ink, size: this.notes })];
     return [frame, this.path(`M${x + tab} ${y - h / 2} v${h}`, ink, 0.04), ...words, ...strike];
   }
 

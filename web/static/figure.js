@@ -241,7 +241,7 @@ class Drawing {
 
 /** An SVG element that shows one figure of a list. */
 export class FigureView {
-  svg = shape("svg", { class: "figure", role: "img" });
+  svg = shape("svg", { class: "figure", role: "img", "text-rendering": "geometricPrecision" });
   /** @type {Map<string, { group: SVGElement, layer: number }>} */
   #drawn = new Map();
   /** @type {{ key: string, figures: Figure[], layouts: Layout[] } | undefined} */

@@ -63,6 +63,10 @@ class Rows {
     const { clientWidth: width, clientHeight: height } = this.element;
     if (!width || !height) return;
     for (const column of figure.columns) column.marked = column.first === this.marked && column.last === this.marked;
+    // A block of several entries has the term of its last one.
+    for (const [place, { first, last }] of figure.columns.entries()) {
+      for (const { is } of figure.rows.map((row) => row.cells[place])) if (is && first < last && is.term > 1) is.terms = `≤${is.term}`;
+    }
     let layout = new LiveLayout(figure, width, height);
     while (figure.columns.length > 1 && layout.tails(figure).right > layout.width - 0.4) {
       figure = withoutFirstColumn(figure);

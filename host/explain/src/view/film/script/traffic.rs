@@ -126,7 +126,7 @@ impl Writer<'_> {
             1 => calm(
                 format!("{} servers keep the same data.", upper(&count(members()))),
                 format!("S{node} leads them."),
-                "If one server fails, the others still have everything. The hard part is to agree on the order of \
+                "If one server fails, the others still have each committed write. The hard part is to agree on the order of \
                  the writes, so one of them leads. The rules for that are called Raft.",
             ),
             2 => calm(
