@@ -220,7 +220,7 @@ fn slides_have_a_title_each_beat_and_each_question_before_its_answer() {
         let print = |pages: &str| {
             page.browser.devtools("Page.printToPDF", &json!({ "preferCSSPageSize": true, "pageRanges": pages }))
         };
-        assert!(print("38").is_ok() && print("39").is_err(), "each slide is one page");
+        assert!(print("39").is_ok() && print("40").is_err(), "each slide is one page");
     });
 }
 

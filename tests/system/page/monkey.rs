@@ -94,7 +94,7 @@ fn press(page: &Page<'_>, choice: &Value) -> (String, Vec<String>) {
 fn the_caption_agrees_with_the_run_and_nothing_overlaps() {
     let sessions = std::env::var("RAFTBOX_SEEDS").map_or(2, |count| count.parse().unwrap());
     with_browser(|page| {
-        let (mut captions, mut wrong) = (BTreeMap::<String, u32>::new(), Vec::new());
+        let (mut captions, mut wrong) = (BTreeMap::<String, u32>::new(), 0);
         for (seed, (width, height)) in (0..sessions).zip(SCREENS.into_iter().cycle()) {
             let mut draw = Draw::new(seed, Concern::Clock, [0; 3]);
             set_size(page, width, height);
@@ -102,11 +102,14 @@ fn the_caption_agrees_with_the_run_and_nothing_overlaps() {
             for _ in 0..PRESSES {
                 let (said, found) = press(page, &json!([10, 60, 60, 1500].map(|count| draw.below(count))));
                 *captions.entry(said).or_default() += 1;
-                wrong.extend(found.iter().map(|what| format!("seed {seed}, {what}")));
+                for what in found {
+                    println!("seed {seed}, {what}");
+                    wrong += 1;
+                }
             }
         }
         println!("{sessions} sessions: {captions:#?}");
-        assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+        assert_eq!(wrong, 0);
     });
 }
 

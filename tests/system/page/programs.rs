@@ -148,7 +148,7 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
             await until('showed the account', () => $('#rule-lesson'));
             await until('marked the wrong step', () => $('#failure .figure .wrong') && $('#failure .figure').getAttribute('aria-label').includes('but says yes'));
             const [account, lesson] = [$('#account').textContent, $('#rule-lesson').href];
-            $('#tab-Clients').click();
+            $('#tab-Output').click();
             await until('showed the output', () => $('#output')?.textContent.includes('lines'));
             return [account, lesson, $('#output').textContent, $('#sum').textContent];";
         let told = page.js(script, &json!(null));
