@@ -84,6 +84,8 @@ export class Layout {
       const [off, along] = [this.radius + 72, 42 * (row ? -1 - column : column)];
       return [x + ux * off - uy * along, y + uy * off + ux * along];
     }
+    // Above the clients of a low node stands the label of its neighbour, so they form one row.
+    if (this.wide && y > this.middle[1] + this.radius && this.count === 5) return [x + side * (this.radius + 52 + place * 46), y + 12];
     if (this.wide) return [x + side * (this.radius + 66 + column * 46), y + (node === 1 ? [-46, 22] : [-30, 36])[row]];
     return [x + side * (this.radius + 36 + column * 40), y + [8, 46][row]];
   }

@@ -45,8 +45,8 @@ fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_labels() {
         let script = "
             const { Layout } = await import('./layout.js');
             const hidden = [];
-            for (const [width, height] of [[909, 470], [390, 475], [1480, 760]]) {
-                for (let count = 1; count <= 9; count++) {
+            for (const [width, height, most = 9] of [[909, 470], [390, 475], [1480, 760], [900, 330, 8]]) {
+                for (let count = 1; count <= most; count++) {
                     const stage = new Layout(width, height, count);
                     const half = stage.roomy ? 60 : 32;
                     for (let node = 1; node <= count; node++) for (const place of [0, 1, 2]) {
