@@ -193,7 +193,7 @@ fn on_message(flight: &Flight) -> String {
     }
 }
 
-/// What is written on the stage of a picture, if it has room for five nodes with their labels.
+/// Returns the expected texts on a stage that has room for five nodes and their labels.
 fn words(picture: &Picture) -> Words {
     let node = |node: &Node| {
         let notes = [role(node), if node.state.is_up() { node.note.clone() } else { String::new() }];
