@@ -30,7 +30,7 @@ use super::browser;
 use beside::Beside;
 pub(crate) use goal::Goal;
 use goal::Place;
-pub(crate) use ideas::is_untouched;
+pub(crate) use ideas::{Advice, is_untouched};
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
 use raftbox_explain::view::film::reel::TRAIL;

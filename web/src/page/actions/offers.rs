@@ -2,7 +2,7 @@
 
 use crate::page::inspector::failed;
 use crate::page::stage::split;
-use crate::page::state::{Page, branches, is_untouched, page, session};
+use crate::page::state::{Advice, Page, branches, is_untouched, page, session};
 use leptos::prelude::*;
 use raftbox_abi::note::Role;
 use raftbox_event::NodeId;
@@ -35,16 +35,13 @@ fn leader(picture: &Picture) -> Option<NodeId> {
     picture.nodes.iter().filter(|node| node.leads()).max_by_key(|node| node.term).map(|node| node.id)
 }
 
-/// The number of steps of one kind that people have added to the run.
-fn steps(page: Page, is: fn(&Act) -> bool) -> usize {
-    page.run.track();
-    session::with(|session| session.header().plan.interventions.iter().filter(|step| is(&step.act)).count())
-        .unwrap_or(0)
-}
-
 /// The next word that somebody writes by hand.
 fn word(page: Page) -> &'static str {
-    WORDS[steps(page, |act| matches!(act, Act::Request(..))) % WORDS.len()]
+    page.run.track();
+    let written = session::with(|session| {
+        session.header().plan.interventions.iter().filter(|step| matches!(step.act, Act::Request(..))).count()
+    });
+    WORDS[written.unwrap_or(0) % WORDS.len()]
 }
 
 /// Writes that word. It is also the key, because the film follows the first write to each key.
@@ -129,13 +126,19 @@ fn offers(page: Page) -> [Offer; 3] {
         None => Offer::new(format!("Write “{}”", word(page)), Some(write(page))),
     };
     let mut all = [first, second, third];
-    // The order is that of the ideas in the caption: a repair, then a fault that is new.
-    let place_of = |is: fn(&Act) -> bool| all.iter().position(|offer| offer.act.as_ref().is_some_and(is));
-    let repair = place_of(|act| matches!(act, Act::Restart(..) | Act::Resume(_)))
-        .or(place_of(|act| matches!(act, Act::Heal(..))));
-    let is_split_new = steps(page, |act| matches!(act, Act::Crash(..))) > 0
-        && steps(page, |act| matches!(act, Act::Partition(_) | Act::Isolate(..))) == 0;
-    all[if picture.programs { 0 } else { repair.unwrap_or(is_split_new.into()) }].is_suggested = true;
+    page.run.track();
+    let advice = session::with(|session| {
+        let steps = session.header().plan.interventions.clone();
+        Advice::of(&steps, session.view(picture.events))
+    });
+    let suggested = match advice.flatten() {
+        _ if picture.programs => 0,
+        Some(Advice::Restart(_)) if stuck => 0,
+        Some(Advice::Restart(_) | Advice::Wake(_)) => 2,
+        Some(Advice::Heal | Advice::Split) => 1,
+        Some(Advice::Message) | None => 0,
+    };
+    all[suggested].is_suggested = true;
     all
 }
 
