@@ -12,20 +12,18 @@ const TERMS = 6;
 
 /** @returns {Theme} */
 export function readTheme() {
-  const probe = document.body.appendChild(document.createElement("i"));
-  /** @param {string} name */
-  const read = (name) => {
-    probe.style.color = `var(--${name})`;
-    return getComputedStyle(probe).color;
-  };
-  const terms = Array.from({ length: TERMS + 1 }, (_, term) => term);
+  const names = [...NAMES, ...Array.from({ length: TERMS + 1 }, (_, term) => `term-${term}`)];
+  // With an element for each colour, the browser computes its styles only once.
+  const probes = names.map((name) => Object.assign(document.createElement("i"), { style: `color: var(--${name})` }));
+  document.body.append(...probes);
+  const colors = probes.map((probe) => getComputedStyle(probe).color);
   const root = getComputedStyle(document.documentElement);
   const theme = {
     sans: root.getPropertyValue("--sans"),
-    color: Object.fromEntries(NAMES.map((name) => [name, read(name)])),
-    term: terms.map((term) => read(`term-${term}`)),
+    color: Object.fromEntries(NAMES.map((name, place) => [name, colors[place]])),
+    term: colors.slice(NAMES.length),
   };
-  probe.remove();
+  probes.forEach((probe) => probe.remove());
   return theme;
 }
 

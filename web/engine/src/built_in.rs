@@ -4,7 +4,7 @@
 //! built-in guest. So what the gate says of that one is written down here; a test holds it to the gate's own words.
 
 use crate::guest::Admitted;
-use raftbox_guest_bytes::BYTES;
+pub use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::Declaration;
 use raftbox_scenario::plan::sha256;
 use raftbox_sim::gate;
@@ -12,13 +12,19 @@ use raftbox_sim::gate;
 /// The built-in guest, with so much memory.
 #[must_use]
 pub fn built_in(arena: u64) -> Admitted {
+    Admitted { sha256: sha256(BYTES), ..like_built_in(BYTES, arena) }
+}
+
+/// A guest with the exports of the built-in one. It lacks its hash, which is slow to compute, so no run file can name it.
+#[must_use]
+pub fn like_built_in(module: &[u8], arena: u64) -> Admitted {
     Admitted {
-        sha256: sha256(BYTES),
+        sha256: String::new(),
         globals: vec!["__stack_pointer".into()],
         has_inspect: true,
         has_describe: true,
         declaration: Declaration::default(),
-        bytes: gate::resize(BYTES, arena),
+        bytes: gate::resize(module, arena),
     }
 }
 

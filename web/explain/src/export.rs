@@ -2,10 +2,7 @@
 
 use crate::scene::{BROKEN, Chapter};
 use crate::tale::Tale;
-use raftbox_scenario::plan::sha256;
-use raftbox_sim::gate;
-use raftbox_sim::gate::portable::Admitted;
-use raftbox_web_engine::built_in::built_in;
+use raftbox_web_engine::built_in::{BYTES, like_built_in};
 use raftbox_web_engine::engine::Browser;
 use std::rc::Rc;
 use wasm_bindgen::JsError;
@@ -30,13 +27,8 @@ impl Nodes {
     /// If the browser does not compile one of them.
     #[wasm_bindgen(constructor)]
     pub fn new(first: Option<Vec<u8>>, second: Option<Vec<u8>>) -> Result<Nodes, JsError> {
-        let correct = built_in(crate::cluster::ARENA);
-        let other = |bytes: Vec<u8>| Admitted {
-            sha256: sha256(&bytes),
-            bytes: gate::resize(&bytes, crate::cluster::ARENA),
-            ..correct.clone()
-        };
-        let guests = std::iter::once(correct.clone()).chain(first.into_iter().chain(second).map(other)).collect();
+        let modules = [Some(BYTES), first.as_deref(), second.as_deref()];
+        let guests = modules.into_iter().flatten().map(|module| like_built_in(module, crate::cluster::ARENA)).collect();
         Ok(Self(Rc::new(Browser::new(guests)?)))
     }
 }
