@@ -26,7 +26,7 @@ use std::collections::BTreeMap;
 
 #[test]
 fn a_crash_keeps_what_linux_promises_and_can_lose_the_rest() {
-    let cases = std::env::var_os("RAFTBOX_SEEDS").map_or(400, |cases| cases.to_str().unwrap().parse().unwrap());
+    let cases = raftbox_test_support::seed_count(400);
     let (mut broken, mut losses) = (BTreeMap::new(), BTreeMap::new());
     for findings in on_all_cores(0..cases, |seed| run::judge(&Case::random(seed), seed, Version::CURRENT)) {
         findings.broken.into_iter().for_each(|(promise, text)| broken.entry(promise).or_insert((0, text)).0 += 1);

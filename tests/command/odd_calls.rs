@@ -126,7 +126,7 @@ step = [{ at = "20ms", node = "S1", do = "crash" }, { at = "1s", node = "S1", do
 fn random_calls_only_fail_with_error_codes() {
     let kind = Kind { program: program(), settings: Settings::new("program".into()) };
     let scenario = Scenario::read("cluster.toml", CLUSTER, None).unwrap();
-    for seed in 0..std::env::var_os("RAFTBOX_SEEDS").map_or(40, |count| count.to_string_lossy().parse().unwrap()) {
+    for seed in 0..raftbox_test_support::seed_count(40) {
         assert_eq!(kind.program.run(&kind.settings, seed, Schedule::USUAL).unwrap().ending, Ending::Exit(0));
         let header = Header::new(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() }, String::new());
         let mut simulation =

@@ -12,7 +12,7 @@ use raftbox::scenario::{Setting, Version};
 use raftbox::sim::simulation::Simulation;
 use raftbox_abi::client::{Attempt, Outcome, Reply};
 use raftbox_abi::note::{Body, Refusal, Role};
-use raftbox_test_support::{header, native, wasmtime};
+use raftbox_test_support::{header, native, seed_count, wasmtime};
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -119,17 +119,11 @@ fn least_and_median(totals: &mut [u64]) -> (u64, u64) {
     (totals[0], totals[totals.len() / 2])
 }
 
-/// How many seeds are asked for.
-#[allow(clippy::disallowed_methods, reason = "the number of seeds is the caller's choice; a seed's run is not")]
-fn seeds(default: u64) -> u64 {
-    std::env::var("RAFTBOX_SEEDS").ok().and_then(|seeds| seeds.parse().ok()).unwrap_or(default)
-}
-
 #[test]
 fn chaos_violates_nothing_and_serves_clients_all_along() {
     let mut totals = Vec::new();
     let mut turns = 0;
-    for number in 0..seeds(20) {
+    for number in 0..seed_count(20) {
         let outcomes = seed("chaos", number);
         assert!(outcomes.asked >= 500, "seed {number}: only {} operations", outcomes.asked);
         assert!(outcomes.acknowledged.iter().all(|count| *count > 0), "seed {number}: {:?}", outcomes.acknowledged);
@@ -174,7 +168,7 @@ fn wishes(seed: u64, nodes: u32) -> Vec<Step> {
 fn chaos_with_other_members_and_leaders_violates_nothing() {
     let mut totals = Vec::new();
     let (mut turns, mut configurations, mut leaders) = (0, 0, 0);
-    for number in 0..seeds(20) {
+    for number in 0..seed_count(20) {
         let header = header("chaos", number, |scenario| {
             (scenario.nodes, scenario.voters) = (7, Some(5));
             scenario.step = wishes(number, 7);
@@ -245,7 +239,7 @@ fn mixed() -> Vec<Version> {
 fn chaos_with_everything_violates_nothing() {
     let (mut totals, mut shares, mut gaps) = (Vec::new(), Vec::new(), Vec::new());
     let (mut turns, mut changes, mut snapshots, mut reads) = (0, (0, 0), (0, 0), BTreeMap::new());
-    for number in 0..seeds(20) {
+    for number in 0..seed_count(20) {
         let header = everything(number);
         let outcomes = run("chaos with everything", &header);
         if number % 10 == 0 {
@@ -296,14 +290,14 @@ fn ten_minutes_of_work_never_fill_a_log() {
 
 #[test]
 fn a_lossy_network_violates_nothing() {
-    for number in 0..seeds(20) {
+    for number in 0..seed_count(20) {
         assert!(seed("lossy", number).turns > 0);
     }
 }
 
 #[test]
 fn the_tour_violates_nothing() {
-    for number in 0..seeds(20) {
+    for number in 0..seed_count(20) {
         assert!(seed("tour", number).turns > 0);
     }
 }

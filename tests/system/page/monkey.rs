@@ -8,7 +8,7 @@ use raftbox::explain::view::Recording;
 use raftbox::explain::view::marker::Kind;
 use raftbox::sim::draw::{Concern, Draw};
 use raftbox::tools::share_link::ShareLink;
-use raftbox_test_support::{header, recorded};
+use raftbox_test_support::{header, recorded, seed_count};
 use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
@@ -90,9 +90,8 @@ fn press(page: &Page<'_>, choice: &Value) -> (String, Vec<String>) {
 }
 
 #[test]
-#[allow(clippy::disallowed_methods, reason = "the variable only says how many seeds are tried")]
 fn the_caption_agrees_with_the_run_and_nothing_overlaps() {
-    let sessions = std::env::var("RAFTBOX_SEEDS").map_or(2, |count| count.parse().unwrap());
+    let sessions = seed_count(2);
     with_browser(|page| {
         let (mut captions, mut wrong) = (BTreeMap::<String, u32>::new(), 0);
         for (seed, (width, height)) in (0..sessions).zip(SCREENS.into_iter().cycle()) {
@@ -107,6 +106,7 @@ fn the_caption_agrees_with_the_run_and_nothing_overlaps() {
                     wrong += 1;
                 }
             }
+            println!("seed {seed} is done");
         }
         println!("{sessions} sessions: {captions:#?}");
         assert_eq!(wrong, 0);
