@@ -310,7 +310,11 @@ impl Files {
             Some(match (by_path.get(&*old.path), by_file.get(&old.file)) {
                 (Some(new), _) if new.file == old.file => data_loss(old, new, &lost)? + &reason,
                 (Some(new), _) => {
-                    format!("is an older file again, with {} bytes: the rename onto it was lost", new.size)
+                    let lost = match files.get(&old.file).and_then(|file| file.named.as_ref()) {
+                        Some(Change { kind: ChangeKind::Create, .. }) => "the removal of that one",
+                        _ => "the rename onto it",
+                    };
+                    format!("is an older file again, with {} bytes: {lost} was lost", new.size)
                 }
                 (None, Some(new)) => format!("is {} again: its rename was lost", new.path),
                 (None, None) => format!("is gone, with its {} bytes: its name was lost", old.size),
@@ -538,6 +542,10 @@ mod tests {
                 .starts_with("; /a lost all its 9 bytes (first unsynced write as /b at")
         );
         assert!(losses(&replaces, &[], &[(1, 1_000, "/a"), (2, 9, "/b")]).ends_with("the rename onto it was lost"));
+        let again =
+            [FileName::Removed { path: "/a" }, FileName::Given { file, size, path: "/a" }].map(|it| it.encode());
+        let recreates = [note(&again[0]), note(&again[1])];
+        assert!(losses(&recreates, &[], &[(1, 1_000, "/a")]).ends_with("the removal of that one was lost"));
         assert_eq!(
             losses(&[], &[], &[(3, 0, "/c")]),
             "; /a is gone, with its 1000 bytes: its name was lost; /c is back: its removal was lost"
