@@ -3,7 +3,7 @@
 use super::abi::{Caller, RAFTBOX, finish, parts};
 use crate::files::Descriptor;
 use crate::process::Process;
-use wasmtime::{Extern, Linker, Module};
+use wasmtime::{Extern, Linker, Module, Trap, UnknownImportError, WasmBacktrace};
 
 /// The export that allocates memory in a program for WASI 0.2.
 const ALLOCATE: &str = "cabi_realloc";
@@ -44,6 +44,18 @@ fn has_hung_up(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> bo
 /// Whether a module is a Rust program.
 pub(crate) fn is_rust(module: &Module) -> bool {
     module.get_export(ALLOCATE).is_some()
+}
+
+/// Returns the limit of raftbox that has stopped a Rust program. On Linux it would go on, so the run has no result.
+pub(crate) fn limit(module: &Module, error: &wasmtime::Error) -> Option<String> {
+    if let Some(missing) = error.downcast_ref::<UnknownImportError>() {
+        return Some(format!("the program calls the C function `{}`, which raftbox lacks", missing.name()));
+    }
+    // The linker replaces such a call by a function that traps.
+    let top = error.downcast_ref::<WasmBacktrace>()?.frames().first()?.func_name()?;
+    let has_wrong_type = top.starts_with("signature_mismatch:") || error.downcast_ref() == Some(&Trap::BadSignature);
+    (has_wrong_type && is_rust(module))
+        .then(|| "the program calls a function with other types than it has, which WebAssembly cannot do".into())
 }
 
 /// Defines the functions in the versions that a Rust program imports. Other unknown functions trap when they are called: the
