@@ -100,12 +100,18 @@ fn need(all: &BTreeMap<&str, Chosen<'_>>, chosen: &Chosen<'_>) -> Option<Need> {
         .into_iter()
         .chain(portable_tag(package).filter(|_| stub.is_none()))
         .chain(around);
+    let mut advice = Vec::from_iter(advice);
+    if advice.is_empty() && what == "cgo" {
+        advice.push(
+            "keep your use of C in files with `//go:build cgo`, and replace it in one with `//go:build !cgo`".into(),
+        );
+    }
     let lines = chain
         .iter()
         .enumerate()
         .filter(|_| chain.len() > 1)
         .map(|(place, one)| format!("\n  {}{}", if place > 0 { "imports " } else { "" }, one.path));
-    let lines: String = lines.chain(advice.map(|advice| format!("\n  hint: {advice}"))).collect();
+    let lines: String = lines.chain(advice.iter().map(|advice| format!("\n  hint: {advice}"))).collect();
     let path = package.path.clone();
     Some(Need {
         text: format!("{path} needs {what}, which cannot run in raftbox: it compiles Go to WebAssembly{lines}"),
