@@ -8,7 +8,9 @@
 
 mod files;
 mod local;
+mod memory;
 mod names;
+mod process;
 mod sockets;
 mod threads;
 mod waiting;
@@ -17,6 +19,8 @@ use std::num::NonZeroI32;
 
 /// The result of a call, or its error number.
 type Answer<T = i32> = Result<T, i32>;
+
+const EINVAL: i32 = 28;
 
 unsafe extern "C" {
     #[thread_local]
@@ -39,6 +43,11 @@ fn returned(call: impl FnOnce() -> Answer) -> i32 {
 fn of_c(result: i32) -> Answer {
     // SAFETY: Each thread has its own.
     if result < 0 { Err(unsafe { errno }) } else { Ok(result) }
+}
+
+/// Reads the result of a function of the host.
+fn of_host(error: i32) -> Answer {
+    if error == 0 { Ok(0) } else { Err(error) }
 }
 
 /// The program starts in its package folder.

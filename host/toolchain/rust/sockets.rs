@@ -3,10 +3,11 @@
 //! The host creates a socket when it listens or dials, and never blocks. So a descriptor is `/dev/null` until then, and a blocking
 //! call waits here. A Unix socket is there from the start.
 
+use crate::files::{F_GETLK, F_OFD_GETLK, F_OFD_SETLKW, F_SETLKW, Flock, lock_record};
 use crate::local::{self, AF_UNIX, Call};
 use crate::names::{self, Address};
 use crate::waiting::{NEVER, POLLIN, POLLOUT, RETRY, wait};
-use crate::{Answer, of_c, returned};
+use crate::{Answer, EINVAL, of_c, returned};
 use std::collections::BTreeMap;
 use std::io::IoSliceMut;
 use std::os::fd::IntoRawFd;
@@ -27,7 +28,6 @@ const EADDRNOTAVAIL: i32 = 4;
 const EAGAIN: i32 = 6;
 const ECONNRESET: i32 = 15;
 const EINPROGRESS: i32 = 26;
-const EINVAL: i32 = 28;
 const ENETUNREACH: i32 = 40;
 const ENOTCONN: i32 = 53;
 const ENOTSOCK: i32 = 57;
@@ -500,6 +500,9 @@ unsafe extern "C" fn __wrap_fcntl(fd: i32, command: i32, more: *const i32) -> i3
         F_GETFL => with(fd, |socket| if socket.is_blocking { 0 } else { O_NONBLOCK }),
         F_SETFL => with(fd, |socket| socket.is_blocking = *more & O_NONBLOCK == 0).map(|()| 0),
         F_DUPFD_CLOEXEC => Ok(crate::files::__wrap_dup(fd)),
+        F_GETLK..=F_SETLKW | F_OFD_GETLK..=F_OFD_SETLKW => {
+            Ok(returned(|| lock_record(fd, command, &mut **more.cast::<*mut Flock>())))
+        }
         _ => Err(ENOTSOCK),
     };
     own.unwrap_or_else(|_| __real_fcntl(fd, command, more))
