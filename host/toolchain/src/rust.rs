@@ -10,24 +10,27 @@
 //! | `symptoms` | recognises a limit in a failed test or build |
 //! | `sources`, `tokens` | find the tests that a program lacks |
 //! | `sysroot` | builds the standard library |
+//! | `zig`, `native` | find the compiler of C code, and report on that code |
 //! | `variables` | reads the variables that cargo gives each test |
 //! | [`harness`] | runs the tests of a program, apart or together |
 
 pub mod harness;
 mod limits;
+mod native;
 mod sources;
 mod symptoms;
 mod sysroot;
 mod tokens;
 mod variables;
+mod zig;
 
 pub use limits::Limits;
+pub use native::built_with;
 
 use crate::census::{LeftOut, Reason};
-use crate::edit;
-use crate::surroundings;
 use crate::systems::{LEFT_OUT, LIBC_FILE};
 use crate::wrapper::{self, FLAGS_FILE, LINK_FILE, TARGET};
+use crate::{c, edit, patches, surroundings};
 use raftbox_programs::{Failure, Settings, Workspace};
 use raftbox_sim::cache;
 use serde_json::{Value, json};
@@ -37,6 +40,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use sysroot::Rust;
 use variables::Variables;
+use zig::Zig;
 
 /// The target whose C library programs use.
 const C_TARGET: &str = "wasm32-wasip1-threads";
@@ -56,16 +60,22 @@ const LIBC: [(&str, &str); 10] = [
     ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 24] = [
+const WRAPPER: [(&str, &str); 30] = [
     (
         "main.rs",
-        "mod edit;\nmod overlay;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
+        "mod c;\nmod edit;\nmod overlay;\nmod patches;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
     ),
+    ("c.rs", include_str!("c.rs")),
+    ("patches.rs", include_str!("patches.rs")),
     ("edit.rs", include_str!("edit.rs")),
     ("wrapper.rs", include_str!("wrapper.rs")),
     ("overlay.rs", include_str!("overlay.rs")),
     ("systems.rs", include_str!("systems.rs")),
     ("actix-server.edits", include_str!("../rust/actix-server.edits")),
+    ("allocator.edits", include_str!("../rust/allocator.edits")),
+    ("fs4.edits", include_str!("../rust/fs4.edits")),
+    ("roots.edits", include_str!("../rust/roots.edits")),
+    ("roots.rs", include_str!("../rust/roots.rs")),
     ("socket2.edits", include_str!("../rust/socket2.edits")),
     ("no-browser.edits", include_str!("../rust/no-browser.edits")),
     ("antithesis.edits", include_str!("../rust/antithesis.edits")),
@@ -115,7 +125,7 @@ fn run_or(command: &mut Command, explain: &dyn Fn(Failure) -> Failure) -> Result
     let errors = String::from_utf8_lossy(&output.stderr);
     // Tests that are left out must not look as if they had passed.
     let warnings: BTreeSet<&str> =
-        errors.lines().filter(|line| line.contains(LEFT_OUT) || line.contains(wrapper::UNTAPPED)).collect();
+        errors.lines().filter(|line| line.contains(LEFT_OUT) || line.contains(patches::UNTAPPED)).collect();
     warnings.iter().filter(|_| output.status.success()).for_each(|warning| eprintln!("{warning}"));
     match errors.trim().trim_start_matches("error: ") {
         _ if output.status.success() => Ok(String::from_utf8_lossy(&output.stdout).into_owned()),
@@ -127,6 +137,12 @@ fn run_or(command: &mut Command, explain: &dyn Fn(Failure) -> Failure) -> Result
 
 fn keep(file: &Path, text: &str) -> Result<(), Failure> {
     edit::keep(file, text).map_err(Failure)
+}
+
+/// Keeps other processes from preparing the same folder.
+fn lock(folder: &Path) -> Option<File> {
+    let file = fs::create_dir_all(folder).and_then(|()| File::create(folder.join("lock")));
+    file.ok().inspect(|file| drop(file.lock()))
 }
 
 /// A program that cargo has built.
@@ -150,6 +166,7 @@ pub struct Artifact {
 #[derive(Debug)]
 pub struct Cargo {
     rust: Rust,
+    zig: Option<Zig>,
     /// The flags of the user.
     flags: Vec<String>,
     workspace: PathBuf,
@@ -205,9 +222,11 @@ impl Cargo {
         // Cargo does not notice another wrapper, and confuses packages of one name in different workspaces.
         let key =
             format!("{} {workspace:?} {:?} {} {LIBC:?} {WRAPPER:?}", env!("CARGO_PKG_VERSION"), rust.parts, rust.key());
+        let zig = Zig::find()?;
+        let key = format!("{key} {:?}", zig.as_ref().map(|zig| (&zig.version, zig::HEADERS)));
         let cache = std::path::absolute(cache).map_err(|error| Failure(format!("{}: {error}", cache.display())))?;
         let build = cache.join(format!("rust-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes())));
-        let cargo = Self { rust, flags, workspace, build, _held: cache::hold(&cache) };
+        let cargo = Self { rust, zig, flags, workspace, build, _held: cache::hold(&cache) };
         cargo.prepare_wrapper()?;
         cache::mark_used(&cargo.build);
         Ok(cargo)
@@ -215,18 +234,21 @@ impl Cargo {
 
     /// Returns the path of the wrapper.
     fn wrapper(&self) -> PathBuf {
-        self.build.join("wrapper").with_extension(std::env::consts::EXE_EXTENSION)
+        self.tool("wrapper")
     }
 
-    /// Keeps other processes from preparing the same build.
-    fn lock(&self) -> Option<File> {
-        let file = fs::create_dir_all(&self.build).and_then(|()| File::create(self.build.join("lock")));
-        file.ok().inspect(|file| drop(file.lock()))
+    /// Returns the path of a program in the folder of the build.
+    fn tool(&self, name: &str) -> PathBuf {
+        self.build.join(name).with_extension(std::env::consts::EXE_EXTENSION)
+    }
+
+    fn linker(&self) -> PathBuf {
+        self.rust.parts.join(self.host()).join("bin/rust-lld").with_extension(std::env::consts::EXE_EXTENSION)
     }
 
     /// Compiles the wrapper, and writes the arguments that it adds.
     fn prepare_wrapper(&self) -> Result<(), Failure> {
-        let (_lock, flags) = (self.lock(), self.build.join(FLAGS_FILE));
+        let (_lock, flags) = (lock(&self.build), self.build.join(FLAGS_FILE));
         if flags.exists() {
             return Ok(());
         }
@@ -234,6 +256,9 @@ impl Cargo {
         let mut rustc = Command::new("rustc");
         rustc.current_dir(&self.rust.folder).args(["--edition=2024", "--cap-lints=allow", "-o"]).arg(self.wrapper());
         run(rustc.arg(self.build.join(WRAPPER[0].0)))?;
+        for tool in [c::CC, c::CXX, c::AR, c::LD].map(|name| self.tool(name)).iter().filter(|_| self.zig.is_some()) {
+            fs::copy(self.wrapper(), tool).map_err(|error| Failure(format!("{}: {error}", tool.display())))?;
+        }
         keep(
             &flags,
             &format!("{}\n--sysroot={}\n", sysroot::FLAGS.join("\n"), self.rust.sysroot(self.cache()).display()),
@@ -261,7 +286,7 @@ impl Cargo {
 
     /// Compiles the missing part of the C library, and writes the arguments that link it.
     fn prepare_link(&self) -> Result<(), Failure> {
-        let _lock = self.lock();
+        let _lock = lock(&self.build);
         if self.build.join(LINK_FILE).exists() {
             return Ok(());
         }
@@ -284,12 +309,7 @@ impl Cargo {
             .chain(["-zstack-size=8388608", "--shared-memory", "--max-memory=4294967296"].map(Into::into));
         let mut lines = format!(
             "-Clinker={}\n-Clinker-flavor=wasm-ld\n-Clink-self-contained=no\n-Cstrip=none\n-Lnative={}\n",
-            self.rust
-                .parts
-                .join(self.host())
-                .join("bin/rust-lld")
-                .with_extension(std::env::consts::EXE_EXTENSION)
-                .display(),
+            if self.zig.is_some() { self.tool(c::LD) } else { self.linker() }.display(),
             library.display()
         );
         lines.extend(linker.map(|arg| format!("-Clink-arg={arg}\n")));
@@ -304,6 +324,9 @@ impl Cargo {
         cargo.env("CARGO_TARGET_DIR", self.build.join(if is_for_tests { "target" } else { "target/servers" }));
         cargo.envs(is_for_tests.then_some((wrapper::TESTS, "1")));
         cargo.env("RUSTC_WRAPPER", self.wrapper()).env(wrapper::FOLDER, &self.build);
+        if let Some(zig) = &self.zig {
+            zig.offer(cargo.env(c::LINKER, self.linker()), self.cache(), &|name| self.tool(name));
+        }
         // An incremental build gives another program than a fresh one.
         cargo.env("CARGO_INCREMENTAL", "0");
         for profile in ["DEV", "RELEASE"] {
@@ -340,7 +363,12 @@ impl Cargo {
         let mut tree = self.command("tree");
         tree.args(["--prefix=depth", "--color=never", "--edges=normal,no-proc-macro"])
             .args(of_tests.then_some("--edges=dev"));
-        Ok(Limits::find(&run(tree.args(selected(&self.flags, &SELECTING)))?, &self.workspace, of_tests))
+        Ok(Limits::find(
+            &run(tree.args(selected(&self.flags, &SELECTING)))?,
+            &self.workspace,
+            of_tests,
+            self.zig.is_some(),
+        ))
     }
 
     /// Builds the programs or the tests. Cargo shows its progress if `is_shown`.
@@ -350,6 +378,7 @@ impl Cargo {
     pub fn build(&self, tests: bool, is_shown: bool) -> Result<Vec<Artifact>, Failure> {
         self.rust.prepare(self.cache(), is_shown)?;
         self.prepare_link()?;
+        self.zig.iter().try_for_each(|zig| zig.prepare(self.cache()))?;
         let mut cargo = self.command(if tests { "test" } else { "build" });
         cargo.args(tests.then_some("--no-run")).arg("--message-format=json-render-diagnostics").args(&self.flags);
         if !tests {
@@ -363,7 +392,10 @@ impl Cargo {
             let again =
                 is_shown.then(|| run(cargo.stderr(Stdio::piped()).env("CARGO_TERM_QUIET", "true")).err()).flatten();
             let shown = again.as_ref().map_or(&errors, |again| &again.0);
-            match symptoms::of_dependency(shown, &|| self.metadata()).or(symptoms::of_build(shown).map(Into::into)) {
+            let limit = symptoms::of_native(shown, self.zig.is_some())
+                .or_else(|| symptoms::of_dependency(shown, &|| self.metadata()))
+                .or(symptoms::of_build(shown).map(Into::into));
+            match limit {
                 Some(limit) => Failure(format!("{errors}\nnote: perhaps no bug: {limit}")),
                 None => Failure(errors),
             }
@@ -402,6 +434,7 @@ impl Cargo {
     fn artifacts(&self, messages: &[Value], tests: bool) -> Result<Vec<Artifact>, Failure> {
         let packages = messages.iter().filter_map(|message| own_package(message["package_id"].as_str()?)).collect();
         let workspace = Workspace { folder: self.workspace.to_string_lossy().into(), packages };
+        let choices = native::choices(messages, self.zig.as_ref());
         let machine =
             tests.then(|| run(Command::new("rustc").current_dir(&self.rust.folder).arg("--print=cfg"))).transpose()?;
         let (mut artifacts, wants_docs) = (Vec::new(), selected(&self.flags, &TARGETS).is_empty());
@@ -433,7 +466,10 @@ impl Cargo {
                 name: text("/target/name").into(),
                 source: source.strip_prefix(&self.workspace).unwrap_or(source).into(),
                 package: Path::new(text("/manifest_path")).parent().unwrap_or(&self.workspace).into(),
-                module: if is_module { lowered(Path::new(file), &workspace)? } else { Vec::new() },
+                module: match is_module {
+                    true => native::finish(lowered(Path::new(file), &workspace)?, text("/target/name"), &choices),
+                    false => Vec::new(),
+                },
                 left_out,
                 variables: match variables.remove(file) {
                     None if tests && is_module => {
@@ -455,6 +491,9 @@ impl Cargo {
         surroundings::ask_for_assertions(&mut settings, &artifact.module);
         surroundings::pass_on(&mut settings, environment, &artifact.module);
         settings.environment.retain(|(name, _)| !name.starts_with("CARGO"));
+        // The certificates of the user's system are not on the machine.
+        let is_outside = |path: &str| !self.workspace.join(path).starts_with(&self.workspace);
+        settings.environment.retain(|(name, path)| !(name.starts_with("SSL_CERT_") && is_outside(path)));
         surroundings::pass_on(&mut settings, &artifact.variables, &artifact.module);
         // Every program reads the first one, and WASI has no backtraces.
         settings.environment.retain(|(name, _)| name != "RUST_BACKTRACE" && name != "CARGO_MANIFEST_DIR");
@@ -474,8 +513,7 @@ impl Cargo {
 
 /// Returns `NAME-VERSION` for cargo's identifier of a package that is no download.
 fn own_package(id: &str) -> Option<String> {
-    let (path, rest) = id.strip_prefix("path+")?.rsplit_once('#')?;
-    Some(if rest.contains('@') { rest.replace('@', "-") } else { format!("{}-{rest}", path.rsplit('/').next()?) })
+    native::package(id.strip_prefix("path+")?).map(|(name, version)| format!("{name}-{version}"))
 }
 
 /// Returns a program after its rewrite. The result stays beside it, after a hash of all that it depends on.

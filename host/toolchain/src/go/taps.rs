@@ -3,8 +3,8 @@
 use super::edits;
 use super::linux_files::Chosen;
 use crate::edit::Sources;
+use crate::patches::UNTAPPED;
 use crate::tested::Versions;
-use crate::wrapper::UNTAPPED;
 
 /// The tap of a library.
 pub(super) struct Tap {

@@ -1,20 +1,19 @@
 //! Recognises a limit of raftbox in a failed test or build. Many messages also have ordinary causes, so the failed code must fit too.
 
+use super::zig::INSTALL;
+use crate::c::{AVOID, CXX};
 use serde_json::Value;
 
 const USIZE: &str = "a limit of raftbox is its 32-bit `usize`";
 const MEMORY: &str = "a limit of raftbox is its 32-bit `usize`, with at most 4 GiB of memory";
 const CHILDREN: &str = "a limit of raftbox is that Rust cannot start child processes";
-const MMAP: &str = "a limit of raftbox is that Rust has no `mmap`";
 const SOCKETS: &str = "a limit of raftbox is that Rust has only plain Unix sockets, and no pipes or `AsyncFd`";
-const CALL: &str =
-    "a limit of raftbox is that Rust lacks some calls, such as those for child processes, `mmap` and pipes";
+const CALL: &str = "a limit of raftbox is that Rust lacks some calls, such as those for child processes and pipes";
 const PROCESSOR: &str = "a limit of raftbox is that it compiles to WebAssembly, without the code for your processor";
 
 /// Names in code that needs a missing call.
-const CALLS: [(&[&str], &str); 3] = [
+const CALLS: [(&[&str], &str); 2] = [
     (&["Command::new", "unix::process", "libc::fork"], CHILDREN),
-    (&["Mmap::map", "MmapMut::map", "MmapOptions::", "libc::mmap"], MMAP),
     (&["UnixSocket", "peer_cred", "linux::net", "AsyncFd", "unix::pipe", "io::pipe"], SOCKETS),
 ];
 
@@ -72,7 +71,7 @@ pub(super) fn of_failure(output: &str, read: &dyn Fn(&str) -> String) -> Option<
     } else if is_about_usize.contains(&true) {
         Some(USIZE)
     } else {
-        call_in(&statement).filter(|_| has(&statement, &[".output()", ".status()", ".spawn()", "Mmap"]))
+        call_in(&statement).filter(|_| has(&statement, &[".output()", ".status()", ".spawn()"]))
     }
 }
 
@@ -105,6 +104,27 @@ pub(super) fn of_build(messages: &str) -> Option<&'static str> {
             call_in(error).filter(|_| says(&["configured out"]))
         }
     })
+}
+
+/// Returns the limit in the errors of a build script or the linker. `has_c` says whether there is a C compiler.
+pub(super) fn of_native(messages: &str, has_c: bool) -> Option<String> {
+    let is_from_cc = has(messages, &["error occurred in cc-rs", "CC_wasm32_wasip2", "CXX_wasm32_wasip2"]);
+    if has(messages, &["unable to find library -l", "pkg-config has not been configured"]) {
+        Some(format!(
+            "raftbox cannot link the libraries of your system. Many crates compile their own copy with a feature such as `bundled` or \
+             `vendored`. {AVOID}"
+        ))
+    } else if is_from_cc && has(messages, &[CXX, "clang++"]) {
+        Some(format!("a limit of raftbox is that it does not build C++. {AVOID}"))
+    } else if is_from_cc && !has_c {
+        Some(INSTALL.into())
+    } else if is_from_cc || messages.contains("undefined symbol: ") {
+        Some(format!(
+            "a limit of raftbox is that C code has no assembler, sockets, signals, child processes or `setjmp`. {AVOID}"
+        ))
+    } else {
+        None
+    }
 }
 
 /// Returns the limit if a crate misses a dependency that it has only for Unix. `metadata` returns the output of `cargo metadata`.
@@ -160,7 +180,6 @@ mod tests {
             (unsupported, "Command::new(\"ls\").output().unwrap();", Some(CHILDREN)),
             ("assertion failed", "assert!(Command::new(\"ls\").status().is_ok());", Some(CHILDREN)),
             ("assertion failed", "assert!(Command::new(\"put\").is_read());", None),
-            ("Kind(Unsupported)", "unsafe { Mmap::map(&file) }.unwrap();", Some(MMAP)),
             ("Custom { kind: Unsupported, error: \"version 3\" }", "open().unwrap();", None),
         ] {
             let output = format!("survived: {unsupported}\nthread 'a' panicked at a.rs:2:5:\n{message}\n");

@@ -5,7 +5,7 @@ use crate::edit::{self, Edit, Sources, files_below};
 use crate::wrapper::TARGET;
 use raftbox_programs::Failure;
 use raftbox_sim::cache;
-use std::fs::{self, File};
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
@@ -108,9 +108,7 @@ impl Rust {
     /// Builds that library, unless the cache has it. Cargo shows its progress if `is_shown`.
     pub(super) fn prepare(&self, cache: &Path, is_shown: bool) -> Result<(), Failure> {
         let root = self.sysroot(cache);
-        // Several processes can begin at once.
-        let lock = fs::create_dir_all(&root).and_then(|()| File::create(root.join("lock")));
-        drop(lock.as_ref().map(File::lock));
+        let _lock = super::lock(&root);
         let (work, done) = (root.join("work"), root.join("done"));
         if !done.exists() {
             let to = root.join("lib/rustlib").join(TARGET).join("lib");

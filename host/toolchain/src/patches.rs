@@ -1,0 +1,145 @@
+//! The crates that the wrapper changes, empties or compiles with other features. The wrapper contains this file.
+
+use crate::edit::{Edit, Sources, files_below, keep};
+use crate::wrapper::{backdate, without};
+use std::fs;
+use std::path::Path;
+
+/// The crates of rustls. Without a C compiler they are compiled as empty ones, and reqwest without TLS.
+pub(crate) const RUSTLS: [&str; 8] = [
+    "aws-lc-rs",
+    "aws-lc-sys",
+    "hyper-rustls",
+    "ring",
+    "rustls",
+    "rustls-platform-verifier",
+    "rustls-webpki",
+    "tokio-rustls",
+];
+/// The crates of zstd. Without a C compiler they are compiled as empty ones, and actix without zstd.
+pub(crate) const ZSTD: [&str; 3] = ["zstd", "zstd-safe", "zstd-sys"];
+/// The crates that need OpenSSL. They are always compiled as empty ones, and reqwest without them.
+pub(crate) const OPENSSL: [&str; 5] = ["hyper-tls", "native-tls", "openssl", "openssl-sys", "tokio-native-tls"];
+/// The crates with the C code of an allocator, which is not compiled, and its name.
+pub(crate) const ALLOCATORS: [(&str, &str); 3] =
+    [("jemalloc-sys", "jemalloc"), ("tikv-jemalloc-sys", "jemalloc"), ("libmimalloc-sys", "mimalloc")];
+/// The changed crates that are compiled with their code for Linux.
+pub(crate) const FOR_LINUX: [&str; 2] = ["fs4", "rustls-native-certs"];
+
+/// A crate that does not work on WASI as it is.
+pub(crate) struct Patch {
+    pub(crate) package: &'static str,
+    /// The oldest version that can work, and the newest one that is known to.
+    pub(crate) versions: [&'static str; 2],
+    /// The file with its edits.
+    edits: &'static str,
+}
+
+const PATCHES: [Patch; 16] = [
+    Patch { package: "socket2", versions: ["0.4.0", "0.6.7"], edits: "socket2.edits" },
+    Patch { package: "actix-server", versions: ["2.5.0", "2.10.0"], edits: "actix-server.edits" },
+    Patch { package: "num_cpus", versions: ["1.0.0", "1.17.0"], edits: "num-cpus.edits" },
+    Patch { package: "parking_lot", versions: ["0.11.0", "0.13.0"], edits: "parking-lot.edits" },
+    Patch { package: "parking_lot_core", versions: ["0.8.0", "0.10.0"], edits: "parking-core.edits" },
+    Patch { package: "mio", versions: ["1.2.0", "1.2.6"], edits: "mio.edits" },
+    Patch { package: "tokio", versions: ["1.51.0", "1.55.1"], edits: "tokio.edits" },
+    Patch { package: "hyper-util", versions: ["0.1.0", "0.1.23"], edits: "no-browser.edits" },
+    Patch { package: "reqwest", versions: ["0.12.0", "0.13.6"], edits: "no-browser.edits" },
+    Patch { package: "tonic", versions: ["0.1.0", "0.14.11"], edits: "tonic.edits" },
+    Patch { package: "antithesis_sdk", versions: ["0.2.0", "0.4.0"], edits: "antithesis.edits" },
+    Patch { package: "fs4", versions: ["0.5.0", "1.1.1"], edits: "fs4.edits" },
+    Patch { package: "tikv-jemallocator", versions: ["0.5.0", "0.8.0"], edits: "allocator.edits" },
+    Patch { package: "mimalloc", versions: ["0.1.0", "3.7.3"], edits: "allocator.edits" },
+    Patch { package: "rustls-native-certs", versions: ["0.7.0", "0.8.5"], edits: "roots.edits" },
+    Patch { package: "rustls-platform-verifier", versions: ["0.6.0", "0.7.1"], edits: "roots.edits" },
+];
+
+/// The taps of Raft libraries, each with a file that tells the library from a user's crate of that name.
+pub(crate) const TAPS: [(Patch, &str); 2] = [
+    (Patch { package: "raft", versions: ["0.7.0", "0.7.0"], edits: "raft.edits" }, "src/raw_node.rs"),
+    (Patch { package: "openraft", versions: ["0.9.26", "0.9.26"], edits: "openraft.edits" }, "src/engine/mod.rs"),
+];
+/// The words of the warning about a tap that does not fit.
+pub(crate) const UNTAPPED: &str = "is built without its tap, so the rules of Raft are off";
+
+impl Patch {
+    /// Returns the patch of a package. The two names of jemalloc's crate have the same sources.
+    pub(crate) fn of(package: &str) -> Option<&'static Self> {
+        let package = if package == "jemallocator" { "tikv-jemallocator" } else { package };
+        PATCHES.iter().find(|patch| patch.package == package)
+    }
+
+    /// Lets rustc compile a changed copy of a package. Its main file is at `root` in the arguments. Returns whether it does.
+    pub(crate) fn apply(
+        &self,
+        args: &mut Vec<String>,
+        root: usize,
+        folder: &Path,
+        from: &Path,
+        to: &Path,
+        version: &str,
+    ) -> Result<bool, String> {
+        // The packages of the workspace have relative paths, and stay as they are.
+        let Ok(file) = Path::new(&args[root]).strip_prefix(from) else { return Ok(false) };
+        self.copy(folder, from, to, version)?;
+        files_below(to).iter().for_each(|file| backdate(file, folder));
+        args[root] = to.join(file).to_string_lossy().into_owned();
+        *args = without(std::mem::take(args), "--cap-lints", |_| true);
+        args.push("--cap-lints=allow".into());
+        Ok(true)
+    }
+
+    /// Writes a changed copy of a package. The edits are in `folder`. Their own verb, `add FILE OURS`, creates a file from one of ours.
+    fn copy(&self, folder: &Path, from: &Path, to: &Path, version: &str) -> Result<(), String> {
+        let read = |file: &Path| fs::read_to_string(file).ok().map(|text| text.replace("\r\n", "\n"));
+        let mut sources = Sources::new(from);
+        for file in files_below(from) {
+            let name = file.strip_prefix(from).unwrap_or(&file).to_string_lossy().replace('\\', "/");
+            sources.texts.extend(read(&file).map(|text| (name, text)));
+        }
+        let edits = read(&folder.join(self.edits)).ok_or("the cache lacks a file; run `raftbox cache --clear`")?;
+        let add = |edit: &Edit<'_>, _: &str, _: &Sources| read(&folder.join(edit.argument));
+        let (package, known) = (self.package, self.versions[1]);
+        let sources = sources.edited(&edits, &add).map_err(|file| {
+            let remedy = format!("Version {known} works: cargo update {package} --precise {known}");
+            format!("raftbox cannot adapt {package} {version}: its {file} has changed. {remedy}")
+        })?;
+        sources.texts.iter().try_for_each(|(name, text)| keep(&to.join(name), text))
+    }
+}
+
+/// Whether the library of a package is compiled as an empty one.
+pub(crate) fn is_emptied(package: &str, has_c: bool) -> bool {
+    OPENSSL.contains(&package) || !has_c && (RUSTLS.contains(&package) || ZSTD.contains(&package))
+}
+
+/// Changes the features of the packages that need it.
+pub(crate) fn configured(args: Vec<String>, package: &str, has_c: bool) -> Vec<String> {
+    match package {
+        "getrandom" => [args, vec!["--cfg=getrandom_backend=\"custom\"".into()]].concat(),
+        "actix-http" | "actix-web" if !has_c => without(args, "--cfg", |feature| feature.contains("zstd")),
+        "reqwest" if has_c && args.iter().any(|arg| arg == "feature=\"__rustls\"") => {
+            without(args, "--cfg", |feature| feature.contains("native-tls") || feature.contains("default-tls"))
+        }
+        "reqwest" => without(args, "--cfg", |feature| feature.contains("tls")),
+        _ => args,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_copy_is_changed_or_the_error_names_a_version_that_works() {
+        let folder = tempfile::tempdir().unwrap();
+        let (folder, from, to) = (folder.path(), folder.path().join("from"), folder.path().join("to"));
+        let patch = Patch { package: "x", versions: ["1.0.0", "1.2.0"], edits: "x.edits" };
+        keep(&folder.join("x.edits"), "replace lib.rs\n-a\n-b\n+c").unwrap();
+        keep(&from.join("lib.rs"), "a\r\nb").unwrap();
+        patch.copy(folder, &from, &to, "1.1.0").unwrap();
+        assert_eq!([&from, &to].map(|one| fs::read_to_string(one.join("lib.rs")).unwrap()), ["a\r\nb", "c"]);
+        let error = patch.copy(folder, &to, &from, "1.3.0").unwrap_err();
+        assert!(error.contains("x 1.3.0: its lib.rs") && error.ends_with("cargo update x --precise 1.2.0"), "{error}");
+    }
+}

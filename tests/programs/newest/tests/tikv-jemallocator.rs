@@ -1,0 +1,9 @@
+//! A thread frees the memory of another.
+
+#[global_allocator]
+static ALLOCATOR: tikv_jemallocator::Jemalloc = tikv_jemallocator::Jemalloc;
+
+#[test]
+fn works() {
+    assert_eq!(std::thread::spawn(|| vec![7; 100_000]).join().unwrap().pop(), Some(7));
+}
