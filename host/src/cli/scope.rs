@@ -53,6 +53,7 @@ pub(super) fn json(scope: &Scope) -> Value {
         "faults": counts(Topic::Fault), "rates": counts(Topic::Rate), "steps": counts(Topic::Step), "judged": counts(Topic::Property),
         "log_rules": counts(Topic::LogRule), "assertions": counts(Topic::Assertion), "reached": counts(Topic::Reached),
         "tests": scope.total(Topic::Test), "excused": Vec::from_iter(excused), "left_out": Vec::from_iter(left_out), "gaps": scope.gaps(),
+        "built_with": Vec::from_iter(scope.of(Topic::Build).map(|(choice, _)| choice)),
         "known": Vec::from_iter(known),
         "off": Vec::from_iter(scope.off().map(|(property, needs)| json!({ "property": property, "needs": needs }))),
     })

@@ -271,6 +271,7 @@ impl Recipe {
         if let Nodes::Programs(servers) = &nodes
             && !is_packed
         {
+            scope.merge(&crate::test::build::scope_of_builds(&servers.modules));
             pitfalls::find(&scenario, servers.sources(&scenario))
                 .iter()
                 .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;

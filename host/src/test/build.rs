@@ -6,9 +6,10 @@ use raftbox_programs::Settings;
 use raftbox_toolchain::census::LeftOut;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled, harness};
-use raftbox_toolchain::rust::{Artifact, Cargo, Limits};
+use raftbox_toolchain::rust::{Artifact, Cargo, Limits, built_with};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
+use raftbox_tools::scope::{Item, Scope, Topic};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::Path;
@@ -215,6 +216,15 @@ pub(crate) fn cargo(
     }
     out.flush()?;
     if errors.is_empty() { Ok(cargo) } else { Err(wrong(errors.join("\n"))) }
+}
+
+/// Returns the choices in the builds of some programs.
+pub(crate) fn scope_of_builds<'a>(modules: impl IntoIterator<Item = &'a Vec<u8>>) -> Scope {
+    let mut scope = Scope::default();
+    for choice in modules.into_iter().flat_map(|module| built_with(module)) {
+        scope.add(Topic::Build, choice, Item::counted(1));
+    }
+    scope
 }
 
 /// Separates the flags of cargo from the arguments of the tests.

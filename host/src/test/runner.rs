@@ -504,7 +504,15 @@ impl Runner {
             }))
         };
         Subject {
-            about: About { tested: Tested::Test, tool: tool.to_owned(), name, scenario, command, ..About::default() },
+            about: About {
+                tested: Tested::Test,
+                tool: tool.to_owned(),
+                name,
+                scenario,
+                command,
+                scope: super::build::scope_of_builds(all.iter().map(|one| &one.binary.module)),
+                ..About::default()
+            },
             run: run.clone(),
             inputs: Some(Box::new(Disks(all.iter().map(|one| &one.binary.settings.disk).collect()))),
             before: Box::new(move |text| Before::of_programs(text, &run, &earlier)),

@@ -56,6 +56,8 @@ pub enum Topic {
     Known,
     /// A test that had a result. A ledger has its name only once for each search, so its count means nothing.
     TestName,
+    /// A choice in the build of a program, such as its C compiler. Its count means nothing.
+    Build,
 }
 
 /// The name of the item that counts tests.

@@ -43,7 +43,7 @@ impl Scope {
         (!parts.is_empty()).then(|| format!("not judged: {}", parts.join("; ")))
     }
 
-    /// Returns a sentence for each known failure, for each ground of excuses, for each part that was left out, and for the properties that were off.
+    /// Returns a sentence for each choice of the build, known failure, ground of excuses and part that was left out, and for the properties that were off.
     #[must_use]
     pub fn exceptions(&self) -> Vec<String> {
         let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, why, .. })| {
@@ -60,7 +60,8 @@ impl Scope {
             Some(_) if self.runs == 1 => format!("known: {name}: {why}"),
             Some(seed) => format!("known: {name} in {count} of {} seeds, first in seed {seed}: {why}", self.runs),
         });
-        known.chain(excused).chain(left_out).chain(self.off_line()).collect()
+        let build = self.of(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
+        build.chain(known).chain(excused).chain(left_out).chain(self.off_line()).collect()
     }
 
     /// Returns the overview, the exceptions and the gaps.
