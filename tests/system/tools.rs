@@ -27,6 +27,8 @@ pub(crate) fn needs_go() {
 /// Makes a program use the caches that all tests share.
 pub(crate) fn with_caches(mut command: Command) -> Command {
     command.env("XDG_CACHE_HOME", env!("CARGO_TARGET_TMPDIR"));
+    // With the user's C compiler, programs would differ from those of CI.
+    command.env("RAFTBOX_ZIG", "off");
     command.envs(GO_CACHE.iter().map(|cache| ("GOCACHE", cache)));
     command
 }

@@ -1,0 +1,62 @@
+//! Calls C code, and maps a file from Rust.
+
+#![cfg(test)]
+
+use std::fs::{self, File};
+use std::os::fd::AsRawFd;
+use std::os::unix::fs::FileExt;
+
+#[cfg(feature = "mimalloc")]
+#[global_allocator]
+static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
+
+unsafe extern "C" {
+    safe fn check_mappings(fd: i32);
+    safe fn check_locks(fd: i32, other: i32);
+    safe fn getppid() -> i32;
+}
+
+fn open_twice(name: &str) -> [File; 2] {
+    let path = std::env::temp_dir().join(format!("with-c-{}-{name}", std::process::id()));
+    let files =
+        [(); 2].map(|()| File::options().create(true).truncate(true).read(true).write(true).open(&path).unwrap());
+    fs::remove_file(path).unwrap();
+    files
+}
+
+#[test]
+fn c_maps_a_file() {
+    check_mappings(open_twice("mappings")[0].as_raw_fd());
+}
+
+#[test]
+fn c_locks_a_record() {
+    let [file, other] = open_twice("locks");
+    check_locks(file.as_raw_fd(), other.as_raw_fd());
+}
+
+#[test]
+fn rust_maps_a_file() {
+    let ([file, other], mut word) = (open_twice("rust"), [0; 4]);
+    file.set_len(10_000).unwrap();
+    // SAFETY: Only this test has the file.
+    let mut mapped = unsafe { memmap2::MmapOptions::new().offset(5_000).map_mut(&file) }.unwrap();
+    mapped[..4].copy_from_slice(b"plum");
+    mapped.flush().unwrap();
+    other.read_exact_at(&mut word, 5_000).unwrap();
+    assert_eq!(&word, b"plum");
+}
+
+#[test]
+fn lacks_a_function() {
+    assert!(getppid() > 0);
+}
+
+#[cfg(feature = "variable")]
+#[test]
+fn lacks_a_variable() {
+    unsafe extern "C" {
+        safe static error_message_count: u32;
+    }
+    assert_eq!(error_message_count, 0);
+}

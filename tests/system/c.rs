@@ -1,0 +1,44 @@
+//! A Rust crate with C code, from `tests/programs/c`. Only this test has a C compiler: the zig that `.ci/run` installs, or else the user's.
+
+#![cfg(target_os = "linux")]
+
+use crate::tools::{self, output};
+use raftbox_test_support::in_checkout;
+use std::path::Path;
+use std::process::Command;
+
+fn run(command: &mut Command) -> (String, i32) {
+    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("c");
+    output(command.current_dir(in_checkout("tests/programs/c")).env("CARGO_TARGET_DIR", target))
+}
+
+fn raftbox(args: &[&str]) -> (String, i32) {
+    let zig = Some(in_checkout("target/tools/zig/bin/python-zig")).filter(|zig| zig.exists());
+    run(tools::raftbox(&["cargo", "test", "--locked"]).args(args).env("RAFTBOX_ZIG", zig.unwrap_or_default()))
+}
+
+#[test]
+fn c_code_runs_as_on_linux_or_has_a_clear_end() {
+    // Another thread could map the page that a test has just unmapped.
+    let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--", "--test-threads=1"]));
+    assert!(code == 0 && plain.contains("4 passed"), "{plain}");
+
+    let folder = tempfile::tempdir().unwrap();
+    let ledger = folder.path().join("ledger").display().to_string();
+    let search =
+        ["-Fmimalloc", "--seeds=0..5", "--twice", "--ledger", &ledger, "--", "--skip=lacks", "--test-threads=1"];
+    let (said, code) = raftbox(&search);
+    assert!(code == 0 && said.contains("with_c needs C functions that raftbox lacks: getppid;"), "{said}");
+    for report in [said, tools::command(&["merge", &ledger]).0] {
+        assert!(report.contains("built with zig 0.") && report.contains("for the C code of with-c"), "{report}");
+        assert!(report.contains("built with the system's allocator in place of mimalloc"), "{report}");
+    }
+
+    let (said, code) = raftbox(&["-Fmimalloc", "lacks"]);
+    assert!(code == 3 && said.contains("calls the C function `getppid`") && !said.contains("FAILED"), "{said}");
+    for (feature, reason) in [("-Fvariable", "undefined symbol: error_message_count"), ("-Fcxx", "does not build C++")]
+    {
+        let (said, code) = raftbox(&[feature]);
+        assert!(code == 1 && said.contains(reason) && said.contains("To do without a crate"), "{said}");
+    }
+}
