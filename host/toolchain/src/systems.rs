@@ -97,6 +97,11 @@ pub(crate) fn compile(
             command.current_dir(folder).args(more);
         }
         let output = command.output()?;
+        // The code of a program must not depend on the memory of the machine that builds it.
+        if output.status.code().is_none() {
+            io::stderr().write_all(&output.stderr)?;
+            return Err(io::Error::other("a signal ended it, perhaps for lack of memory"));
+        }
         if !output.status.success() {
             failed.push((system, output));
             continue;
@@ -130,6 +135,20 @@ mod tests {
         let spans = [span("libc.rs", 7, false), span("a.rs", 3, true)].join(",");
         let error = format!(r#"{{"message":"no `f`","level":"error","spans":[{spans}]}}"#);
         assert_eq!(first_error(error.as_bytes()).unwrap(), "a.rs:3: no `f`");
+    }
+
+    #[cfg(unix)]
+    #[test]
+    fn only_an_error_of_the_compiler_leads_to_the_next_system() {
+        let with = |ending: &str| {
+            let rustc = |args: &[String]| {
+                let mut shell = Command::new("sh");
+                shell.args(["-c", if args.is_empty() { "true" } else { ending }]);
+                shell
+            };
+            compile(&rustc, &[], &Choices { systems: vec![System::Unix], overlay: None }, Path::new(""), false).ok()
+        };
+        assert_eq!([with("exit 1"), with("kill -9 $$")], [Some(0), None]);
     }
 
     #[test]
