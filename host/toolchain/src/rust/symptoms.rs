@@ -109,7 +109,10 @@ pub(super) fn of_build(messages: &str) -> Option<&'static str> {
 /// Returns the limit in the errors of a build script or the linker. `has_c` says whether there is a C compiler.
 pub(super) fn of_native(messages: &str, has_c: bool) -> Option<String> {
     let is_from_cc = has(messages, &["error occurred in cc-rs", "CC_wasm32_wasip2", "CXX_wasm32_wasip2"]);
-    if has(messages, &["unable to find library -l", "pkg-config has not been configured"]) {
+    // A script that finds no library often compiles its own.
+    if messages.contains("unable to find library -l")
+        || !is_from_cc && messages.contains("pkg-config has not been configured")
+    {
         Some(format!(
             "raftbox cannot link the libraries of your system. Many crates compile their own copy with a feature such as `bundled` or \
              `vendored`. {AVOID}"
@@ -185,6 +188,15 @@ mod tests {
             let output = format!("survived: {unsupported}\nthread 'a' panicked at a.rs:2:5:\n{message}\n");
             assert_eq!(of_failure(&output, &|_| format!("fn a() {{\n{code}\n}}")), limit, "{code}");
         }
+    }
+
+    #[test]
+    fn a_failed_build_script_gets_the_advice_for_its_last_step() {
+        let (search, compile) = ("pkg-config has not been configured", "error occurred in cc-rs");
+        assert!(of_native(search, true).unwrap().contains("`bundled`"));
+        assert_eq!(of_native(&[search, compile].concat(), false).unwrap(), INSTALL);
+        assert!(of_native(&[search, compile].concat(), true).unwrap().contains("C code has no"));
+        assert_eq!(of_native("error[E0425]: cannot find value `nme`", false), None);
     }
 
     #[test]
