@@ -60,7 +60,7 @@ const LIBC: [(&str, &str); 10] = [
     ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 30] = [
+const WRAPPER: [(&str, &str); 31] = [
     (
         "main.rs",
         "mod c;\nmod edit;\nmod overlay;\nmod patches;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
@@ -73,6 +73,7 @@ const WRAPPER: [(&str, &str); 30] = [
     ("systems.rs", include_str!("systems.rs")),
     ("actix-server.edits", include_str!("../rust/actix-server.edits")),
     ("allocator.edits", include_str!("../rust/allocator.edits")),
+    ("wait-timeout.edits", include_str!("../rust/wait-timeout.edits")),
     ("fs4.edits", include_str!("../rust/fs4.edits")),
     ("roots.edits", include_str!("../rust/roots.edits")),
     ("roots.rs", include_str!("../rust/roots.rs")),
