@@ -27,8 +27,9 @@ impl Nodes {
     /// If the browser does not compile one of them.
     #[wasm_bindgen(constructor)]
     pub fn new(first: Option<Vec<u8>>, second: Option<Vec<u8>>) -> Result<Nodes, JsError> {
-        let modules = [Some(BYTES), first.as_deref(), second.as_deref()];
-        let guests = modules.into_iter().flatten().map(|module| like_built_in(module, crate::cluster::ARENA)).collect();
+        let admit = |module: &[u8]| like_built_in(module, crate::cluster::ARENA);
+        let broken = first.into_iter().chain(second).map(|module| admit(&module));
+        let guests = std::iter::once(admit(BYTES)).chain(broken).collect();
         Ok(Self(Rc::new(Browser::new(guests)?)))
     }
 }
