@@ -1,7 +1,7 @@
 //! Locks and rights of files, copies of descriptors, the current folder, and the size of the disk.
 
 use crate::waiting::{RETRY, wait};
-use crate::{Answer, EINVAL, of_c, of_host, returned};
+use crate::{Answer, EAGAIN, EINVAL, of_c, of_host, returned};
 use std::ffi::c_char;
 use std::sync::Mutex;
 
@@ -16,7 +16,6 @@ const F_UNLCK: u64 = 2;
 const SEEK_SET: u16 = 0;
 const SEEK_CUR: u16 = 1;
 const SEEK_END: u16 = 2;
-const EAGAIN: i32 = 6;
 const BLOCK: u64 = 4096;
 
 #[link(wasm_import_module = "raftbox")]

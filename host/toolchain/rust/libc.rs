@@ -20,7 +20,9 @@ use std::num::NonZeroI32;
 /// The result of a call, or its error number.
 type Answer<T = i32> = Result<T, i32>;
 
+const EAGAIN: i32 = 6;
 const EINVAL: i32 = 28;
+const ENOTSUP: i32 = 58;
 
 unsafe extern "C" {
     #[thread_local]

@@ -1,5 +1,6 @@
 //! Mapped files and anonymous mappings. This file chooses the addresses, and the host keeps the files and their memory equal.
 
+use crate::sockets::__real_close;
 use crate::waiting::{NEVER, POLLIN, wait};
 use crate::{Answer, EINVAL, of_host, returned};
 use std::collections::BTreeMap;
@@ -31,10 +32,6 @@ unsafe extern "C" {
     /// Returns a descriptor that is readable after the sync, 0 if there is nothing to wait for, or a negative error.
     safe fn sync_mapped(at: usize, len: usize) -> i32;
     safe fn synced(fd: i32) -> i32;
-}
-
-unsafe extern "C" {
-    safe fn __real_close(fd: i32) -> i32;
 }
 
 /// The unused memory outside the heap: the end of each piece, by its start. It is zero, and no two pieces touch.

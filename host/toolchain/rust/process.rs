@@ -1,11 +1,10 @@
 //! The facts about the process and its machine that C libraries ask for, and the calls that they link but rarely make.
 
-use crate::returned;
+use crate::{ENOTSUP, returned};
 use std::ffi::c_char;
 
 const EACCES: i32 = 2;
 const ENAMETOOLONG: i32 = 37;
-const ENOTSUP: i32 = 58;
 const EPERM: i32 = 63;
 /// `SCHED_FIFO` and `SCHED_RR`, which only root may choose.
 const REAL_TIME: [i32; 2] = [1, 2];

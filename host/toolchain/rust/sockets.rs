@@ -7,7 +7,7 @@ use crate::files::{F_GETLK, F_OFD_GETLK, F_OFD_SETLKW, F_SETLKW, Flock, lock_rec
 use crate::local::{self, AF_UNIX, Call};
 use crate::names::{self, Address};
 use crate::waiting::{NEVER, POLLIN, POLLOUT, RETRY, wait};
-use crate::{Answer, EINVAL, of_c, returned};
+use crate::{Answer, EAGAIN, EINVAL, ENOTSUP, of_c, returned};
 use std::collections::BTreeMap;
 use std::io::IoSliceMut;
 use std::os::fd::IntoRawFd;
@@ -25,13 +25,11 @@ const MSG_PEEK: i32 = 2;
 
 const EADDRINUSE: i32 = 3;
 const EADDRNOTAVAIL: i32 = 4;
-const EAGAIN: i32 = 6;
 const ECONNRESET: i32 = 15;
 const EINPROGRESS: i32 = 26;
 const ENETUNREACH: i32 = 40;
 const ENOTCONN: i32 = 53;
 const ENOTSOCK: i32 = 57;
-const ENOTSUP: i32 = 58;
 
 /// The level and the number of an option.
 type Name = (i32, i32);
@@ -88,7 +86,7 @@ unsafe extern "C" {
     safe fn __wasi_fd_renumber(from: i32, to: i32) -> u16;
     safe fn __wasi_sock_accept(fd: i32, flags: u16, out: &mut i32) -> u16;
     safe fn __real_shutdown(fd: i32, how: i32) -> i32;
-    safe fn __real_close(fd: i32) -> i32;
+    pub(crate) safe fn __real_close(fd: i32) -> i32;
     pub(crate) fn __real_read(fd: i32, room: *mut u8, len: usize) -> i32;
     fn __real_write(fd: i32, data: *const u8, len: usize) -> i32;
     fn __real_readv(fd: i32, rooms: *mut u8, count: usize) -> i32;
