@@ -44,14 +44,28 @@ pub fn changed_module(engine: &Engine, bytes: &[u8], cache: Option<&Path>, chang
     let name = format!("{:032x}-{:016x}.cwasm", xxhash_rust::xxh3::xxh3_128(bytes), settings.finish());
     let file = folder.join(name);
     if let Some(found) = load(engine, &file) {
-        mark_used(&file);
         return Ok(found);
     }
-    let module = compile()?;
-    if let Ok(code) = module.serialize() {
-        keep(&file, &code);
-    }
-    Ok(module)
+    alone(&file, || {
+        if let Some(found) = load(engine, &file) {
+            return Ok(found);
+        }
+        let module = compile()?;
+        if let Ok(code) = module.serialize() {
+            keep(&file, &code);
+        }
+        Ok(module)
+    })
+}
+
+/// Waits until nobody else makes this file, and then does some work. Shards and tests often start together, with the same module.
+fn alone<T>(file: &Path, work: impl FnOnce() -> T) -> T {
+    let path = file.with_extension("lock.tmp");
+    let lock = file.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| File::create(&path));
+    let _lock = lock.inspect(|lock| drop(lock.lock()));
+    let result = work();
+    drop(fs::remove_file(path));
+    result
 }
 
 /// Writes a file of the cache: a hash of some bytes, and these bytes. A failure leaves no file.
@@ -81,6 +95,7 @@ pub fn intact(kept: &[u8]) -> Option<&[u8]> {
 fn load(engine: &Engine, file: &Path) -> Option<Module> {
     let kept = fs::read(file).ok()?;
     let code = intact(&kept)?;
+    mark_used(file);
     // SAFETY: `module` wrote these bytes from the output of wasmtime's own `serialize`, and the sum shows that they are
     // complete. The folder belongs to the user. wasmtime checks that its version and settings are the same.
     unsafe { Module::deserialize(engine, code) }.ok()
@@ -230,6 +245,8 @@ fn remove(path: &Path) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use std::sync::Barrier;
+    use std::sync::atomic::{AtomicU32, Ordering};
 
     /// A cache with entries of 100 bytes each, the first one used most recently.
     fn cache(names: &[&str]) -> tempfile::TempDir {
@@ -247,6 +264,22 @@ mod tests {
     fn left(folder: &tempfile::TempDir) -> Vec<String> {
         let name = |entry: Entry| entry.path.file_name().unwrap().to_string_lossy().into_owned();
         entries(folder.path()).into_iter().map(name).collect()
+    }
+
+    #[test]
+    fn callers_that_start_together_compile_a_module_once() {
+        static COMPILED: AtomicU32 = AtomicU32::new(0);
+        let count: Change = ("", |bytes| {
+            COMPILED.fetch_add(1, Ordering::Relaxed);
+            bytes.to_vec()
+        });
+        let (folder, engine, start) = (cache(&[]), Engine::default(), Barrier::new(4));
+        let call = || {
+            start.wait();
+            changed_module(&engine, b"\0asm\x01\0\0\0", Some(folder.path()), count).unwrap();
+        };
+        std::thread::scope(|scope| (0..4).for_each(|_| drop(scope.spawn(call))));
+        assert_eq!((COMPILED.load(Ordering::Relaxed), left(&folder).len()), (1, 1));
     }
 
     #[test]
