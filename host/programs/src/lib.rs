@@ -49,7 +49,7 @@ pub use ending::{Ending, Failure};
 pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};
 pub use program::{Compiler, Outcome, Program};
-pub use rewrite::bundle::add_program;
+pub use rewrite::bundle::{add_program, custom_sections};
 pub use rewrite::lower::{LOWERING, Workspace, lower};
 pub use schedule::{Order, Schedule, interrupt};
 pub use settings::Settings;

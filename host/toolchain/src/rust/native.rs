@@ -61,8 +61,6 @@ pub(super) fn finish(mut module: Vec<u8>, target: &str, choices: &[String]) -> V
 
 /// Returns the choices in the build of a module. Each follows the words "built with".
 pub fn built_with(module: &[u8]) -> impl Iterator<Item = &str> {
-    Parser::new(0).parse_all(module).map_while(Result::ok).filter_map(|payload| match payload {
-        Payload::CustomSection(section) if section.name() == SECTION => str::from_utf8(section.data()).ok(),
-        _ => None,
-    })
+    let sections = raftbox_programs::custom_sections(module).into_iter();
+    sections.filter(|(_, name, _)| *name == SECTION).flat_map(|(.., choice)| str::from_utf8(choice))
 }
