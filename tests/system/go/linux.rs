@@ -114,8 +114,7 @@ fn a_program_sees_linux() {
     in_a_cluster(&both);
     dirty_pages();
     failed_syncs_times_and_holes();
-    #[allow(clippy::disallowed_methods, reason = "the caller chooses the number of sequences")]
-    let count = std::env::var("RAFTBOX_SEEDS").map_or(2_000, |count| count.parse().unwrap());
+    let count = raftbox_test_support::seed_count(2_000).try_into().unwrap();
     ["files", "sockets"].into_iter().for_each(|kind| same_calls(&both, kind, count));
 }
 
