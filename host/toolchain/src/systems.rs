@@ -5,7 +5,7 @@
 use crate::edit::files_below;
 use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
-use std::process::{Command, Output};
+use std::process::{Command, ExitStatus, Output};
 
 /// The file in the folder of the build with `rust/unix.rs`, which takes the place of the crate `libc`.
 pub(crate) const LIBC_FILE: &str = "libraftbox_unix.rlib";
@@ -42,7 +42,12 @@ pub(crate) fn wanted(sources: &[(PathBuf, String)], is_own: bool) -> Vec<System>
 /// Whether a dependency leaves out code on all of WebAssembly, and does not know WASI.
 pub(crate) fn assumes_browser(sources: &[(PathBuf, String)]) -> bool {
     let has = |word: &str| sources.iter().any(|(_, text)| text.contains(word));
-    (has("not(target_family = \"wasm\")") || has("not(target_arch = \"wasm32\")")) && !has("\"wasi\"")
+    let conditions = [
+        r#"not(target_family = "wasm")"#,
+        r#"not(target_arch = "wasm32")"#,
+        r#"target_arch = "wasm32", not(target_os = "emscripten")"#,
+    ];
+    conditions.into_iter().any(has) && !has("\"wasi\"")
 }
 
 /// Returns the arguments of rustc for a system.
@@ -72,6 +77,11 @@ pub(crate) struct Choices {
     pub(crate) overlay: Option<(PathBuf, Vec<String>)>,
 }
 
+/// Returns the exit code of the compiler. After a signal, no other way is tried: a program must not depend on the memory of the machine.
+pub(crate) fn exit_code(status: ExitStatus) -> io::Result<i32> {
+    status.code().ok_or_else(|| io::Error::other("a signal ended it, perhaps for lack of memory"))
+}
+
 /// Compiles a crate in the first way that works, and returns the exit code. If `warns`, it says which code is left out.
 pub(crate) fn compile(
     rustc: &dyn Fn(&[String]) -> Command,
@@ -97,12 +107,7 @@ pub(crate) fn compile(
             command.current_dir(folder).args(more);
         }
         let output = command.output()?;
-        // The code of a program must not depend on the memory of the machine that builds it.
-        if output.status.code().is_none() {
-            io::stderr().write_all(&output.stderr)?;
-            return Err(io::Error::other("a signal ended it, perhaps for lack of memory"));
-        }
-        if !output.status.success() {
+        if exit_code(output.status).inspect_err(|_| drop(io::stderr().write_all(&output.stderr)))? != 0 {
             failed.push((system, output));
             continue;
         }
@@ -119,7 +124,7 @@ pub(crate) fn compile(
     // The fewest errors are nearest to the cause.
     let Some((_, shown)) = failed.iter().min_by_key(|(_, one)| one.stderr.len()) else { return Ok(1) };
     io::stderr().write_all(&shown.stderr)?;
-    Ok(shown.status.code().unwrap_or(1))
+    exit_code(shown.status)
 }
 
 #[cfg(test)]
@@ -149,6 +154,14 @@ mod tests {
             compile(&rustc, &[], &Choices { systems: vec![System::Unix], overlay: None }, Path::new(""), false).ok()
         };
         assert_eq!([with("exit 1"), with("kill -9 $$")], [Some(0), None]);
+    }
+
+    #[test]
+    fn a_crate_from_before_wasi_assumes_a_browser() {
+        let old = r#"#[cfg(all(target_arch = "wasm32", not(target_os = "emscripten")))]"#;
+        let texts =
+            [old.into(), format!(r#"{old} #[cfg(target_os = "wasi")]"#), r#"#[cfg(target_arch = "wasm32")]"#.into()];
+        assert_eq!(texts.map(|text| assumes_browser(&[(PathBuf::new(), text)])), [true, false, false]);
     }
 
     #[test]
