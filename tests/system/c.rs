@@ -21,21 +21,23 @@ fn raftbox(args: &[&str]) -> (String, i32) {
 fn c_code_runs_as_on_linux_or_has_a_clear_end() {
     // Another thread could map the page that a test has just unmapped.
     let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--", "--test-threads=1"]));
-    assert!(code == 0 && plain.contains("4 passed"), "{plain}");
+    assert!(code == 0 && plain.contains("7 passed"), "{plain}");
 
     let folder = tempfile::tempdir().unwrap();
     let ledger = folder.path().join("ledger").display().to_string();
     let search =
         ["-Fmimalloc", "--seeds=0..5", "--twice", "--ledger", &ledger, "--", "--skip=lacks", "--test-threads=1"];
     let (said, code) = raftbox(&search);
-    assert!(code == 0 && said.contains("with_c needs C functions that raftbox lacks: getppid;"), "{said}");
+    assert!(code == 0 && said.contains("with_c needs C functions that raftbox lacks: getppid, longjmp;"), "{said}");
     for report in [said, tools::command(&["merge", &ledger]).0] {
         assert!(report.contains("built with zig 0.") && report.contains("for the C code of with-c"), "{report}");
         assert!(report.contains("built with the system's allocator in place of mimalloc"), "{report}");
     }
 
-    let (said, code) = raftbox(&["-Fmimalloc", "lacks"]);
-    assert!(code == 3 && said.contains("calls the C function `getppid`") && !said.contains("FAILED"), "{said}");
+    for (test, reason) in [("lacks_a_function", "calls the C function `getppid`"), ("lacks_a_call", "other types")] {
+        let (said, code) = raftbox(&["-Fmimalloc", test]);
+        assert!(code == 3 && said.contains(reason) && !said.contains("FAILED"), "{said}");
+    }
     for (feature, reason) in [("-Fvariable", "undefined symbol: error_message_count"), ("-Fcxx", "does not build C++")]
     {
         let (said, code) = raftbox(&[feature]);

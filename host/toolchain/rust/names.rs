@@ -5,6 +5,7 @@ use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 
 const AF_INET: u16 = 1;
 pub(crate) const AF_INET6: u16 = 2;
+const AI_PASSIVE: i32 = 1;
 const EAI_NONAME: i32 = -2;
 
 /// The host's numbers for all addresses of both versions, for those of one version, and for `::1`.
@@ -102,15 +103,19 @@ fn look_up(name: &str) -> Option<IpAddr> {
 unsafe extern "C" fn __wrap_getaddrinfo(
     name: *const c_char,
     port: *const c_char,
-    _: usize,
+    hints: Option<&[i32; 4]>,
     out: *mut Box<Found>,
 ) -> i32 {
     let text = |text: *const c_char| (!text.is_null()).then(|| CStr::from_ptr(text).to_string_lossy());
-    let name = text(name).unwrap_or("localhost".into());
+    // The hints are the first fields of an `addrinfo`.
+    let [flags, family, kind, protocol] = hints.copied().unwrap_or_default();
+    let [own, any] = if family == AF_INET6.into() { ["::1", "::"] } else { ["127.0.0.1", "0.0.0.0"] };
+    let name = text(name).unwrap_or(if flags & AI_PASSIVE == 0 { own } else { any }.into());
     let Some(ip) = name.parse().ok().or_else(|| look_up(&name)) else { return EAI_NONAME };
     let (address, size) = encode(ip, text(port).and_then(|port| port.parse().ok()).unwrap_or(0));
-    let (family, kind, address) = (address.family.into(), crate::sockets::SOCK_STREAM, Box::new(address));
-    out.write(Box::new(Found { flags: 0, family, kind, protocol: 0, size, address, name_and_next: [0; 2] }));
+    let kind = if kind == 0 { crate::sockets::SOCK_STREAM } else { kind };
+    let (family, address) = (address.family.into(), Box::new(address));
+    out.write(Box::new(Found { flags, family, kind, protocol, size, address, name_and_next: [0; 2] }));
     0
 }
 

@@ -22,6 +22,8 @@ const F_SETFL: i32 = 4;
 const F_DUPFD_CLOEXEC: i32 = 1030;
 const FIONBIO: i32 = 2;
 const MSG_PEEK: i32 = 2;
+const MSG_DONTWAIT: i32 = 0x40;
+const MSG_WAITALL: i32 = 0x100;
 
 const EADDRINUSE: i32 = 3;
 const EADDRNOTAVAIL: i32 = 4;
@@ -192,7 +194,10 @@ fn bind_if_needed(fd: i32) -> Answer {
 }
 
 /// Repeats a call of a blocking socket until it has a result, or the timeout of the socket ends.
-fn blocking(fd: i32, event: i16, mut call: impl FnMut() -> Answer) -> Answer {
+fn blocking(fd: i32, event: i16, flags: i32, mut call: impl FnMut() -> Answer) -> Answer {
+    if flags & MSG_WAITALL != 0 {
+        return lacks("recv with MSG_WAITALL");
+    }
     let name = if event == POLLIN { SO_RCVTIMEO } else { SO_SNDTIMEO };
     let (is_open, blocks, time) = with(fd, |one| (one.is_open, one.is_blocking, one.options.get(&name).copied()))?;
     let timeout = match time.unwrap_or_default().map(u64::from) {
@@ -201,7 +206,7 @@ fn blocking(fd: i32, event: i16, mut call: impl FnMut() -> Answer) -> Answer {
     };
     loop {
         match if is_open { call() } else { Err(ENOTCONN) } {
-            Err(EAGAIN) if blocks && !wait(&[(fd, event)], timeout).is_empty() => {}
+            Err(EAGAIN) if blocks && flags & MSG_DONTWAIT == 0 && !wait(&[(fd, event)], timeout).is_empty() => {}
             answer => return answer,
         }
     }
@@ -284,7 +289,7 @@ unsafe extern "C" fn __wrap_connect(fd: i32, to: *const Address, len: usize) -> 
         adopt(fd, dial_from((own >> 16) as u32, own as u32 & 0xffff, ip, port))?;
         with(fd, |socket| socket.is_dialling = true)?;
         if with(fd, |socket| socket.is_blocking)? {
-            blocking(fd, POLLOUT, || dial_result(fd))
+            blocking(fd, POLLOUT, 0, || dial_result(fd))
         } else {
             Err(EINPROGRESS)
         }
@@ -296,9 +301,9 @@ unsafe extern "C" fn __wrap_accept4(fd: i32, from: *mut u8, len: *mut usize, fla
     returned(|| {
         let mut new = 0;
         if is_local(fd) {
-            new = blocking(fd, POLLIN, || local::from(Call::Accept, &[fd as usize], from, len))?;
+            new = blocking(fd, POLLIN, 0, || local::from(Call::Accept, &[fd as usize], from, len))?;
         } else {
-            blocking(fd, POLLIN, || of_host(-i32::from(__wasi_sock_accept(fd, 0, &mut new))))?;
+            blocking(fd, POLLIN, 0, || of_host(-i32::from(__wasi_sock_accept(fd, 0, &mut new))))?;
             names::write(address(new, 1), with(fd, |listener| listener.family)?, from, len);
         }
         let socket = with(fd, |listener| Socket { is_blocking: flags & SOCK_NONBLOCK == 0, ..listener.clone() })?;
@@ -372,7 +377,7 @@ unsafe extern "C" fn __wrap_recvfrom(
     returned(|| {
         if is_local(fd) {
             let first = [fd as usize, room as usize, len, flags as usize];
-            return blocking(fd, POLLIN, || local::from(Call::Receive, &first, out, size));
+            return blocking(fd, POLLIN, flags, || local::from(Call::Receive, &first, out, size));
         }
         let (family, is_udp, peeked) = with(fd, |socket| (socket.family, socket.is_udp, socket.peeked.take()))?;
         let receive = |room: *mut u8, len: usize, from: &mut u64| {
@@ -384,7 +389,7 @@ unsafe extern "C" fn __wrap_recvfrom(
             let mut more = vec![0; if is_udp { DATAGRAM_BYTES } else { len.saturating_sub(bytes.len()) }];
             let mut fill = || receive(more.as_mut_ptr(), more.len(), &mut from);
             let added = match (has_peeked, is_udp) {
-                (false, _) => blocking(fd, POLLIN, fill)?,
+                (false, _) => blocking(fd, POLLIN, flags, fill)?,
                 (true, false) => fill().unwrap_or(0),
                 (true, true) => 0,
             };
@@ -396,7 +401,7 @@ unsafe extern "C" fn __wrap_recvfrom(
             with(fd, |socket| socket.peeked = stays.then_some((bytes, from)))?;
             count as i32
         } else {
-            blocking(fd, POLLIN, || receive(room, len, &mut from))?
+            blocking(fd, POLLIN, flags, || receive(room, len, &mut from))?
         };
         names::write(from, family, out, size);
         Ok(count)
@@ -441,7 +446,7 @@ unsafe extern "C" fn __wrap_sendto(
     returned(|| {
         if is_local(fd) {
             let first = [fd as usize, data as usize, len, 0];
-            return blocking(fd, POLLOUT, || local::to(Call::Send, &first, to.cast(), size));
+            return blocking(fd, POLLOUT, flags, || local::to(Call::Send, &first, to.cast(), size));
         }
         let (ip, port) = names::read_peer(to).ok_or(ENETUNREACH)?;
         bind_if_needed(fd)?;
@@ -450,9 +455,9 @@ unsafe extern "C" fn __wrap_sendto(
 }
 
 #[unsafe(no_mangle)]
-unsafe extern "C" fn __wrap_send(fd: i32, data: *const u8, len: usize, _flags: i32) -> i32 {
+unsafe extern "C" fn __wrap_send(fd: i32, data: *const u8, len: usize, flags: i32) -> i32 {
     let unix = || local::call(Call::Send, &[fd as usize, data as usize, len]);
-    returned(|| blocking(fd, POLLOUT, || if is_local(fd) { unix() } else { of_c(__real_write(fd, data, len)) }))
+    returned(|| blocking(fd, POLLOUT, flags, || if is_local(fd) { unix() } else { of_c(__real_write(fd, data, len)) }))
 }
 
 #[unsafe(no_mangle)]
@@ -463,7 +468,7 @@ unsafe extern "C" fn __wrap_write(fd: i32, data: *const u8, len: usize) -> i32 {
 #[unsafe(no_mangle)]
 unsafe extern "C" fn __wrap_writev(fd: i32, parts: *const u8, count: usize) -> i32 {
     let write = || __real_writev(fd, parts, count);
-    if is_socket(fd) { returned(|| blocking(fd, POLLOUT, || of_c(write()))) } else { write() }
+    if is_socket(fd) { returned(|| blocking(fd, POLLOUT, 0, || of_c(write()))) } else { write() }
 }
 
 #[unsafe(no_mangle)]

@@ -27,6 +27,9 @@ pub(crate) const AVOID: &str = "To do without a crate in raftbox, move your depe
 /// The flags before those of a build script. zig would remove assertions, and WASI's headers hide what it only emulates.
 const FIRST: &str = "cc --target=wasm32-wasi -matomics -mbulk-memory -pthread -UNDEBUG -U__wasi__ -D__unix__ -D__unix \
     -D_WASI_EMULATED_MMAN -D_WASI_EMULATED_SIGNAL -D_WASI_EMULATED_GETPID -D_WASI_EMULATED_PROCESS_CLOCKS";
+/// The errors of code that compiles on Linux. WASI declares fewer functions, and the linker names the missing ones. Its `size_t` is
+/// a `long` of 32 bits.
+const FORGIVEN: [&str; 3] = ["implicit-function-declaration", "int-conversion", "incompatible-pointer-types"];
 /// The starts of the flags of a build script, or of the user's `CFLAGS`, that ours replace.
 const REPLACED: [&str; 7] = ["--target=", "--sysroot=", "-march=", "-mtune=", "-fPIC", "-O", "-g"];
 /// The flags after those of a build script. Without the optimiser, a TLS handshake takes seconds.
@@ -74,5 +77,6 @@ fn compiler_arguments(given: &[String], variable: &dyn Fn(&str) -> String) -> Ve
     }
     args.extend(given);
     args.extend(of_package(&package).iter().copied().chain(LAST.split(' ')).map(str::to_owned));
+    args.extend(FORGIVEN.map(|error| format!("-Wno-{error}")));
     args
 }

@@ -1,7 +1,7 @@
 //! Recognises a limit of raftbox in a failed test or build. Many messages also have ordinary causes, so the failed code must fit too.
 
 use super::zig::INSTALL;
-use crate::c::{AVOID, CXX};
+use crate::c::{AVOID, CXX, NO_CXX};
 use serde_json::Value;
 
 const USIZE: &str = "a limit of raftbox is its 32-bit `usize`";
@@ -117,13 +117,13 @@ pub(super) fn of_native(messages: &str, has_c: bool) -> Option<String> {
             "raftbox cannot link the libraries of your system. Many crates compile their own copy with a feature such as `bundled` or \
              `vendored`. {AVOID}"
         ))
-    } else if is_from_cc && has(messages, &[CXX, "clang++"]) {
+    } else if is_from_cc && has(messages, &[CXX, NO_CXX, "clang++"]) {
         Some(format!("a limit of raftbox is that it does not build C++. {AVOID}"))
     } else if is_from_cc && !has_c {
         Some(INSTALL.into())
     } else if is_from_cc || messages.contains("undefined symbol: ") {
         Some(format!(
-            "a limit of raftbox is that C code has no assembler, sockets, signals, child processes or `setjmp`. {AVOID}"
+            "a limit of raftbox is that C code has no assembler, signals, child processes or headers of Linux. {AVOID}"
         ))
     } else {
         None
@@ -196,6 +196,7 @@ mod tests {
         assert!(of_native(search, true).unwrap().contains("`bundled`"));
         assert_eq!(of_native(&[search, compile].concat(), false).unwrap(), INSTALL);
         assert!(of_native(&[search, compile].concat(), true).unwrap().contains("C code has no"));
+        assert!(of_native(&[NO_CXX, compile].concat(), true).unwrap().contains("does not build C++"));
         assert_eq!(of_native("error[E0425]: cannot find value `nme`", false), None);
     }
 

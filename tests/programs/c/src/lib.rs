@@ -13,7 +13,9 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 unsafe extern "C" {
     safe fn check_mappings(fd: i32);
     safe fn check_locks(fd: i32, other: i32);
-    safe fn getppid() -> i32;
+    safe fn check_sockets();
+    safe fn jump_if(jumps: i32) -> i32;
+    safe fn call_with_wrong_type() -> i32;
 }
 
 fn open_twice(name: &str) -> [File; 2] {
@@ -48,8 +50,23 @@ fn rust_maps_a_file() {
 }
 
 #[test]
+fn c_connects() {
+    check_sockets();
+}
+
+#[test]
+fn c_prepares_a_jump() {
+    assert_eq!(jump_if(0), 0);
+}
+
+#[test]
 fn lacks_a_function() {
-    assert!(getppid() > 0);
+    assert_eq!(jump_if(1), 1);
+}
+
+#[test]
+fn lacks_a_call() {
+    assert_eq!(call_with_wrong_type(), 0);
 }
 
 #[cfg(feature = "variable")]

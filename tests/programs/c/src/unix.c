@@ -3,8 +3,13 @@
 #include <assert.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
+#include <poll.h>
 #include <pthread.h>
+#include <setjmp.h>
+#include <stdio.h>
 #include <sys/mman.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #if defined(NDEBUG) || defined(__wasi__) || !defined(__unix__)
@@ -51,4 +56,38 @@ void check_locks(int fd, int other) {
     assert(pthread_create(&waiter, 0, wait_for_lock, &other) == 0 && usleep(5000) == 0);
     assert(fcntl(fd, F_SETLK, &end) == 0 && pthread_join(waiter, &result) == 0 && result == &other);
     assert(fcntl(fd, F_SETLK, &all) == -1 && errno == EAGAIN);
+}
+
+void check_sockets(void) {
+    struct addrinfo wish = {.ai_flags = AI_PASSIVE, .ai_family = AF_INET, .ai_socktype = SOCK_STREAM}, *found;
+    assert(getaddrinfo(0, "0", &wish, &found) == 0);
+    int listener = socket(found->ai_family, found->ai_socktype, 0), client = socket(AF_INET, SOCK_STREAM, 0);
+    assert(bind(listener, found->ai_addr, found->ai_addrlen) == 0 && listen(listener, 1) == 0);
+    struct sockaddr_in address;
+    socklen_t length = sizeof address;
+    char port[6], byte;
+    assert(getsockname(listener, (struct sockaddr *)&address, &length) == 0 && length == sizeof address);
+    assert(address.sin_addr.s_addr == INADDR_ANY);
+    sprintf(port, "%d", ntohs(address.sin_port));
+    freeaddrinfo(found);
+    assert(getaddrinfo("localhost", port, &wish, &found) == 0 && connect(client, found->ai_addr, found->ai_addrlen) == 0);
+    freeaddrinfo(found);
+    struct pollfd server = {.fd = accept(listener, 0, 0), .events = POLLIN};
+    assert(recv(server.fd, &byte, 1, MSG_DONTWAIT) == -1 && errno == EAGAIN);
+    assert(send(client, "c", 1, MSG_NOSIGNAL) == 1 && poll(&server, 1, -1) == 1);
+    assert(read(server.fd, &byte, 1) == 1 && byte == 'c');
+}
+
+/* The headers of WASI have none of these functions. */
+int jump_if(int jumps) {
+    jmp_buf start;
+    if (setjmp(start)) return 1;
+    if (jumps) longjmp(start, getppid());
+    return 0;
+}
+
+/* Linux ignores the extra argument. */
+int call_with_wrong_type(void) {
+    int (*volatile function)(int, int) = (void *)jump_if;
+    return function(0, 0);
 }
