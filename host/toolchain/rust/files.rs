@@ -1,4 +1,4 @@
-//! Locks and rights of files, copies of descriptors, the current folder, and the size of the disk.
+//! Locks of files, copies of descriptors, the current folder, and the size of the disk.
 
 use crate::waiting::{RETRY, wait};
 use crate::{Answer, EAGAIN, EINVAL, of_c, of_host, returned};
@@ -22,22 +22,21 @@ const BLOCK: u64 = 4096;
 unsafe extern "C" {
     /// The owner is 0 for `flock`, 1 for the process, and 2 for an open file.
     safe fn lock(fd: i32, owner: u32, only_asks: u32, wanted: &mut Flock) -> i32;
-    safe fn set_mode(inode: u64, mode: u32) -> i32;
     safe fn room(is_free: u32) -> u64;
 }
 
-/// `struct stat`. Its second word is the number of the inode.
-type Stat = [u64; 18];
+/// `struct stat`.
+pub(crate) type Stat = [u64; 18];
 /// Its word with the size.
 const ST_SIZE: usize = 6;
 /// `struct flock`: the type with the base of the start, the start, the length, and the process.
 pub(crate) type Flock = [u64; 4];
 
 unsafe extern "C" {
-    fn stat(path: *const c_char, out: &mut Stat) -> i32;
+    pub(crate) fn stat(path: *const c_char, out: &mut Stat) -> i32;
     fn __real_getcwd(room: *mut c_char, len: usize) -> *mut c_char;
     safe fn lseek(fd: i32, offset: i64, base: i32) -> i64;
-    safe fn fstat(fd: i32, out: &mut Stat) -> i32;
+    pub(crate) safe fn fstat(fd: i32, out: &mut Stat) -> i32;
 }
 
 /// A descriptor is here once for each of its copies. They have its number, and so share its place in the file, its flags and its locks.
@@ -96,21 +95,6 @@ pub(crate) fn lock_record(fd: i32, command: i32, given: &mut Flock) -> Answer {
         _ => *given = wanted,
     }
     Ok(0)
-}
-
-fn change_mode(mode: u32, find: impl FnOnce(&mut Stat) -> i32) -> i32 {
-    let mut about = [0; 18];
-    returned(|| of_c(find(&mut about)).and_then(|_| of_host(set_mode(about[1], mode))))
-}
-
-#[unsafe(no_mangle)]
-unsafe extern "C" fn __wrap_chmod(path: *const c_char, mode: u32) -> i32 {
-    change_mode(mode, |about| stat(path, about))
-}
-
-#[unsafe(no_mangle)]
-extern "C" fn __wrap_fchmod(fd: i32, mode: u32) -> i32 {
-    change_mode(mode, |about| fstat(fd, about))
 }
 
 /// The C library only keeps the path, so it does not notice that the folder is removed.

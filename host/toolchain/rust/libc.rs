@@ -11,6 +11,7 @@ mod local;
 mod memory;
 mod names;
 mod process;
+mod rights;
 mod sockets;
 mod threads;
 mod waiting;

@@ -47,9 +47,10 @@ const C_TARGET: &str = "wasm32-wasip1-threads";
 /// The oldest Rust that is known to do all input and output through the C library.
 const OLDEST: u32 = 95;
 /// The sources of the missing part of the C library.
-const LIBC: [(&str, &str); 10] = [
+const LIBC: [(&str, &str); 11] = [
     ("libc.rs", include_str!("../rust/libc.rs")),
     ("files.rs", include_str!("../rust/files.rs")),
+    ("rights.rs", include_str!("../rust/rights.rs")),
     ("threads.rs", include_str!("../rust/threads.rs")),
     ("local.rs", include_str!("../rust/local.rs")),
     ("memory.rs", include_str!("../rust/memory.rs")),

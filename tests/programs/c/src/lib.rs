@@ -13,6 +13,7 @@ static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 unsafe extern "C" {
     safe fn check_mappings(fd: i32);
     safe fn check_locks(fd: i32, other: i32);
+    safe fn check_rights();
     safe fn check_sockets();
     safe fn jump_if(jumps: i32) -> i32;
     safe fn call_with_wrong_type() -> i32;
@@ -47,6 +48,11 @@ fn rust_maps_a_file() {
     mapped.flush().unwrap();
     other.read_exact_at(&mut word, 5_000).unwrap();
     assert_eq!(&word, b"plum");
+}
+
+#[test]
+fn c_sees_rights() {
+    check_rights();
 }
 
 #[test]

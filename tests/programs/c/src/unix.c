@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <sys/mman.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #if defined(NDEBUG) || defined(__wasi__) || !defined(__unix__)
@@ -56,6 +57,17 @@ void check_locks(int fd, int other) {
     assert(pthread_create(&waiter, 0, wait_for_lock, &other) == 0 && usleep(5000) == 0);
     assert(fcntl(fd, F_SETLK, &end) == 0 && pthread_join(waiter, &result) == 0 && result == &other);
     assert(fcntl(fd, F_SETLK, &all) == -1 && errno == EAGAIN);
+}
+
+void check_rights(void) {
+    char folder[40];
+    struct stat about;
+    sprintf(folder, "/tmp/with-c-%d", getpid());
+    assert(mkdir(folder, 0700) == 0 && lstat(folder, &about) == 0 && about.st_mode == (S_IFDIR | 0700));
+    int parent = open(folder, O_RDONLY), fd = openat(parent, "a", O_CREAT | O_RDWR, 0600);
+    assert(fstat(fd, &about) == 0 && about.st_mode == (S_IFREG | 0600) && about.st_uid == getuid() && about.st_gid == getgid());
+    assert(fchmod(fd, about.st_mode | 0100) == 0 && fstatat(parent, "a", &about, 0) == 0 && about.st_mode == (S_IFREG | 0700));
+    assert(unlinkat(parent, "a", 0) == 0 && rmdir(folder) == 0 && stat(folder, &about) == -1 && errno == ENOENT);
 }
 
 void check_sockets(void) {
