@@ -35,7 +35,7 @@ pub(crate) struct Patch {
     edits: &'static str,
 }
 
-const PATCHES: [Patch; 17] = [
+const PATCHES: [Patch; 18] = [
     Patch { package: "socket2", versions: ["0.4.0", "0.6.7"], edits: "socket2.edits" },
     Patch { package: "actix-server", versions: ["2.5.0", "2.10.0"], edits: "actix-server.edits" },
     Patch { package: "num_cpus", versions: ["1.0.0", "1.17.0"], edits: "num-cpus.edits" },
@@ -48,6 +48,7 @@ const PATCHES: [Patch; 17] = [
     Patch { package: "tonic", versions: ["0.1.0", "0.14.11"], edits: "tonic.edits" },
     Patch { package: "antithesis_sdk", versions: ["0.2.0", "0.4.0"], edits: "antithesis.edits" },
     Patch { package: "wait-timeout", versions: ["0.2.0", "0.2.1"], edits: "wait-timeout.edits" },
+    Patch { package: "rusty-fork", versions: ["0.3.0", "0.3.1"], edits: "rusty-fork.edits" },
     Patch { package: "fs4", versions: ["0.5.0", "1.1.1"], edits: "fs4.edits" },
     Patch { package: "tikv-jemallocator", versions: ["0.5.0", "0.8.0"], edits: "allocator.edits" },
     Patch { package: "mimalloc", versions: ["0.1.0", "3.7.3"], edits: "allocator.edits" },

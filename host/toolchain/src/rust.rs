@@ -61,7 +61,7 @@ const LIBC: [(&str, &str); 11] = [
     ("unix.rs", include_str!("../rust/unix.rs")),
 ];
 /// The sources of the wrapper, the first one with `main`, and the files that it reads.
-const WRAPPER: [(&str, &str); 31] = [
+const WRAPPER: [(&str, &str); 32] = [
     (
         "main.rs",
         "mod c;\nmod edit;\nmod overlay;\nmod patches;\nmod systems;\nmod wrapper;\nfn main() -> std::process::ExitCode { wrapper::main() }\n",
@@ -75,6 +75,7 @@ const WRAPPER: [(&str, &str); 31] = [
     ("actix-server.edits", include_str!("../rust/actix-server.edits")),
     ("allocator.edits", include_str!("../rust/allocator.edits")),
     ("wait-timeout.edits", include_str!("../rust/wait-timeout.edits")),
+    ("rusty-fork.edits", include_str!("../rust/rusty-fork.edits")),
     ("fs4.edits", include_str!("../rust/fs4.edits")),
     ("roots.edits", include_str!("../rust/roots.edits")),
     ("roots.rs", include_str!("../rust/roots.rs")),

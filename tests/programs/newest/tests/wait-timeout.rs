@@ -1,8 +1,10 @@
-//! proptest works with its default features.
+//! A program that waits for a child compiles, and gets an error if that child cannot start.
 
-proptest::proptest! {
-    #[test]
-    fn works(number: u16) {
-        assert_eq!(number.to_string().parse(), Ok(number));
-    }
+use std::time::Duration;
+use wait_timeout::ChildExt;
+
+#[test]
+fn works() {
+    let child = std::process::Command::new("no-such-program").spawn();
+    assert!(child.and_then(|mut child| child.wait_timeout(Duration::from_secs(1))).is_err());
 }
