@@ -2,6 +2,7 @@
 
 use super::zig::INSTALL;
 use crate::c::{AVOID, CXX, NO_CXX};
+use crate::wrapper::TARGET;
 use serde_json::Value;
 
 const USIZE: &str = "a limit of raftbox is its 32-bit `usize`";
@@ -109,6 +110,8 @@ pub(super) fn of_build(messages: &str) -> Option<&'static str> {
 /// Returns the limit in the errors of a build script or the linker. `has_c` says whether there is a C compiler.
 pub(super) fn of_native(messages: &str, has_c: bool) -> Option<String> {
     let is_from_cc = has(messages, &["error occurred in cc-rs", "CC_wasm32_wasip2", "CXX_wasm32_wasip2"]);
+    // Cargo adds the folder of a local package in parentheses.
+    let is_script_of_download = |line: &str| line.contains("failed to run custom build command") && !line.contains('(');
     // A script that finds no library often compiles its own.
     if messages.contains("unable to find library -l")
         || !is_from_cc && messages.contains("pkg-config has not been configured")
@@ -125,6 +128,8 @@ pub(super) fn of_native(messages: &str, has_c: bool) -> Option<String> {
         Some(format!(
             "a limit of raftbox is that C code has no assembler, signals, child processes or headers of Linux. {AVOID}"
         ))
+    } else if messages.lines().any(is_script_of_download) {
+        Some(format!("a limit of raftbox is that build scripts see the target {TARGET}, which some refuse. {AVOID}"))
     } else {
         None
     }
@@ -197,6 +202,8 @@ mod tests {
         assert_eq!(of_native(&[search, compile].concat(), false).unwrap(), INSTALL);
         assert!(of_native(&[search, compile].concat(), true).unwrap().contains("C code has no"));
         assert!(of_native(&[NO_CXX, compile].concat(), true).unwrap().contains("does not build C++"));
+        let script = |package| of_native(&format!("failed to run custom build command for `{package}`"), true);
+        assert!(script("mlua-sys v0.6.8").unwrap().contains(TARGET) && script("app v0.1.0 (/app)").is_none());
         assert_eq!(of_native("error[E0425]: cannot find value `nme`", false), None);
     }
 
