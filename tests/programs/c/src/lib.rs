@@ -1,6 +1,8 @@
 //! Calls C code, and maps a file from Rust.
 
 #![cfg(test)]
+// rustix 0.38 does the same.
+#![cfg_attr(target_env = "p2", feature(wasip2))]
 
 use std::fs::{self, File};
 use std::os::fd::AsRawFd;
