@@ -32,7 +32,7 @@ pub struct Uncompiled {
 }
 
 const LIMIT: &str = "note: this is a limit of raftbox, because plain `go test` compiles this package. raftbox compiles the files \
-    for linux/arm64 to WebAssembly, without cgo and assembler";
+    for linux/arm64 to WebAssembly, without cgo and assembler. A file with `//go:build !cgo` can replace code that needs cgo";
 
 /// Returns the tests in a file of a package, or else the file itself.
 fn tests_in(package: &Package, file: &str, reason: Reason) -> LeftOut {
