@@ -49,9 +49,9 @@ const PATCHES: [Patch; 18] = [
     Patch { package: "antithesis_sdk", versions: ["0.2.0", "0.4.0"], edits: "antithesis.edits" },
     Patch { package: "wait-timeout", versions: ["0.2.0", "0.2.1"], edits: "wait-timeout.edits" },
     Patch { package: "rusty-fork", versions: ["0.3.0", "0.3.1"], edits: "rusty-fork.edits" },
-    Patch { package: "fs4", versions: ["0.5.0", "1.1.1"], edits: "fs4.edits" },
+    Patch { package: "fs4", versions: ["0.6.6", "1.1.1"], edits: "fs4.edits" },
     Patch { package: "tikv-jemallocator", versions: ["0.5.0", "0.8.0"], edits: "allocator.edits" },
-    Patch { package: "mimalloc", versions: ["0.1.0", "3.7.3"], edits: "allocator.edits" },
+    Patch { package: "mimalloc", versions: ["0.1.12", "3.7.3"], edits: "allocator.edits" },
     Patch { package: "rustls-native-certs", versions: ["0.7.0", "0.8.5"], edits: "roots.edits" },
     Patch { package: "rustls-platform-verifier", versions: ["0.6.0", "0.7.1"], edits: "roots.edits" },
 ];
