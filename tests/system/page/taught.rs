@@ -1,6 +1,6 @@
 //! The situations that teach, and their variants, in the page: the runs of the terminal, and what is broken is marked.
 
-use super::stage::with_browser;
+use super::stage::{with_browser, with_page};
 use raftbox::event::trace::Keep;
 use raftbox::sim::simulation::Simulation;
 use raftbox_test_support::situations::{Ready, guests, told};
@@ -9,16 +9,24 @@ use std::rc::Rc;
 
 #[test]
 fn each_situation_is_the_run_of_the_terminal_and_shows_what_it_says() {
-    with_browser(|page| {
+    let show = "location.hash = `scenario=${args[0]}&seed=1`;
+        await until(`showed ${args[0]} with the digest ${args[1]}`, () => $('#digest')?.textContent === args[1]);
+        return $('#broken')?.textContent ?? ''";
+    with_page(|page| {
+        let mut shown = page.text("#digest");
         let told = told();
         let guests = guests(&told);
         for (name, scenario) in &told {
             let ready = Ready::new(scenario, &guests);
             let mut simulation = Simulation::new(Rc::clone(&ready.engine), &ready.header(1), Keep::Nothing).unwrap();
             simulation.run().unwrap();
-            page.open(&format!("scenario={name}&seed=1"));
-            assert_eq!(page.text("#digest"), simulation.record().trace.digest().to_string(), "{name}");
-            let marked = page.js("return $('#broken')?.textContent ?? ''", &json!(null));
+            let digest = simulation.record().trace.digest().to_string();
+            // Only a new digest shows that the page has followed its address.
+            if digest == shown {
+                page.open(&format!("scenario={name}&seed=1"));
+            }
+            let marked = page.js(show, &json!([name, digest]));
+            shown = digest;
             let broken = scenario.guests().iter().any(Option::is_some);
             assert_eq!(marked.as_str().unwrap().starts_with("✗ A node with a bug: "), broken, "{name}: {marked}");
         }
