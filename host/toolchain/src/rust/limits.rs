@@ -93,7 +93,8 @@ impl Limits {
                 let about = |what: &str| {
                     let entry = [format!("name = \"{name}\""), format!("version = \"{version}\"")];
                     let line = lock.windows(2).position(|pair| pair == entry).unwrap_or(0) + 1;
-                    format!("Cargo.lock:{line}: {name} {version}, which {user} uses, {what}")
+                    let used = if user == name { String::new() } else { format!(", which {user} uses,") };
+                    format!("Cargo.lock:{line}: {name} {version}{used} {what}")
                 };
                 let tested = Patch::of(name).map(|patch| patch.versions);
                 if let Some(reason) = refusal(name, has_c) {
