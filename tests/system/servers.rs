@@ -42,9 +42,14 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
 
 #[test]
 fn the_example_of_openraft_installs_snapshots_and_repeats_its_runs() {
+    // For ten runs, the optimisers of Rust and of the host take much longer than they save.
+    let settings = Path::new(env!("CARGO_TARGET_TMPDIR")).join("raftbox-servers/.cargo");
+    std::fs::create_dir_all(&settings).unwrap();
+    let profile = "[profile.dev.package]\n'*'.opt-level = 0\nopenraft-server.opt-level = 0\n";
+    std::fs::write(settings.join("config.toml"), profile).unwrap();
     let mut script = with_caches(Command::new("bash"));
     script.arg(in_checkout(".ci/servers")).args(["--once", "5", "openraft"]).env("RAFTBOX", RAFTBOX);
-    let (said, code) = output(&mut script);
+    let (said, code) = output(script.env("RAFTBOX_COMPILER", "baseline"));
     assert!(code == 0 && said.contains("openraft: 0 of 5 seeds failed") && !said.contains("warning"), "{said}");
     assert!(said.contains("saved-before-reply"), "the tap must report: {said}");
 }
