@@ -15,7 +15,8 @@ fn command(name: &str, changes: &[(&str, &str)], flags: &[&str]) -> (String, i32
     let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
     let text = changes.iter().fold(text, |text, (old, new)| text.replace(old, new));
     fs::write(folder.path().join("c.toml"), text).unwrap();
-    output(raftbox(&[&[name, "c.toml"], flags].concat()).current_dir(&folder))
+    // All these runs share one module, so optimised machine code pays.
+    output(raftbox(&[&[name, "c.toml"], flags].concat()).current_dir(&folder).env("RAFTBOX_COMPILER", "optimizing"))
 }
 
 fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
@@ -81,7 +82,8 @@ fn each_bug_is_found_within_20_seeds_and_has_a_true_account() {
     let is_missed = |bug: &&str| {
         let args = format!("\"{{node}}\", {bug:?}");
         let changes = [("\"{node}\"", &*args)];
-        let (said, code) = run(&changes, &["--seeds=0..20", "--fail-fast", "--format=json"]);
+        // A second thread would only run seeds after the first failure.
+        let (said, code) = run(&changes, &["--seeds=0..20", "--fail-fast", "--jobs=1", "--format=json"]);
         let first: Value = serde_json::from_str(said.lines().next().unwrap()).unwrap_or_else(|_| panic!("{said}"));
         println!("{bug}: seed {}, {}", first["seed"], first["failures"][0]["property"]);
         if code == 1 {
