@@ -73,6 +73,7 @@ pages! {
         "when-something-never-happens"
     ]
     figures "figures.md" [
+        "c-code"
         "accounts"
         "bugs-in-go-tests"
         "hunts-of-real-servers"
