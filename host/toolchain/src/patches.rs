@@ -119,6 +119,8 @@ pub(crate) fn is_emptied(package: &str, has_c: bool) -> bool {
 pub(crate) fn configured(args: Vec<String>, package: &str, has_c: bool) -> Vec<String> {
     match package {
         "getrandom" => [args, vec!["--cfg=getrandom_backend=\"custom\"".into()]].concat(),
+        // It refuses rayon on WebAssembly. Cargo builds it for all tests of a package with benchmarks.
+        "criterion" => without(args, "--cfg", |feature| feature.contains("rayon")),
         "actix-http" | "actix-web" if !has_c => without(args, "--cfg", |feature| feature.contains("zstd")),
         "reqwest" if has_c && args.iter().any(|arg| arg == "feature=\"__rustls\"") => {
             without(args, "--cfg", |feature| feature.contains("native-tls") || feature.contains("default-tls"))
@@ -131,6 +133,13 @@ pub(crate) fn configured(args: Vec<String>, package: &str, has_c: bool) -> Vec<S
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn only_criterion_loses_rayon() {
+        let args = ["--cfg", "feature=\"plotters\"", "--cfg", "feature=\"rayon\""].map(String::from);
+        assert_eq!(configured(args.to_vec(), "criterion", true), args[..2]);
+        assert_eq!(configured(args.to_vec(), "ndarray", true), args);
+    }
 
     #[test]
     fn a_copy_is_changed_or_the_error_names_a_version_that_works() {
