@@ -6,6 +6,7 @@
 use crate::files::{F_GETLK, F_OFD_GETLK, F_OFD_SETLKW, F_SETLKW, Flock, lock_record};
 use crate::local::{self, AF_UNIX, Call};
 use crate::names::{self, Address};
+use crate::process::refuse;
 use crate::waiting::{NEVER, POLLIN, POLLOUT, RETRY, wait};
 use crate::{Answer, EAGAIN, EINVAL, ENOTSUP, of_c, returned};
 use std::collections::BTreeMap;
@@ -77,7 +78,6 @@ unsafe extern "C" {
     safe fn connected(fd: i32) -> i32;
     safe fn address(fd: i32, is_remote: u32) -> u64;
     safe fn option(fd: i32, option: u32, value: u64) -> i32;
-    fn unknown_call(name: *const u8, len: usize, number: u32);
     safe fn udp_open(ip: u32, port: u32) -> i32;
     safe fn udp_connect(fd: i32, ip: u32, port: u32) -> i32;
     fn udp_send(fd: i32, ip: u32, port: u32, data: *const u8, len: usize) -> i32;
@@ -132,13 +132,6 @@ fn is_local(fd: i32) -> bool {
     with(fd, |socket| socket.family) == Ok(AF_UNIX)
 }
 
-/// Prints that raftbox lacks a feature, and fails.
-fn lacks(feature: &str) -> Answer {
-    // SAFETY: The host only reads the text.
-    unsafe { unknown_call(feature.as_ptr(), feature.len(), 0) };
-    Err(ENOTSUP)
-}
-
 pub(crate) fn has_peeked(fd: i32) -> bool {
     with(fd, |socket| socket.peeked.is_some()) == Ok(true)
 }
@@ -184,7 +177,7 @@ fn bind(fd: i32, ip: Option<u32>, port: u32) -> Answer {
     let wildcard = with(fd, |one| names::wildcard(one.family, one.is_on(IPV6_V6ONLY)))?;
     let ip = ip.filter(|ip| *ip != names::ALL_6).unwrap_or(wildcard);
     match adopt(fd, if is_udp { udp_open(ip, port) } else { listen_at(ip, port) }) {
-        Err(EADDRINUSE) if shares => lacks("bind to share a port with another socket"),
+        Err(EADDRINUSE) if shares => Err(refuse("bind to share a port with another socket")),
         answer => answer,
     }
 }
@@ -196,7 +189,7 @@ fn bind_if_needed(fd: i32) -> Answer {
 /// Repeats a call of a blocking socket until it has a result, or the timeout of the socket ends.
 fn blocking(fd: i32, event: i16, flags: i32, mut call: impl FnMut() -> Answer) -> Answer {
     if flags & MSG_WAITALL != 0 {
-        return lacks("recv with MSG_WAITALL");
+        return Err(refuse("recv with MSG_WAITALL"));
     }
     let name = if event == POLLIN { SO_RCVTIMEO } else { SO_SNDTIMEO };
     let (is_open, blocks, time) = with(fd, |one| (one.is_open, one.is_blocking, one.options.get(&name).copied()))?;
@@ -480,12 +473,12 @@ unsafe extern "C" fn __wrap_shutdown(fd: i32, how: i32) -> i32 {
 
 #[unsafe(no_mangle)]
 extern "C" fn __wrap_recvmsg(_fd: i32, _message: *mut u8, _flags: i32) -> i32 {
-    returned(|| lacks("recvmsg"))
+    returned(|| Err(refuse("recvmsg")))
 }
 
 #[unsafe(no_mangle)]
 extern "C" fn __wrap_sendmsg(_fd: i32, _message: *const u8, _flags: i32) -> i32 {
-    returned(|| lacks("sendmsg"))
+    returned(|| Err(refuse("sendmsg")))
 }
 
 #[unsafe(no_mangle)]
