@@ -12,7 +12,7 @@ pub use self::{
 
 /// Makes a module of each page, from its path in `docs` and the anchors that other pages link to.
 ///
-/// The pages link each other by these paths. The first definition of a link counts, so each module begins with its own definitions.
+/// The pages use these paths as the labels of their links. The first definition of a link counts, so each module begins with its own definitions.
 macro_rules! pages {
     ($($name:ident $path:literal [$($anchor:literal)*])*) => {
         pages! {
@@ -72,7 +72,7 @@ pages! {
         "what-a-pass-means"
         "when-something-never-happens"
     ]
-    figures "figures.md" [
+    figures "reports/figures.md" [
         "c-code"
         "accounts"
         "bugs-in-go-tests"
@@ -85,7 +85,7 @@ pages! {
         "the-lab"
         "the-page"
     ]
-    findings "findings.md" [
+    findings "reports/findings.md" [
         "raft-libraries"
         "storage-engines"
     ]

@@ -104,11 +104,15 @@ fn every_built_in_scenario_is_in_the_manual() {
     assert!(missing.is_empty(), "docs/scenarios.md lacks {missing:?}");
 }
 
-/// The pages in the folder `docs`, as paths from the root.
+/// The pages of the manual and the reports, as paths from the root.
 fn docs() -> Vec<String> {
-    let docs = fs::read_dir(root().join("docs")).unwrap();
-    let docs = docs.map(|entry| format!("docs/{}", entry.unwrap().file_name().to_string_lossy()));
-    docs.filter(|path| path.ends_with(".md")).collect()
+    let mut paths = Vec::new();
+    for folder in ["docs", "docs/reports"] {
+        let entries = fs::read_dir(root().join(folder)).unwrap();
+        paths.extend(entries.map(|entry| format!("{folder}/{}", entry.unwrap().file_name().to_string_lossy())));
+    }
+    paths.retain(|path| path.ends_with(".md"));
+    paths
 }
 
 /// All pages that have links.
@@ -189,7 +193,7 @@ fn rustdoc_has_every_page_and_every_link_between_pages() {
     }
     let missing = Vec::from_iter(needed.difference(&listed).map(|label| match label.split_once('#') {
         Some((file, anchor)) => format!("\"{anchor}\" // below \"{file}\""),
-        None => format!("{} \"{label}\" []", label.trim_end_matches(".md").replace('-', "_")),
+        None => format!("NAME \"{label}\" []"),
     }));
     assert!(missing.is_empty(), "host/src/manual.rs lacks these lines:\n{}", missing.join("\n"));
 }
@@ -206,7 +210,7 @@ fn the_readme_lists_every_page() {
 fn the_manual_names_no_commit_of_raftbox() {
     // A commit is the only version that some software of others has.
     let is_about_others = |page: &str, heading: &str| {
-        page == "docs/findings.md" || (page, heading) == ("docs/figures.md", "Public projects")
+        page == "docs/reports/findings.md" || (page, heading) == ("docs/reports/figures.md", "Public projects")
     };
     // Digests are longer than a short hash, and shorter than a whole one.
     let is_hash = |word: &&str| {
