@@ -116,7 +116,7 @@ fn docs() -> Vec<String> {
 }
 
 /// All pages that have links.
-fn pages() -> Vec<String> {
+pub(crate) fn pages() -> Vec<String> {
     let others =
         ["README.md", "ARCHITECTURE.md", "CONTRIBUTING.md", "host/scenarios/README.md", "node-guest/mutants/README.md"];
     [docs(), others.map(str::to_owned).into()].concat()

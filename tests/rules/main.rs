@@ -3,7 +3,9 @@
 mod boundary;
 mod docs;
 mod exports;
+mod generated;
 mod keys;
 mod machine;
 mod outline;
+mod source;
 mod tidy;

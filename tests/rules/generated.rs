@@ -1,0 +1,74 @@
+//! Keeps the generated parts of the manual current. `UPDATE_GOLDENFILES=1` rewrites them.
+//!
+//! A part stands between the lines `<!-- generated: KIND ARGUMENTS -->` and `<!-- end -->`.
+
+use crate::docs::{pages, read};
+use raftbox_mutants::here as root;
+use std::fs;
+
+pub(crate) const BEGIN: &str = "<!-- generated: ";
+const END: &str = "<!-- end -->";
+
+/// Returns the text of a part.
+fn part(name: &str) -> String {
+    match name.split_once(' ').unwrap_or((name, "")) {
+        ("fields", place) => {
+            let (path, name) = place.split_once(' ').expect("a path and a struct");
+            let fields = crate::source::fields(&read(path), name);
+            table(["field", "meaning"], fields.into_iter().map(|field| [format!("`{}`", field.name), field.doc]))
+        }
+        _ => panic!("nothing generates the part \"{name}\""),
+    }
+}
+
+/// Returns a table in Markdown, without the columns that are empty. The last cell of a row is its description.
+pub(crate) fn table<const N: usize>(titles: [&str; N], rows: impl IntoIterator<Item = [String; N]>) -> String {
+    let rows = Vec::from_iter(rows);
+    assert!(!rows.is_empty(), "a table of {titles:?} has no rows");
+    for row in &rows {
+        assert!(!row[N - 1].is_empty(), "{} needs a doc comment", row[0]);
+    }
+    let columns = Vec::from_iter((0..N).filter(|column| rows.iter().any(|row| !row[*column].is_empty())));
+    let line = |cells: &[String; N]| {
+        let cells = Vec::from_iter(columns.iter().map(|column| cells[*column].replace('|', "\\|")));
+        format!("| {} |\n", cells.join(" | ")).replace("|  |", "| |")
+    };
+    line(&titles.map(String::from)) + &"|---".repeat(columns.len()) + "|\n" + &String::from_iter(rows.iter().map(line))
+}
+
+/// Returns a page in which each part has its current text.
+fn refreshed(page: &str, part: fn(&str) -> String) -> String {
+    let begin = format!("\n{BEGIN}");
+    let mut pieces = page.split(&begin);
+    let mut text = pieces.next().unwrap_or_default().to_owned();
+    for piece in pieces {
+        let (name, rest) = piece.split_once(" -->\n").expect("a marker ends its line");
+        let (_, after) = rest.split_once(END).unwrap_or_else(|| panic!("the part \"{name}\" lacks {END}"));
+        // Without the empty lines, Markdown would take a marker for a part of the table.
+        text += &format!("{begin}{name} -->\n\n{}\n\n{END}{after}", part(name).trim_end());
+    }
+    text
+}
+
+#[test]
+fn the_generated_parts_of_the_manual_are_current() {
+    let mut stale = Vec::new();
+    for page in pages() {
+        let old = read(&page);
+        let new = refreshed(&old, part);
+        if new == old {
+            continue;
+        }
+        match std::env::var_os("UPDATE_GOLDENFILES") {
+            Some(_) => fs::write(root().join(&page), new).unwrap(),
+            None => stale.push(page),
+        }
+    }
+    assert!(stale.is_empty(), "{stale:?} differ from the code; run this test with UPDATE_GOLDENFILES=1");
+}
+
+#[test]
+fn only_the_text_between_the_markers_is_replaced() {
+    let page = |text: &str| format!("Before.\n{BEGIN}a b -->\n{text}{END}\nAfter.\n");
+    assert_eq!(refreshed(&page("old\n"), str::to_uppercase), page("\nA B\n\n"));
+}
