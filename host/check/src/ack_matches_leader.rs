@@ -1,4 +1,5 @@
-//! A follower acknowledges only a log that equals its leader's (paper, 5.3). The leader counts that copy for its commits.
+//! A follower acknowledges an index only if its log equals the leader's up to there (paper, 5.3). The leader counts that copy for
+//! its commits.
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

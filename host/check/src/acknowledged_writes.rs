@@ -1,4 +1,5 @@
-//! The last reads of a run show every acknowledged write, and no more than clients requested.
+//! At the end of the run, the data contains every acknowledged append and increment exactly once (paper, 8). This covers appends to
+//! the keys `a0`, `a1` and so on, and increments of `c0`, `c1` and so on.
 //!
 //! This checker uses only requests and answers of clients, and no notes, so a guest cannot hide a violation. The keys
 //! `a0`, `a1` and so on take only appends, of values that end with `;`. The keys `c0`, `c1` and so on take only
@@ -12,6 +13,8 @@
 //!
 //! The first `Ok` to any of its attempts acknowledges an operation. Later reads replace earlier ones, so only
 //! [`status`](AcknowledgedWrites::status) reports a violation.
+//!
+//! - Inconclusive without: an acknowledged append or increment, and a later read by the auditor
 
 use super::{Breach, Missing, Status};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};

@@ -29,8 +29,7 @@ pub struct Assumption {
     pub counts: bool,
 }
 
-/// The assumptions about clocks, disks and the network. `docs/checkers.md` has the same table, with one more row for the numbers
-/// of removed nodes.
+/// The assumptions about clocks, disks and the network.
 pub const ASSUMPTIONS: [Assumption; 5] = [CLOCKS, DISKS, MAJORITY, CLIENTS, TIMEOUTS];
 
 const CLOCKS: Assumption = Assumption {

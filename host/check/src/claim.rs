@@ -24,10 +24,11 @@ const OF_LAB: &[(&str, &str)] = &[
     ("test", "The test passes"),
 ];
 
-/// Returns the name and the sentence of a built-in property.
+/// The name and the sentence of each built-in property.
+pub const CLAIMS: [&[(&str, &str)]; 5] = [Rules::CLAIMS, OF_EVENTS, programs::CLAIMS, client_line::CHECKS, OF_LAB];
+
 fn find(property: &str) -> Option<&'static (&'static str, &'static str)> {
-    let all = [Rules::CLAIMS, OF_EVENTS, programs::CLAIMS, client_line::CHECKS, OF_LAB];
-    all.into_iter().flatten().find(|(name, _)| *name == property)
+    CLAIMS.into_iter().flatten().find(|(name, _)| *name == property)
 }
 
 /// The name of a built-in property, for as long as the program runs.

@@ -3,6 +3,8 @@
 //!
 //! An entry is judged when a node first notes it as committed, by that node's configuration. A copy counts if the disk
 //! has the same entry with the same log before it, whether the node is up or down.
+//!
+//! - Inconclusive without: a commit, a durable entry
 
 use super::finding::Finding;
 use super::model::{Clash, Model, Seen, Transition};

@@ -1,5 +1,7 @@
-//! Within a boot, the commit index of a node never falls, and committed entries stay in its log (paper, figure 2: the
-//! commit index increases monotonically). After a restart it may be lower, since it is volatile.
+//! The commit index of a running node never falls, and its committed entries stay in its log (paper, figure 2). The index is
+//! volatile, so it may be lower after a restart.
+//!
+//! - Inconclusive without: a commit
 
 use super::finding::Finding;
 use super::model::{Model, Removed, Seen, Transition};

@@ -1,8 +1,10 @@
-//! A leader commits an entry only when a quorum has that one, or a later one, of the leader's own term (paper, 5.4.2 and figure 8).
-//! An entry of an earlier term is also safe if all voters have it.
+//! A leader commits an index only after a quorum has acknowledged an entry of the leader's term, at that index or later (paper,
+//! 5.4.2 and figure 8). An older entry is also safe if all voters have it. Without the notes `rpc::receives`, durable copies count
+//! as acknowledged.
 //!
-//! If leaders note the acknowledgements that they receive, only those count. Otherwise the durable copies count, and `commit-is-durable` has
-//! judged an entry of the leader's own term already.
+//! In that case, `commit-is-durable` has judged an entry of the leader's own term already.
+//!
+//! - Inconclusive without: a commit
 
 use super::finding::{Finding, missing_commit};
 use super::model::{Leadership, Model, Seen, Transition};

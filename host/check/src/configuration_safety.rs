@@ -1,9 +1,11 @@
-//! Successive configurations have no disjoint quorums: each quorum of a configuration that commits an entry shares a
-//! node with each quorum of the configuration that commits next to it in the log (thesis, 4.1 and 4.3).
+//! When members change, each quorum of the new configuration shares a node with each quorum of the previous one (thesis, 4.1 and
+//! 4.3). This is not checked if both together have more than 16 voters.
 //!
 //! A commit belongs to the configuration of the node that notes it first. Commits are compared in the order of the log,
 //! since an old leader may note a commit late. A commit that contradicts an earlier one is not compared here:
 //! `commit-is-durable` reports it.
+//!
+//! - Inconclusive without: a commit
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

@@ -1,5 +1,4 @@
-//! A node notes state as durable only after a successful sync that was requested after the write (paper, figure 2:
-//! nodes update persistent state on stable storage before they respond).
+//! A node notes state as durable only after a successful sync that it requested after the write (paper, figure 2).
 //!
 //! The other checkers trust these notes. This one compares them with the disk operations of the trace:
 //!
@@ -8,7 +7,7 @@
 //! - A new term or vote needs a sync that succeeded since the previous durable term or vote. If the node noted the term
 //!   in an earlier turn, that sync must have been requested after the note.
 //!
-//! Without disk operations in the trace, the property is inconclusive.
+//! - Inconclusive without: disk operations, a note of durable state
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

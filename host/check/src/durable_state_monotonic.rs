@@ -1,7 +1,8 @@
-//! Durable state stays: the term never falls, the vote of a term does not change, and a restart finds every entry that
-//! was noted as durable (paper, figure 2: term, vote and log are persistent state).
+//! A node never loses a term, a vote or an entry that was durable, also not in a restart (paper, figure 2).
 //!
 //! Some nodes store the leader of a term in place of their vote. That is no second vote, because the leader is elected already.
+//!
+//! - Inconclusive without: a durable term
 
 use super::finding::Finding;
 use super::model::{HardState, Model, Seen, Transition};

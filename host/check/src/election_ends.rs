@@ -1,8 +1,10 @@
-//! Without faults, an election ends in bounded time. The property is violated if a quorum of the voters is up, all
-//! nodes reach each other, and there is still no leader (paper, 5.2: randomized timeouts resolve split votes quickly).
+//! While nothing is broken and a quorum is up, an election ends within 10 election timeouts, or within 10 s if that is longer
+//! (paper, 5.2).
 //!
-//! The bound is ten times the longest alarm that a node set in this time; for a follower that is its election timeout.
-//! It is at least 10 seconds, for guests that count short ticks.
+//! The checker takes the longest alarm that a node set in this time for the election timeout. The 10 s are for guests that count
+//! short ticks.
+//!
+//! - Inconclusive without: a leader
 
 use super::calm::Calm;
 use super::finding::Finding;

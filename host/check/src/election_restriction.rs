@@ -1,7 +1,9 @@
-//! A vote fits both logs: the candidate names an entry that it has, and its log is at least as up to date as the voter's (paper, 5.4.1).
+//! A node votes only for a candidate whose log is at least as up to date as its own, and a candidate does not overstate its log
+//! (paper, 5.4.1). A vote that becomes durable after its term has a leader is not judged, because the voter's log can have changed
+//! since its decision.
 //!
-//! A vote is noted when it is durable, which is later than the decision. The voter's log stays the same in between, unless that term or a
-//! later one gets a leader. So only the votes before such a leader are judged. The later ones elect nobody who could commit.
+//! A vote is noted when it is durable, which is later than the decision. The voter's log stays the same in between, unless that
+//! term or a later one gets a leader. The votes after such a leader elect nobody who could commit.
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

@@ -1,4 +1,8 @@
-//! At most one leader in a term (Election Safety; paper, 5.2).
+//! A term has at most one leader (Election Safety; paper, 5.2).
+//!
+//! - Inconclusive without: a leader
+//! - For servers: No two servers lead the same term in the same known Raft group.
+//! - Servers need: logs that name leaders and terms
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

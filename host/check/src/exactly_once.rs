@@ -1,4 +1,5 @@
-//! A client's command is executed once, however often it is sent or in the log (thesis, 6.3).
+//! A client's command is executed once, however often it is sent or in the log (thesis, 6.3). Only different results reveal a
+//! second execution.
 //!
 //! A client that gets no answer sends its command again. A node must then return the first result, or refuse. So a command was
 //! executed twice if it returned two results, and the first one was an effect: an increment that returned 1 and 2, for example.
@@ -12,6 +13,8 @@
 //! nothing, such as a failed compare-and-set, may be executed again. So may a read, which then returns a newer value. The checker
 //! does not notice a second execution with the same result, such as that of a `put`. `state-machine-safety` compares the results
 //! of different nodes, so each index is checked once here.
+//!
+//! - Inconclusive without: an executed command
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

@@ -27,7 +27,9 @@ use machines::Machines;
 use raftbox_event::{NodeId, SERVERS_MAX, printable};
 use raftbox_observe::{EventRef, Observed, facts};
 
-/// The property that each fact is readable. It is only reported if one is not.
+/// Each fact is readable. Otherwise the run has no result; this property never fails it.
+///
+/// - Servers need: printed facts
 pub(crate) const NAME: &str = "raft-facts";
 
 /// A fact as text.

@@ -1,5 +1,7 @@
-//! No guest traps: no panic, no bad pointer, no exceeded limit. A crash that the scenario causes is no trap.
-//! A deliberate halt is excused.
+//! No guest panics, uses a bad pointer or exceeds a limit. A crash that the scenario causes is no trap, and a deliberate halt is
+//! excused.
+//!
+//! - Inconclusive without: a node that booted
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

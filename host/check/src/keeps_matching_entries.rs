@@ -1,5 +1,5 @@
-//! A truncation or an installed snapshot removes a durable entry only if a leader lacks it (paper, figure 2 and figure 13).
-//! The node may have acknowledged the entry, and a leader may have counted that copy.
+//! A truncation or an installed snapshot removes a durable entry only if a leader of the node's term, or of a later one, lacks it
+//! (paper, figures 2 and 13). A leader may have counted that copy for a commit.
 //!
 //! A node can remove entries and append them again in one turn, so the log at the end of the turn counts.
 

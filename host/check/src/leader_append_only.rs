@@ -2,6 +2,8 @@
 //!
 //! A leader that learns of a later term is a follower, and may then remove entries. Not every node notes that step at once. So a
 //! removal counts only when the node goes on in the term that it led: when it appends or commits another entry.
+//!
+//! - Inconclusive without: a leader
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

@@ -1,4 +1,4 @@
-//! Leaders of later terms have every committed entry in their logs (Leader Completeness; paper, 5.4).
+//! The log of a new leader has every entry that was committed in an earlier term (Leader Completeness; paper, 5.4).
 //!
 //! This is checked in two cases. When a leader is elected, its log must have the entries that nodes noted as committed
 //! in earlier terms. And after a slow answer, an old leader may note a commit only when the new leader is already
@@ -6,6 +6,8 @@
 //! that entry too.
 //!
 //! All committed entries form one log, so one index stands for the commits of a term.
+//!
+//! - Inconclusive without: a leader, a commit
 
 use super::finding::Finding;
 use super::model::{Leadership, Model, Node, Seen, Transition};

@@ -1,6 +1,6 @@
-//! A leader has the durable votes of a quorum in its term (paper, 5.2). Election Safety follows from that.
+//! A leader has the durable votes of a quorum in its term (paper, 5.2). If it notes the votes that it receives, only those count.
 //!
-//! If the leader notes the votes that it receives, only those count.
+//! - Inconclusive without: a leader, a durable vote
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

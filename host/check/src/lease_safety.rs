@@ -3,6 +3,8 @@
 //!
 //! A lease ends by the clock of its holder. The checker computes the time on that clock from the events that set it. If the
 //! clocks of the nodes did not agree during the lease, an election proves no bug, and the verdict is inconclusive.
+//!
+//! - Inconclusive without: a commit
 
 use super::Status;
 use super::finding::{Finding, missing_commit};

@@ -1,5 +1,10 @@
-//! Linearizability: each operation could have taken effect at one point between its request and its answer. The verdict
-//! depends only on the clients' history, and is reached at the end of the run.
+//! Each operation of a client could have taken effect at one moment between its request and its answer (paper, 8). If the check of
+//! a key needs more than 64 MiB, the verdict is `unknown`.
+//!
+//! The verdict depends only on the clients' history, and is reached at the end of the run.
+//!
+//! - Inconclusive without: an answer to a client that shows a value
+//! - Servers need: a history from the built-in client or your own
 
 use super::{Breach, BreachKind, Missing, Status};
 use crate::history::History;

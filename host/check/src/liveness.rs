@@ -1,7 +1,8 @@
-//! Liveness: after the fault window, the healed majority elects a leader, serves clients and agrees on commits, within
-//! the time that the scenario allows. That time grows while the cluster answers, so many keys on a slow network are no violation.
+//! After the faults, the healed nodes elect a leader, leave any joint configuration, and answer the auditor's read of each key
+//! (paper, 5.6). With `core` in `[faults]` and unchanged members, they must also catch up. They have the time `settle` for this,
+//! and more while they make progress.
 //!
-//! The cluster must also have left any joint configuration. Clients cannot ask it to leave one.
+//! Clients cannot ask a cluster to leave a joint configuration, so it must do that by itself.
 //!
 //! A node may have a one-way connection to the leader, since the leader may be a node that was not healed. Such a node
 //! need not agree.
@@ -11,6 +12,11 @@
 //!
 //! If the members change, the checker only asks that the cluster elects a leader, answers, and leaves a joint
 //! configuration. It does not ask that all nodes agree, since a removed node learns nothing more.
+//!
+//! - Inconclusive without: the end of the run
+//! - For servers: A server leads within `settle` after the faults. A missing leader counts only if all members are up, and the
+//!   clients run for 90 % of `settle`. A connected majority must also make progress during the faults.
+//! - Servers need: a client, and logs that name leaders
 
 use super::model::Model;
 use super::{Breach, BreachKind, Missing, Status};

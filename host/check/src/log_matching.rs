@@ -2,6 +2,8 @@
 //!
 //! The model keeps all logs in one tree. A log breaks the rule when it adds a tree node whose index and term another
 //! tree node has already.
+//!
+//! - Inconclusive without: an appended entry
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

@@ -1,10 +1,14 @@
-//! Without faults and under one leader, each running member learns of committed entries.
+//! While nothing is broken, the commit index of a member that is behind advances at least once in 2 s (paper, 5.3). A snapshot can
+//! take longer, so receiving more than 16 KiB also counts as progress, for at most `settle`.
 //!
-//! The property is violated if a member learns of no commit for two seconds of such a time, although its leader's commit index
-//! was higher all the time. A slow member that still makes progress is no violation. Neither is one that the leader sends much
-//! data, for example a snapshot over a slow link, but that may take only as long as a whole recovery. Neither is a leader that cannot commit:
-//! that is a matter of liveness. The members are those of the last committed configuration, including learners. A leader owes
-//! nothing to a member whose removal is in its log (thesis, 4.1).
+//! A leader that cannot commit is no violation: that is a matter of liveness. The members are those of the last committed
+//! configuration, including learners. A leader owes nothing to a member whose removal is in its log (thesis, 4.1).
+//!
+//! - Inconclusive without: a commit of a follower
+//! - For servers: No running member stays behind the others after the faults. With `log.applied`, raftbox takes the highest applied
+//!   index when the clients end, at the latest about halfway through `settle`. Each known member must reach it by the end of
+//!   `settle`.
+//! - Servers need: a client, and `log.applied` or `state` in `[client]`
 
 use super::calm::Calm;
 use super::finding::Finding;

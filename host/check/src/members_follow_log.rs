@@ -1,4 +1,4 @@
-//! A node's members are those of its log, or of the snapshot at its start (thesis, 4.1).
+//! A node uses the members of its log or snapshot (thesis, 4.1). A change may count when it is appended, or when it is applied.
 //!
 //! In most Rafts a change counts when it is appended, so the last one in the log is in force. In others it counts when it is applied. Until a
 //! node has used an uncommitted change, each one from the last applied one on is accepted.

@@ -15,7 +15,7 @@ pub struct Need {
     pub properties: &'static [&'static str],
 }
 
-/// All needs. `docs/checkers.md` has the same table.
+/// All needs.
 pub const NEEDS: [Need; 8] = [
     Need { kind: kind::ROLE, note: "Role", properties: &["election-safety", "election-ends", "term-monotonic"] },
     Need { kind: kind::HARD_STATE, note: "HardState", properties: &["one-durable-vote"] },

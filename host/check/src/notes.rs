@@ -1,5 +1,8 @@
-//! Notes are valid and consistent. A guest with contradictory notes cannot be trusted, so it must not pass. Only this
-//! checker reports contradictions; the others ignore invalid notes.
+//! The notes of a node can be decoded, and do not contradict each other. Otherwise the other verdicts could not be trusted.
+//!
+//! Only this checker reports contradictions; the others ignore invalid notes.
+//!
+//! - Inconclusive without: a note
 
 use super::finding::Finding;
 use super::model::{Model, Odd, Seen, Transition};

@@ -1,8 +1,8 @@
-//! A leader changes the members one step at a time (thesis, 4.1 and 4.3): the previous change is committed, and all quorums before and after
-//! the step overlap.
+//! A leader appends a change of members only after it has committed the previous one, and old and new quorums overlap (thesis, 4.1
+//! and 4.3). If changes count when they are appended, a new leader can miss a change of an earlier one. So it adds or removes a
+//! voter only after it has committed an entry of its term, or all earlier entries.
 //!
-//! If a change counts at once, the leader must also have committed an entry of its term, or all earlier entries. Otherwise it can miss a
-//! change of an earlier leader. A joint configuration does not need that, and neither does a change of learners.
+//! A joint configuration does not need that commit, and neither does a change of learners.
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

@@ -1,7 +1,9 @@
-//! A node has at most one durable vote in a term, over all its boots (paper, 5.2 and figure 2).
+//! A node has at most one durable vote in a term, over all its restarts (paper, 5.2 and figure 2).
 //!
 //! If a crash loses a vote before it is durable, the node never sent it, so it may vote for another candidate. And some nodes store
 //! the leader of a term in place of their vote. That elects nobody, because the leader is elected already.
+//!
+//! - Inconclusive without: a durable vote
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

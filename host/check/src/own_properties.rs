@@ -1,6 +1,10 @@
-//! The guests' own assertions: an `always` assertion holds at each visit, and an `unreachable` place is never reached.
-//! A guest without assertions has no verdict. Only a campaign can check `sometimes` assertions
-//! (`Tally::never`).
+//! The guest's own assertions hold: an `always` is true at each visit, and an `unreachable` is never reached. A guest without
+//! assertions has no verdict.
+//!
+//! Only a search can check `sometimes` assertions.
+//!
+//! - For servers: No `Always` is false, and no `Unreachable` is reached.
+//! - Servers need: assertions with the SDK of Antithesis
 
 use super::finding::Finding;
 use super::{Breach, Status};

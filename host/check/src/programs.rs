@@ -69,7 +69,10 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::OnceLock;
 
-/// The property that every program ends well.
+/// No server or client exits with a non-zero code, panics or loops forever, unless it has an excuse. Each program starts, and each
+/// server stays up. Each client ends within `settle`, and its Go tests pass.
+///
+/// - Servers need: nothing
 pub const PROGRAMS: &str = "programs-end-well";
 /// The property that a term has at most one leader.
 pub const ELECTION_SAFETY: &str = election_safety::NAME;
@@ -78,16 +81,24 @@ pub const LIVENESS: &str = liveness::NAME;
 /// The property that each replica gets all entries.
 #[doc(hidden)]
 pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
-/// The property that a printed history has the right form.
+/// The history that the programs print is valid.
+///
+/// - Servers need: a history from the built-in client or your own
 pub const HISTORY: &str = "history";
-/// The property that the operator's last change is confirmed.
+/// The operator's last change is confirmed within `settle`. If no change of that kind has ever succeeded, the run has no result
+/// instead.
+///
+/// - Servers need: a client, and an `[operator]`
 #[doc(hidden)]
 pub const CHANGE_COMPLETES: &str = "change-completes";
-/// The property that each member lists the confirmed members.
+/// After the faults, each member lists the voters and learners that were confirmed.
+///
+/// - Servers need: a client, and `list` in `[operator]`
 #[doc(hidden)]
 pub const MEMBERS_AGREE: &str = "members-agree";
-/// The property that each rule for logs in the cluster file matches a line. It is only reported if one does not, or if a
-/// value in such a line is unreadable.
+/// Each value in a line that matches a log rule is readable. Otherwise the run has no result; this property never fails it.
+///
+/// - Servers need: any log rule
 pub const LOG_RULES: &str = "log-rules";
 
 /// The properties that only programs have, each with its claim.

@@ -1,7 +1,7 @@
-//! A read by index is answered only after a quorum of voters has confirmed the leader since the request (thesis, 6.4).
+//! A leader answers a read by index only after a quorum of voters has confirmed it since the request (thesis, 6.4). raftbox cannot
+//! decode a guest's messages, so any message counts as a confirmation. Reads by lease are exempt.
 //!
-//! The judge cannot read messages, but a confirmation is one. So some node must have received a message from each voter of a quorum, which
-//! that voter sent after the request. Reads by lease have their own rule.
+//! Some node must have received a message from each voter of a quorum, which that voter sent after the request.
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

@@ -1,8 +1,10 @@
-//! A linearizable read sees every entry that was committed before the request (thesis, 6.4).
+//! A linearizable read that does not go through the log sees every entry that was committed before the request (thesis, 6.4). Local
+//! reads may be stale, and are not checked.
 //!
-//! An entry counts as committed when any node has noted that, and an acknowledged write was committed before. The
-//! checker stores the highest committed index with each request. It does not compare reads through the log, which have
-//! an index of their own, or local reads, which may be stale.
+//! An entry counts as committed when any node has noted that, and an acknowledged write was committed before. The checker stores
+//! the highest committed index with each request. Reads through the log have an index of their own.
+//!
+//! - Inconclusive without: a commit, a note about each answer
 
 use super::finding::{Finding, missing_commit};
 use super::model::{Model, Seen, Transition};

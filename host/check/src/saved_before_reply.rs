@@ -1,6 +1,5 @@
-//! A vote or an acknowledgement leaves a node only after it is durable (paper, figure 2).
-//!
-//! Requests may leave earlier: a leader can send its entries while it writes them (thesis, 10.2.1).
+//! A vote or an acknowledgement leaves a node only after it is durable (paper, figure 2). A leader may send its entries while it
+//! writes them (thesis, 10.2.1).
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

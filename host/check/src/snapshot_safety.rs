@@ -1,8 +1,10 @@
-//! A snapshot equals the log that it replaces (thesis, 5.1): it covers only entries that the node has applied from its
-//! own log, and all snapshots of the same log have the same state.
+//! A snapshot equals the log that it replaces (thesis, 5.1). It covers only entries that the node has applied, and equal logs give
+//! equal snapshots.
 //!
 //! A note about a snapshot has a hash of the log up to its end, and a hash of its state. So a wrong or incomplete state
 //! is found as soon as there are two snapshots of the same log. Snapshots that a leader sent count as well.
+//!
+//! - Inconclusive without: a commit
 
 use super::Status;
 use super::finding::{Finding, missing_commit};

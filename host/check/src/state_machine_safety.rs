@@ -1,9 +1,12 @@
-//! No two nodes apply different commands at the same index (State Machine Safety; paper, 5.4.3), and the same command
-//! has the same result at all nodes (state machines must be deterministic).
+//! All nodes apply the same committed entries in the same order, and get the same results (State Machine Safety; paper, 5.4.3).
 //!
-//! In addition, each node must apply the committed entries of its own log, once and in order. It need not note entries without a
-//! command. A state machine on the disk goes on after a restart where it was. And a node may have no result to note, for example
-//! because only the leader answers: then its hash is that of nothing.
+//! Each node must apply the committed entries of its own log, once and in order. It need not note entries without a command. A
+//! state machine on the disk goes on after a restart where it was. And a node may have no result to note, for example because only
+//! the leader answers: then its hash is that of nothing.
+//!
+//! - Inconclusive without: an applied entry, a commit
+//! - For servers: All hashes at the same index are equal, also across a restart.
+//! - Servers need: `log.applied` with `{hash}`
 
 use super::finding::Finding;
 use super::model::{Model, Seen, Transition};

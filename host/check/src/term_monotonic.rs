@@ -1,4 +1,7 @@
 //! The term of a running node never falls (paper, figure 2). `durable-state-monotonic` compares terms across a restart.
+//!
+//! - For servers: The term of a running server never falls. raftbox does not compare terms across a restart.
+//! - Servers need: `log.term`
 
 use super::finding::Finding;
 use super::model::{Model, Odd, Seen};

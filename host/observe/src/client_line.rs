@@ -8,7 +8,9 @@ use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use std::fmt;
 use std::str::FromStr;
 
-/// The property that the client understands the replies. It is only reported if it is undecided.
+/// The meaning of each reply is clear. Otherwise the run has no result; this property never fails it.
+///
+/// - Servers need: the built-in client
 pub const REPLIES: &str = "client-replies";
 /// The properties that the client checks by itself, each with its claim.
 pub const CHECKS: &[(&str, &str)] =

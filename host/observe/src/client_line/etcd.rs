@@ -1,10 +1,17 @@
 //! The properties that the built-in client checks for etcd.
 
-/// The property that the revisions follow the order of operations.
+/// No reply has a lower revision than an earlier one, and no two changes have the same revision.
+///
+/// - Servers need: `protocol = "etcd"`
 pub const REVISIONS: &str = "etcd-revisions";
-/// The property that a watch delivers each change once, in order.
+/// A watch delivers each change once, in order and unaltered, and invents none. It reports no progress past a change that it has
+/// not delivered, and no compaction of a future revision.
+///
+/// - Servers need: `protocol = "etcd"`
 pub const WATCH: &str = "etcd-watch";
-/// The property that transactions are atomic, and follow each other.
+/// Transactions and watches see all of a transaction or none of it. Each transaction sees the one before it.
+///
+/// - Servers need: `protocol = "etcd"`
 pub const TRANSACTIONS: &str = "etcd-transactions";
 
 /// The request that the client reports as failed if the servers have no watches.
