@@ -76,22 +76,25 @@ pub struct Line {
     /// Its time.
     #[serde(rename = "at_us")]
     pub at: Micros,
-    /// A mark, as in the story.
+    /// A mark, as in the story. A wrong step has `!`.
     pub mark: char,
     /// The sentence.
     pub text: String,
-    /// The main clause of the sentence, if that has further ones.
+    /// The main clause of the sentence, if that has further ones. It is for the picture, and can change in any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     label: Option<String>,
+    /// Its lane. It is for the picture, and can change in any release.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub lane: Option<Lane>,
-    /// Whether it shows a violation, without being the wrong step.
+    /// Whether it shows a violation, without being the wrong step. It is for the picture, and can change in any release.
     #[serde(default, skip_serializing_if = "Not::not")]
     is_harm: bool,
+    /// The lines of the user's source around it. It is for the picture, and can change in any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     excerpt: Option<source::Excerpt>,
-    /// The places of its actions in the source, if they are known.
+    /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`, and the
+    /// `stack` with each `function`, `file` and `line`.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub source: Vec<Source>,
@@ -175,19 +178,22 @@ pub struct FailureAccount {
     pub broken: String,
     /// The events that concern it, in order.
     pub chain: Vec<Line>,
-    /// The violation without its circumstances.
+    /// The violation without its circumstances. It is for the picture, and can change in any release.
     headline: String,
-    /// The harm, if it comes after these events.
+    /// The harm, if it comes after these events. It is for the picture, and can change in any release.
     ending: Option<Line>,
+    /// The states of nodes over time. It is for the picture, and can change in any release.
     spans: Vec<Span>,
+    /// The arrows between nodes. It is for the picture, and can change in any release.
     messages: Vec<lanes::Arrow>,
-    /// The goroutines or threads that do not move in a standstill, and the turns after which raftbox compares them.
+    /// In a standstill, each `stack` that does not move, with its `servers`, its `call` and its `text`.
     waits: Vec<source::Wait>,
     #[serde(skip)]
     samples: source::Samples,
-    /// The command that repeats the run, and the versions of its parts.
+    /// The command that repeats the run, if it is known.
     #[doc(hidden)]
     pub command: Option<String>,
+    /// The version of raftbox, and the hash and the compiler of each module.
     #[doc(hidden)]
     pub versions: Vec<String>,
     /// Says that the account marks no wrong step, if so.
@@ -202,7 +208,7 @@ pub struct FailureAccount {
     /// Says whether a client has seen harm, if the violation is a step inside the cluster.
     #[doc(hidden)]
     pub harm: Option<String>,
-    /// Says how `stale_reads` concerns an old value.
+    /// Only for a read of an old value: says how `stale_reads` concerns it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     hint: Option<String>,
     /// The faults without which a run has passed, if such runs were tried.
@@ -228,11 +234,11 @@ pub struct FailureAccount {
 /// The hints for a student, whose failure cannot be tried with other faults. A hint that is not known is empty.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct LabHints {
-    /// The line and the function of the wrong step in the student's sources.
+    /// In a lab: the line and the function of the wrong step in the student's sources.
     pub place: String,
-    /// The same for an earlier step that is probably its cause.
+    /// In a lab: the same for an earlier step that is probably its cause.
     pub suspect: String,
-    /// The built-in lesson about the rule.
+    /// In a lab: the built-in lesson about the rule.
     pub lesson: String,
 }
 

@@ -42,11 +42,11 @@ const GUEST_MAX: usize = 64 << 20;
 pub struct Head {
     /// The version of the format. The name of this field marks the file as a run file.
     pub raftbox_run: u32,
-    /// The plan and the guests of the run.
+    /// The plan with all names and descriptions, and the guests of the run.
     pub header: stored::Header,
-    /// The kind of events in the file.
+    /// The events in the file: `events` for all, `causes` for only the inputs that repeat the run, or `plan` for none.
     pub body: Body,
-    /// The digest of the whole run. `None` if the plan did not run.
+    /// The digest of the whole run, unless the plan did not run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<Digest>,
     /// The number of events in the run.

@@ -29,13 +29,13 @@ use std::collections::{BTreeMap, BTreeSet};
 /// A line of a ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
-    /// The name of the run without its seed. See [`name`].
+    /// The name of the run: a hash of the plan without its seed, `-`, and a hash of the guests.
     pub run: String,
     /// The seed.
     pub seed: u64,
-    /// The digest of the run.
+    /// The digest of the run. It is `none` in the line of a search in which no seed ran, and in the line with `used_budget`.
     pub digest: String,
-    /// The failures. Empty if every property held.
+    /// The properties that were violated or could not be judged. A seed that passed has none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub broken: Vec<Broken>,
 }

@@ -13,7 +13,7 @@ struct Line {
     guest: String,
     /// The number of compressed bytes that follow.
     bytes: u64,
-    /// The hash of these bytes, which shows damage before the guest is needed.
+    /// The XXH3-128 of these bytes, which shows damage before the guest is needed.
     digest: Digest,
 }
 

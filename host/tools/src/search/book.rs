@@ -24,17 +24,20 @@ use std::path::{Path, PathBuf, absolute};
 pub(super) struct Line {
     #[serde(flatten)]
     pub(super) entry: Entry,
-    /// One for each failure of the entry, since format 4.
+    /// One for each item of `broken`, since format 4. `raftbox merge` groups failures by its `key`. If a program did not end well,
+    /// its `exit` has `machine`, `is_server`, `message`, and perhaps the failed `test`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     causes: Vec<StoredCause>,
+    /// The number of events.
     #[serde(default)]
     events: u64,
+    /// The counts that `raftbox merge` adds up. `counts.scope` is the scope of the seed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     counts: Option<Saved>,
     /// For a test: what this seed covers, unless a lower seed of its search is known to cover it too.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) covered: Option<Vec<Covered>>,
-    /// The hashes of the files that its search has read since its last line.
+    /// The hashes of the files and folders that programs have read or examined since the last line of the search.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     files: BTreeMap<String, String>,
     /// The first line that a search writes describes it, and so does a line without a result.

@@ -97,10 +97,11 @@ pub struct About {
     pub has_budget: bool,
     /// Whether it stops after a failure.
     pub fails_fast: bool,
-    /// Whether each seed runs twice. Format 3 and older lack this field and the next.
+    /// Whether each seed runs twice. Format 3 and older lack this field, `variant` and `folder`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub twice: Option<bool>,
-    /// A hash of the keys of a scenario that decide its result, and are no part of the name of its run.
+    /// A hash of the keys that decide the result, and are no part of `run`: the scenario's expectations, and the sources of its
+    /// `files`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub variant: Option<String>,
     /// A hash of the absolute folder of a cluster file. Its programs see its neighbours, which can differ in another folder.
