@@ -72,7 +72,7 @@ use crate::Error;
 use crate::cluster::Changes;
 use crate::site::address::SiteAddress;
 use clap::builder::styling::{AnsiColor, Styles};
-use clap::{Args, Parser, Subcommand, ValueEnum, ValueHint};
+use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueEnum, ValueHint};
 use deferred::DeferredErrors;
 use events::Filter;
 use raftbox_event::units::{Size, Span};
@@ -101,10 +101,11 @@ const STYLES: Styles = Styles::styled()
 
 const EXIT_CODES: &str = "\
 Exit codes:
-  0  success
-  1  a property was violated, or two runs differ
-  2  the input is invalid; the message says where, and how to fix it
-  3  no result: a fault or a check never happened, a property could not be judged, seeds are missing, memory or time ran out, or a file could not be written
+  0  a pass: nothing failed, and the run met the expectations of its scenario
+  1  a property was violated, an expectation was not met, two runs differ, or a test failed or did not compile
+  2  the input is invalid, or a guest or a server did not build; the message says where, and how to fix it
+  3  no result: a fault, a check or a test never happened, a property could not be judged, seeds are missing, memory or time ran out, or a file could not be written
+  101  a bug in raftbox; the seed gets no result, and no JUnit report is written
   130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything failed";
 
 /// The first commands of each guide. `--help` prints them before the list of commands.
@@ -243,47 +244,41 @@ struct Run {
     #[command(flatten)]
     what: What,
 
-    /// Run a shared link: its text, or an address that ends with it
+    /// Run a shared link of guests: its text, or an address that ends with it
     #[arg(long, value_name = "LINK", conflicts_with_all = ["scenario", "seed", "nodes", "profile", "duration", "set", "without", "arena", "old"], help_heading = "Run options")]
     link: Option<String>,
     /// Run the plan of the link with the current node, and print the first event that differs
     #[arg(long, requires = "link", conflicts_with_all = ["guest", "causes_only", "plan_only"], help_heading = "Run options")]
     current: bool,
 
-    /// Save the run to a file, for replay and diff
-    #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    out: Option<PathBuf>,
-    /// Save only the causes; a replay computes the effects again
+    #[command(flatten)]
+    paths: run::Paths,
+    /// With --out, save only the causes; a replay computes the effects again
     #[arg(long, requires = "out", help_heading = "Files to write")]
     causes_only: bool,
-    /// Save only the plan and the digest
+    /// With --out, save only the plan and the digest
     #[arg(long, requires = "out", conflicts_with = "causes_only", help_heading = "Files to write")]
     plan_only: bool,
-
-    /// Write the requests and replies of all clients in Jepsen's format (EDN; JSON lines for programs), for `raftbox check` and other checkers
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    history: Option<PathBuf>,
-    /// Write the run and the page as one HTML file, which works in any browser without a network
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    html: Option<PathBuf>,
-
-    /// Write the run as a trace for Perfetto
-    #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    perfetto: Option<PathBuf>,
 
     #[command(flatten)]
     bug_report: bug_report::BugReport,
 
-    /// Print a link to this run
+    #[command(flatten)]
+    sharing: Sharing,
+    #[command(flatten)]
+    questions: account::Questions,
+    #[command(flatten)]
+    show: Show,
+}
+
+#[derive(Args, Debug, Default)]
+struct Sharing {
+    /// Print a link to the run. Most runs of programs are too long for one, and a run with --old has none
     #[arg(long, help_heading = "Output")]
     share: bool,
     /// Address of a site from `raftbox site`; the link then opens the run there
     #[arg(long, value_name = "URL", value_hint = ValueHint::Url, requires = "share", help_heading = "Output")]
     site: Option<SiteAddress>,
-    #[command(flatten)]
-    questions: account::Questions,
-    #[command(flatten)]
-    show: Show,
 }
 
 /// The options that determine a run, in addition to the scenario and the seed.
@@ -298,7 +293,7 @@ struct What {
     /// Virtual time in which faults happen and clients send requests: 500ms, 20s, 5m
     #[arg(long = "for", value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Run options")]
     duration: Option<Span>,
-    /// Setting for every node, such as election_min=300ms or pre_vote=false, or the value of {NAME} in a cluster file; can be repeated
+    /// Setting such as election_min=300ms, for each node whose version does not set it; or the value of {NAME} in a cluster file; can be repeated
     #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Run options")]
     set: Vec<(String, String)>,
     /// Random faults that do not happen, such as replace,rot; the others stay the same
@@ -325,14 +320,13 @@ impl What {
 
 #[derive(Args, Debug)]
 struct Show {
-    /// Print every event with its number, one per line, instead of the timeline
+    /// Print every event and log line, one per line, instead of the timeline and the account
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     events: bool,
     /// Omit the timeline, the table of nodes and the account of a failure
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
-    /// Output format: text, or one JSON object
-    #[arg(long, value_enum, default_value_t = Format::Text, value_name = "FORMAT", help_heading = "Output")]
+    #[command(flatten)]
     format: Format,
     #[command(flatten)]
     filter: Filter,
@@ -356,12 +350,29 @@ impl Show {
 
     /// Whether the command prints more text than the result.
     fn has_text(&self) -> bool {
-        self.format == Format::Text && !self.quiet
+        self.format.is_text() && !self.quiet
+    }
+}
+
+#[derive(Args, Clone, Copy, Debug)]
+struct Format {
+    /// Output format: text for people, or JSON for scripts
+    #[arg(long, value_enum, default_value_t = FormatName::Text, value_name = "FORMAT", help_heading = "Output")]
+    format: FormatName,
+}
+
+impl Format {
+    fn is_text(self) -> bool {
+        self.format == FormatName::Text
+    }
+
+    fn is_json(self) -> bool {
+        self.format == FormatName::Json
     }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Format {
+enum FormatName {
     Text,
     Json,
 }
@@ -480,6 +491,19 @@ fn report(error: &Error, err: &mut dyn Write) -> u8 {
     code
 }
 
+/// Returns the definition of each command, from which a test generates the tables of docs/commands.md.
+#[doc(hidden)]
+#[must_use]
+pub fn definitions() -> Vec<clap::Command> {
+    // The flags of these two commands are parsed later, apart from those of Go and cargo.
+    let complete = |command: &clap::Command| match command.get_name() {
+        "go" => go::Test::command().name("go test"),
+        "cargo" => cargo::Test::command().name("cargo test"),
+        _ => command.clone(),
+    };
+    Cli::command().get_subcommands().map(complete).collect()
+}
+
 /// Runs the command with these arguments, and returns its exit code. The first argument is the name of the command.
 pub fn main_with(
     args: impl IntoIterator<Item = impl Into<OsString> + Clone>,
@@ -560,7 +584,6 @@ mod tests {
 
     #[test]
     fn the_arguments_are_well_formed() {
-        use clap::CommandFactory as _;
         Cli::command().debug_assert();
     }
 

@@ -27,7 +27,7 @@ pub(super) struct Args {
 /// Run Rust tests under a seed: the same seed always gives the same run
 #[derive(clap::Parser, Debug)]
 #[command(name = "raftbox cargo test", after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"), max_term_width = 100)]
-struct Test {
+pub(super) struct Test {
     /// Part of the names of tests, and flags of `cargo test`
     #[arg(value_name = "TESTNAME")]
     #[allow(dead_code, reason = "only the help shows it")]

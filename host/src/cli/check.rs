@@ -75,8 +75,7 @@ pub(super) struct Args {
     /// Omit histories that are linearizable
     #[arg(long, short)]
     quiet: bool,
-    /// Output format: text, or one JSON object for each history
-    #[arg(long, value_enum, default_value_t = Format::Text, value_name = "FORMAT")]
+    #[command(flatten)]
     format: Format,
 }
 
@@ -202,7 +201,7 @@ fn outcome(judgement: &Judgement<'_>) -> Outcome {
 pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let options = Options { by_key: !args.together, memory: args.memory.0 };
     let (mut outcomes, mut bytes, started) = (Vec::new(), 0, Instant::now());
-    let is_text = args.format == Format::Text;
+    let is_text = args.format.is_text();
     // In JSON output every line is an object, so it has no notes about files.
     let mut nowhere = std::io::sink();
     let mut pictures = Pictures::new(args)?;

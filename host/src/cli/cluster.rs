@@ -6,11 +6,10 @@ use super::deferred::DeferredErrors;
 use super::events::Filter;
 use super::programs::Options;
 use super::run::Paths;
-use super::search::{ClusterSearch, Layout};
+use super::search::{ClusterSearch, Layout, SAVED_RUN};
 use super::shrink::Destination;
-use super::{EXIT_CODES, Environment, Error, Show, What, wrong};
+use super::{EXIT_CODES, Environment, Error, Sharing, Show, What, wrong};
 use crate::cluster::{Changes, Recipe};
-use crate::site::address::SiteAddress;
 use clap::{Arg, ValueHint};
 use std::io::Write;
 use std::path::PathBuf;
@@ -42,7 +41,7 @@ A file has the keys of a scenario, and says what the nodes run:
   crash = { every = \"8s\", lasts = [\"0s\", \"2s\"] }";
 
 #[derive(clap::Args, Debug)]
-#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"), mut_args = hide_guest_flag)]
+#[command(after_help = format!("{SAVED_RUN}\n\n{EXAMPLES}\n\n{EXIT_CODES}"), mut_args = hide_guest_flag)]
 pub(super) struct Args {
     /// File that describes the cluster, or its pack
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
@@ -53,29 +52,15 @@ pub(super) struct Args {
     /// Continue runs that break a rule of Raft with aimed faults, and write the first one with a wrong answer to this file
     #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     harm: Option<PathBuf>,
-    /// Save the first failing run to this file, for `raftbox replay`; with a single seed, save it in any case
-    #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    out: Option<PathBuf>,
-    /// Write a web page with the first failing run to this file, to watch it in a browser; with a single seed, write it in any case
-    #[arg(long, value_name = "HTML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    html: Option<PathBuf>,
-    /// Write the history of the first failing run, for `raftbox check`; with a single seed, write it in any case
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    history: Option<PathBuf>,
-    /// Write the first failing run as a trace for Perfetto; with a single seed, write it in any case
-    #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    perfetto: Option<PathBuf>,
+    #[command(flatten)]
+    paths: Paths,
     #[command(flatten)]
     bug_report: BugReport,
     #[command(flatten)]
     questions: Questions,
-    /// Print a link with the events of the first failing run, or of a single seed, if the run is small
-    #[arg(long, help_heading = "Output")]
-    share: bool,
-    /// Address of a site from `raftbox site`; the link then opens the run there
-    #[arg(long, value_name = "URL", value_hint = ValueHint::Url, requires = "share", help_heading = "Output")]
-    site: Option<SiteAddress>,
-    /// Print every event of a single run with its number, one per line, instead of the timeline
+    #[command(flatten)]
+    sharing: Sharing,
+    /// Print every event and log line of a single seed, instead of the timeline and the account
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     events: bool,
     /// Omit the timeline of a single run, unless it fails, and the accounts of several
@@ -101,7 +86,7 @@ pub(super) fn run(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (name, Options { seeds, twice, execution, keep, .. }) = (args.file.to_string_lossy(), &args.options);
+    let (name, Options { seeds, execution, keep, .. }) = (args.file.to_string_lossy(), &args.options);
     let changes = &Changes { scheduling: args.options.scheduling(), ..args.what.changes() };
     let recipe = Recipe::read(&name, true, changes)?;
     if !recipe.scenario.has_programs() {
@@ -115,17 +100,15 @@ pub(super) fn run(
         name: &name,
         changes,
         seeds: seeds.clone(),
-        twice: *twice,
         execution,
         is_quiet: args.quiet,
         bug_report: &args.bug_report,
         questions: &args.questions,
         shrink: args.shrink.as_deref().map(Destination::File),
         harm: args.harm.as_deref(),
-        paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
+        paths: &args.paths,
         keep: keep.as_deref(),
-        share: args.share,
-        site: args.site.clone(),
+        sharing: &args.sharing,
     };
     search.run(Ok(recipe), environment, out, err)
 }

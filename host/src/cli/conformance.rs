@@ -4,6 +4,7 @@ use super::deferred::DeferredErrors;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, wrap};
 use super::plan::command;
 use super::report::exit_code;
+use super::seeds::Jobs;
 use super::{EXIT_CODES, Environment, Error, Format, What, code, interrupts, number_range, quantity, wrong};
 use crate::cluster::guests::{Guests, declaration};
 use clap::ValueHint;
@@ -17,7 +18,7 @@ use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::{Compiled, Wasmtime};
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::conformance::{Case, GROUPS, Verdict, cases};
-use raftbox_tools::hunt::{Hunt, cores};
+use raftbox_tools::hunt::Hunt;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -53,13 +54,11 @@ pub(super) struct Args {
     #[arg(long, default_value = "0..5", value_name = "A..B", value_parser = number_range)]
     seeds: Range<u64>,
     /// Memory of each node, 1MiB to 256MiB [default: from the scenario, or 4MiB]
-    #[arg(long, value_name = "SIZE", value_parser = quantity::<Size>)]
+    #[arg(long, value_name = "SIZE", value_parser = quantity::<Size>, help_heading = "Run options")]
     arena: Option<Size>,
-    /// Number of threads [default: the number of cores]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..=1024))]
-    jobs: Option<u16>,
-    /// Output format: text, or one JSON object per line
-    #[arg(long, value_enum, default_value_t = Format::Text, value_name = "FORMAT")]
+    #[command(flatten)]
+    jobs: Jobs,
+    #[command(flatten)]
     format: Format,
 }
 
@@ -113,7 +112,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErro
     }
     let (guest, declaration) = (guests.sha256().concat(), raftbox_gate::declaration(guests.modules()[0]));
     let stop = AtomicBool::new(false);
-    let jobs = args.jobs.map_or_else(cores, usize::from);
+    let jobs = args.jobs.threads();
     let hunt = Hunt { seeds: 0..cases.len() as u64, shard: 0, shards: 1, jobs, stop: &stop };
     let begin = || -> Result<BTreeMap<u64, Rc<Wasmtime<Turn>>>, Abort> {
         compiled.iter().map(|(arena, compiled)| Ok((*arena, Rc::new(Wasmtime::new(compiled)?)))).collect()
@@ -218,7 +217,7 @@ impl Results<'_> {
         for group in self.told..GROUPS.len() {
             self.tell(group, out)?;
         }
-        if self.args.format == Format::Json {
+        if self.args.format.is_json() {
             return self.summary(out);
         }
         writeln!(out, "{BOLD}{:<12}{:>6}{:>10}{:>16}{BOLD:#}", "group", "passed", "violated", "not applicable")?;
@@ -262,7 +261,7 @@ impl Results<'_> {
     /// Prints the results of a group.
     fn tell(&self, number: usize, out: &mut dyn Write) -> Result<(), Error> {
         let (group, about) = GROUPS[number];
-        if self.args.format == Format::Json {
+        if self.args.format.is_json() {
             for (case, verdict) in self.group(group) {
                 verdict.map_or(Ok(()), |verdict| writeln!(out, "{}", self.line(case, verdict)))?;
             }

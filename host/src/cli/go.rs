@@ -34,7 +34,7 @@ pub(super) struct Args {
 /// Run Go tests under a seed: the same seed always gives the same run
 #[derive(clap::Parser, Debug)]
 #[command(name = "raftbox go test", after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"), max_term_width = 100)]
-struct Test {
+pub(super) struct Test {
     /// Packages, and flags of `go test`
     #[arg(value_name = "PACKAGES")]
     #[allow(dead_code, reason = "only the help shows it")]

@@ -4,15 +4,13 @@ use super::account::Questions;
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::run::Paths;
-use super::search::{ClusterSearch, Layout};
+use super::search::{ClusterSearch, Layout, SAVED_RUN};
 use super::seeds::Execution;
 use super::shrink::Destination;
-use super::{EXIT_CODES, Environment, Error, What, number_range};
+use super::{EXIT_CODES, Environment, Error, Sharing, What, number_range};
 use crate::cluster::Recipe;
-use clap::ValueHint;
 use std::io::Write;
 use std::ops::Range;
-use std::path::PathBuf;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -31,7 +29,7 @@ Examples:
 `raftbox merge a.jsonl b.jsonl` prints one report for the ledgers of several machines.";
 
 #[derive(clap::Args, Debug)]
-#[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+#[command(after_help = format!("{SAVED_RUN}\n\n{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
     /// Built-in scenario (see `raftbox scenarios`), path of a .toml file, or a pack
     #[arg(default_value = "chaos")]
@@ -42,26 +40,12 @@ pub(super) struct Args {
     seeds: Range<u64>,
     #[command(flatten)]
     what: What,
-    /// Run each seed twice, and compare every event and the memory of the guests
-    #[arg(long, help_heading = "Run options")]
-    twice: bool,
 
-    /// Shrink the first run that violates each property, and print the result
-    #[arg(long, help_heading = "Run options")]
+    /// Shrink one run for each kind of failure, and print the results
+    #[arg(long, help_heading = "Output")]
     shrink: bool,
-
-    /// Save the first failing run to this file, for `raftbox replay`; with a single seed, save it in any case
-    #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    out: Option<PathBuf>,
-    /// Write the first failing run and the page as one HTML file; with a single seed, write it in any case
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    html: Option<PathBuf>,
-    /// Write the requests and replies of the first failing run, for `raftbox check`; with a single seed, write them in any case
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    history: Option<PathBuf>,
-    /// Write the first failing run as a trace for Perfetto; with a single seed, write it in any case
-    #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
-    perfetto: Option<PathBuf>,
+    #[command(flatten)]
+    paths: Paths,
     #[command(flatten)]
     bug_report: BugReport,
     #[command(flatten)]
@@ -89,17 +73,15 @@ pub(super) fn hunt(
         name: &args.scenario,
         changes,
         seeds: Some(args.seeds.clone()),
-        twice: args.twice,
         execution: &args.execution,
         is_quiet: args.quiet,
         bug_report: &args.bug_report,
         questions: &args.questions,
         shrink: args.shrink.then_some(Destination::Output),
         harm: None,
-        paths: Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto },
+        paths: &args.paths,
         keep: None,
-        share: false,
-        site: None,
+        sharing: &Sharing::default(),
     };
     search.run(recipe, environment, out, err)
 }

@@ -25,7 +25,7 @@ impl Source {
     pub(super) fn of(args: &Run) -> Result<Self, Error> {
         let Some(text) = &args.link else {
             let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), &args.what.changes())?;
-            if let Some(module) = recipe.scenario.modules().next().filter(|_| args.share) {
+            if let Some(module) = recipe.scenario.modules().next().filter(|_| args.sharing.share) {
                 return Err(wrong(format!("--share: {}", Broken::Module(module.into()))));
             }
             return Ok(Self::Scenario(recipe));

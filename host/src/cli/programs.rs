@@ -72,10 +72,7 @@ pub(super) struct Options {
     /// Seeds to run: 0..1000 is a thousand seeds, 7 is one. Seed 0 has the usual schedule, and is the default
     #[arg(long, alias = "seed", value_name = "A..B", value_parser = number_range, help_heading = "Run options")]
     pub(super) seeds: Option<Range<u64>>,
-    /// Run each seed twice, and compare the output, the time and the memory
-    #[arg(long, help_heading = "Run options")]
-    pub(super) twice: bool,
-    /// Fail a test whose Raft nodes break a rule of Raft. Without this flag, that is a warning
+    /// Fail a test whose nodes break a rule of Raft, instead of printing a warning
     #[arg(long, help_heading = "Run options")]
     pub(super) strict_raft: bool,
 
@@ -88,9 +85,7 @@ pub(super) struct Options {
     /// Longest time for which a goroutine or thread stands still while time goes on [default: from the seed]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     late: Option<Span>,
-    /// Longest pause of a goroutine or thread in a loop that never waits; 0s switches these pauses off
-    ///
-    /// Without this flag, pauses last up to 10ms.
+    /// Longest pause of a goroutine or thread in a loop that never waits; 0s switches these pauses off [default: 10ms]
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
     loop_pause: Option<Span>,
     /// Order in which ready goroutines or threads run [default: from the seed]
@@ -255,14 +250,14 @@ impl<'a> Session<'a> {
         let mut subject = Runner::subject(std::slice::from_ref(&runner), self.tool, &keep);
         let About { next, invocation, .. } = self.about(&name, command);
         (subject.about.next, subject.about.invocation) = (next, invocation);
-        let is_live = is_text && runner.binary.is_verbose && !options.twice && execution.is_plain();
-        let watched = options.single().filter(|_| is_text && !options.twice && execution.is_plain());
+        let is_live = is_text && runner.binary.is_verbose && !execution.twice && execution.is_plain();
+        let watched = options.single().filter(|_| is_text && !execution.twice && execution.is_plain());
         if let Some(outcome) = watched.map(|seed| watch(&runner, seed, is_live, &keep, out)).transpose()? {
             subject.reuse(Some(outcome).filter(|_| !interrupts::ends_seeds().load(Ordering::Relaxed)));
         }
         let (about, shows_run) = (&subject.about.clone(), options.single().is_some());
         let printer = Printer { shows_run, ..Printer::new(about, &execution.reports, environment) };
-        let (summary, ended) = execution.search(subject, options.range(), options.twice, &printer, out, err)?;
+        let (summary, ended) = execution.search(subject, options.range(), &printer, out, err)?;
         let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
         let (last, watched) = last.into_inner().expect("no thread fails with it");
         match last {

@@ -5,7 +5,7 @@ use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
 use super::programs::status;
 use super::run::tell;
 use super::watch::{Watch, describer};
-use super::{Diff, Environment, Error, Format, Replay, code, files, notes, plan, scope, wrong};
+use super::{Diff, Environment, Error, Replay, code, files, notes, plan, scope, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, Servers, with_engine};
 use crate::environment::quoted;
@@ -44,7 +44,7 @@ const CONTEXT: usize = 3;
 pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     args.bug_report.check()?;
     if files::starts_with(&args.run, files::CLUSTER_MARK) {
-        args.bug_report.write([].iter(), &mut notes(args.show.format == Format::Text, out))?;
+        args.bug_report.write([].iter(), &mut notes(args.show.format.is_text(), out))?;
         return of_0_1_1(args, environment, out);
     }
     of_run_file(&files::read_run(&args.run)?, args, environment, out)
@@ -54,7 +54,7 @@ pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Wri
 fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let header = &file.header();
     let nodes = match args.current {
-        true => current(file, args, environment, &mut notes(args.show.format == Format::Text, out))?,
+        true => current(file, args, environment, &mut notes(args.show.format.is_text(), out))?,
         false => Nodes::recorded(&args.run, file, args.guest.as_deref(), environment)?,
     };
     let (engine, now) = (nodes.engine()?, args.current.then(|| nodes.header(header.plan.clone())));
@@ -86,7 +86,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
         None => Some(first_difference(file, &record, &engine)?),
     };
     let conclusion = report.compared(same || args.current);
-    if args.show.format == Format::Json {
+    if args.show.format.is_json() {
         let correction = diverged.and_then(|diverged| diverged.correction);
         let mut json = report.json(accounts, conclusion);
         json.insert("recorded_digest".into(), recorded.map(|digest| digest.to_string()).into());
@@ -131,7 +131,7 @@ fn write_report(args: &Replay, accounts: &[Explained], out: &mut dyn Write) -> R
     );
     let mut accounts = Vec::from_iter(accounts.iter().map(|one| one.account.clone()));
     accounts.iter_mut().for_each(|account| account.command = Some(command.clone()));
-    args.bug_report.write(accounts.iter(), &mut notes(args.show.format == Format::Text, out))
+    args.bug_report.write(accounts.iter(), &mut notes(args.show.format.is_text(), out))
 }
 
 /// Returns the accounts of a replay's failures. If it `is_shown`, the replay has only shown the events of the file.
@@ -196,7 +196,7 @@ fn of_0_1_1(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Re
     let v0_1_1::Replayed { name, seed, recorded, run, failures } =
         replayed.map_err(|failure| wrong(format!("{name}: {failure}")))?;
     let (is_same, is_well) = (run.digest() == recorded, failures.is_empty());
-    if args.show.format == Format::Json {
+    if args.show.format.is_json() {
         let failures: Vec<_> = failures.iter().map(|(name, what)| json!({ "name": name, "message": what })).collect();
         let object = json!({
             "program": name, "seed": seed, "failures": failures, "digest": run.digest().to_string(),

@@ -8,13 +8,14 @@ use super::plan::{self, Opened, Source, reproduce};
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
 use super::watch::{Watch, Watched};
-use super::{Environment, Error, Format, Run, Show, files, notes, scope, wrong};
+use super::{Environment, Error, Run, Show, files, notes, scope, wrong};
 use crate::Summary;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
 use crate::site::html::Page;
+use clap::ValueHint;
 use raftbox_check::history::edn;
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
@@ -38,10 +39,9 @@ pub(super) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let source = Source::of(args)?;
-    let paths = Paths { out: &args.out, history: &args.history, html: &args.html, perfetto: &args.perfetto };
     args.bug_report.check()?;
-    let files = Files::prepare(paths, environment)?;
-    let (built, header, link) = source.build(args, environment, &mut notes(args.show.format == Format::Text, out))?;
+    let files = Files::prepare(&args.paths, environment)?;
+    let (built, header, link) = source.build(args, environment, &mut notes(args.show.format.is_text(), out))?;
     let (nodes, disk) = (&built.nodes, built.nodes.disk().recorder());
     // With --current, the run is not the run of the link.
     let recorded = link.as_ref().filter(|_| !args.current);
@@ -66,8 +66,8 @@ pub(super) fn run(
         Some(_) => plan::share(&header, report.digest, recorded).map_err(too_long),
         None => link_of_programs(nodes, &header),
     };
-    let shared = args.share.then(share).transpose()?.map(|link| in_site(link, args, &header));
-    if args.show.format == Format::Json {
+    let shared = args.sharing.share.then(share).transpose()?.map(|link| in_site(link, args, &header));
+    if args.show.format.is_json() {
         let mut json = report.json(accounts, conclusion);
         json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());
         json.extend(private.map(|private| ("saved_contains".into(), private.into())));
@@ -84,7 +84,7 @@ pub(super) fn run(
         tell(&report, accounts, &args.show, environment, out)?;
         write!(out, "{}", plan::warnings(&header.plan.scenario, &built.changes, environment))?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
-        if let (Some(file), Ok(Some(bytes))) = (&args.out, &written) {
+        if let (Some(file), Ok(Some(bytes))) = (&args.paths.out, &written) {
             let bytes = paint::grouped(*bytes);
             writeln!(out, "{FAINT}saved       {FAINT:#}{bytes} bytes in {}", file.display())?;
             private.iter().try_for_each(|private| writeln!(out, "{private}"))?;
@@ -99,7 +99,7 @@ pub(super) fn run(
         shared.map_or(Ok(()), |link| writeln!(out, "{FAINT}link        {FAINT:#}{link}"))?;
     }
     let reported =
-        args.bug_report.write(drawn.iter().map(|one| &one.account), &mut notes(args.show.format == Format::Text, out));
+        args.bug_report.write(drawn.iter().map(|one| &one.account), &mut notes(args.show.format.is_text(), out));
     files::all_written([written.map(drop), reported, out.finish()])?;
     Ok(scope::exit_code(conclusion))
 }
@@ -107,7 +107,7 @@ pub(super) fn run(
 /// Returns the address of a link in the site that `--site` names, or else the link.
 fn in_site(link: String, args: &Run, header: &Header) -> String {
     let own_node = args.what.guest.as_ref().and(header.guests.first());
-    SiteAddress::of_link(args.site.as_ref(), link, own_node)
+    SiteAddress::of_link(args.sharing.site.as_ref(), link, own_node)
 }
 
 /// The only seed of a search, after the user has seen its run.
@@ -137,7 +137,7 @@ pub(super) fn show_seed(
         out.write_all(&held)?;
     }
     let accounts = explain(&report, show.has_account(), questions, inquirer)?;
-    if show.format == Format::Json {
+    if show.format.is_json() {
         seen.write_json(&report.json(&accounts, report.compared(true)).into(), out)?;
     } else {
         tell(&report, &accounts, show, environment, out)?;
@@ -159,7 +159,7 @@ fn explain(
 
 /// The events that the files and comparisons of a run need.
 fn kept(args: &Run) -> Keep {
-    match (&args.out, args.causes_only) {
+    match (&args.paths.out, args.causes_only) {
         (Some(_), true) => Keep::Causes,
         (Some(_), false) if !args.plan_only => Keep::All,
         _ if args.current => Keep::All,
@@ -189,13 +189,21 @@ fn too_long(why: impl Display) -> Error {
     wrong(format!("--share: {why}; use a shorter run, or share a page or a run file (--html or --out)"))
 }
 
-/// The values of the flags that write files of a run.
-#[derive(Clone, Copy)]
-pub(super) struct Paths<'a> {
-    pub(super) out: &'a Option<PathBuf>,
-    pub(super) history: &'a Option<PathBuf>,
-    pub(super) html: &'a Option<PathBuf>,
-    pub(super) perfetto: &'a Option<PathBuf>,
+/// The flags that write files of a run.
+#[derive(clap::Args, Debug)]
+pub(super) struct Paths {
+    /// Save the run as a run file, for `replay`, `diff`, `shrink` and `serve`
+    #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    out: Option<PathBuf>,
+    /// Write the requests and replies of all clients, for `raftbox check` and other checkers: Jepsen's EDN for guests, JSON lines for programs
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    history: Option<PathBuf>,
+    /// Write the run and the page as one HTML file, which works in any browser without a network
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    pub(super) html: Option<PathBuf>,
+    /// Write the run as a trace for Perfetto
+    #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
+    perfetto: Option<PathBuf>,
 }
 
 /// The files that a user wants of a run.
@@ -208,9 +216,9 @@ pub(super) struct Files<'a> {
 
 impl<'a> Files<'a> {
     /// Checks before the run whether the files can be written.
-    pub(super) fn prepare(paths: Paths<'a>, environment: &'a Environment) -> Result<Self, Error> {
+    pub(super) fn prepare(paths: &'a Paths, environment: &'a Environment) -> Result<Self, Error> {
         let [out, history, html, perfetto] =
-            [paths.out, paths.history, paths.html, paths.perfetto].map(Option::as_deref);
+            [&paths.out, &paths.history, &paths.html, &paths.perfetto].map(Option::as_deref);
         out.map_or(Ok(()), files::check_out)?;
         history.map_or(Ok(()), files::check_history)?;
         perfetto.map_or(Ok(()), |file| files::check_new("--perfetto", file, perfetto::MARK, "trace by raftbox"))?;

@@ -9,7 +9,7 @@ use super::programs::status;
 use super::run::{Files, Paths, Shown, link_of_programs, show_seed};
 use super::seeds::Execution;
 use super::shrink::{self, Destination};
-use super::{Environment, Error, Show, code, files, harm, kept, notes, plan, wrong};
+use super::{Environment, Error, Sharing, Show, code, files, harm, kept, notes, plan, wrong};
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
@@ -20,6 +20,10 @@ use serde_json::json;
 use std::io::{self, Write};
 use std::ops::Range;
 use std::path::Path;
+
+/// The help on the flags that a search shares with `run`.
+pub(super) const SAVED_RUN: &str =
+    "Flags that save a run take the first failing one. With a single seed, they take that run in any case.";
 
 /// The form of the output.
 pub(super) enum Layout {
@@ -37,7 +41,6 @@ pub(super) struct ClusterSearch<'a> {
     pub(super) changes: &'a Changes,
     /// `None` stands for the usual seed of the cluster.
     pub(super) seeds: Option<Range<u64>>,
-    pub(super) twice: bool,
     pub(super) execution: &'a Execution,
     pub(super) is_quiet: bool,
     pub(super) questions: &'a Questions,
@@ -45,11 +48,10 @@ pub(super) struct ClusterSearch<'a> {
     /// The file for a run in which the first wrong step does harm.
     pub(super) harm: Option<&'a Path>,
     pub(super) bug_report: &'a BugReport,
-    pub(super) paths: Paths<'a>,
+    pub(super) paths: &'a Paths,
     /// The folder for the files that the first failing seed wrote.
     pub(super) keep: Option<&'a Path>,
-    pub(super) share: bool,
-    pub(super) site: Option<SiteAddress>,
+    pub(super) sharing: &'a Sharing,
 }
 
 impl ClusterSearch<'_> {
@@ -119,7 +121,7 @@ impl ClusterSearch<'_> {
         let mut subject = built.subject(self.tool());
         let shown = self.show(built, inquirer, out)?;
         // Only these two options need another run of the seed.
-        if let Some(shown) = shown.as_ref().filter(|_| !self.twice && execution.ledger.is_none()) {
+        if let Some(shown) = shown.as_ref().filter(|_| !execution.twice && execution.ledger.is_none()) {
             subject.reuse(Some(shown.outcome.clone()));
         }
         let about = &About { seeds: seeds.clone(), ..subject.about.clone() };
@@ -130,7 +132,7 @@ impl ClusterSearch<'_> {
             shows_run: shown.is_some(),
             ..Printer::new(about, &execution.reports, inquirer.environment)
         };
-        let (summary, ended) = execution.search(subject, seeds, self.twice, &printer, out, inquirer.err)?;
+        let (summary, ended) = execution.search(subject, seeds, &printer, out, inquirer.err)?;
         let (summaries, is_aborted) = (std::slice::from_ref(&summary), matches!(ended, Err(Error::Aborted(_))));
         let junit = execution.reports.write_junit(&about.tool, summaries);
 
@@ -167,11 +169,7 @@ impl ClusterSearch<'_> {
         let reported = if is_aborted { Ok(()) } else { self.report(built, &summary, &mut accounts, inquirer, out) };
         let saved = files.save(built, example.as_ref(), &accounts, &mut notes(is_text, out));
         let kept = self.keep_files(built, &summary, out);
-        let shared = if self.share {
-            share(built, examples::to_save(&summary), self.site.as_ref(), is_text, out)
-        } else {
-            Ok(())
-        };
+        let shared = share(built, examples::to_save(&summary), self.sharing, is_text, out);
         files::all_written([ended, junit, shrunk, harm, reported, saved, kept, shared, out.finish()])?;
         Ok(code_of(summaries))
     }
@@ -263,16 +261,13 @@ fn write_pack(file: &Path, built: &Built, out: &mut dyn Write) -> Result<u8, Err
     Ok(code::WELL)
 }
 
-/// Prints the link to the run of a seed.
-fn share(
-    built: &Built,
-    seed: Option<u64>,
-    site: Option<&SiteAddress>,
-    is_text: bool,
-    out: &mut dyn Write,
-) -> Result<(), Error> {
+/// Prints the link to the run of a seed, if the user wants that.
+fn share(built: &Built, seed: Option<u64>, sharing: &Sharing, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+    if !sharing.share {
+        return Ok(());
+    }
     let Some(seed) = seed else { return Ok(writeln!(notes(is_text, out), "no seed failed, so there is no link")?) };
-    let link = SiteAddress::of_link(site, link_of_programs(&built.nodes, &built.header(seed))?, None);
+    let link = SiteAddress::of_link(sharing.site.as_ref(), link_of_programs(&built.nodes, &built.header(seed))?, None);
     match is_text {
         true => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
         false => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),

@@ -21,10 +21,9 @@ use std::time::Duration;
 /// The options of a command that runs many seeds.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Execution {
-    /// Number of threads [default: the number of cores]
-    #[arg(long, value_name = "N", value_parser = jobs, help_heading = "Execution")]
-    jobs: Option<usize>,
-    /// Stop starting seeds after this much real time: 90s, 10m
+    #[command(flatten)]
+    jobs: Jobs,
+    /// Start no more seeds after this much real time, not counting builds: 90s, 10m
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Execution")]
     budget: Option<Span>,
     /// Run every N-th seed, starting with the I-th [default: from Slurm, Kubernetes or AWS Batch; otherwise all seeds]
@@ -33,6 +32,9 @@ pub(super) struct Execution {
     /// Start no more seeds after a failure; those that already run are finished
     #[arg(long, help_heading = "Execution")]
     fail_fast: bool,
+    /// Run each seed twice, and fail if the events, the output or the memory differ
+    #[arg(long, help_heading = "Execution")]
+    pub(super) twice: bool,
 
     #[command(flatten)]
     pub(super) reports: Reports,
@@ -45,16 +47,28 @@ pub(super) struct Execution {
     pub(super) pack: Option<PathBuf>,
 }
 
+#[derive(clap::Args, Clone, Debug)]
+pub(super) struct Jobs {
+    /// Number of threads, 1 to 1024 [default: the number of cores]
+    #[arg(long, value_name = "N", value_parser = jobs, help_heading = "Execution")]
+    jobs: Option<usize>,
+}
+
+impl Jobs {
+    pub(super) fn threads(&self) -> usize {
+        self.jobs.unwrap_or_else(cores)
+    }
+}
+
 /// The options for the reports of a search.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Reports {
     /// Print every seed that fails, not only the first one with each cause
     #[arg(long, help_heading = "Output")]
     pub(super) verbose: bool,
-    /// Output format: text, or one JSON object per line
-    #[arg(long, value_enum, default_value_t = Format::Text, value_name = "FORMAT", help_heading = "Output")]
+    #[command(flatten)]
     pub(super) format: Format,
-    /// Write a JUnit report with a test case for each property
+    /// Write a JUnit report, with a case for each test or failed property, and one for the search
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     junit: Option<PathBuf>,
 }
@@ -62,7 +76,7 @@ pub(super) struct Reports {
 impl Reports {
     /// Whether the output is text for people.
     pub(super) fn is_text(&self) -> bool {
-        self.format == Format::Text
+        self.format.is_text()
     }
 
     /// Checks before the first seed whether the report can be written.
@@ -92,7 +106,7 @@ impl Execution {
 
     /// Returns the number of threads.
     pub(super) fn threads(&self) -> usize {
-        self.jobs.unwrap_or_else(cores)
+        self.jobs.threads()
     }
 
     /// Whether a single seed needs no more than one run.
@@ -127,14 +141,13 @@ impl Execution {
         &self,
         subject: Subject<'_>,
         seeds: Range<u64>,
-        twice: bool,
         printer: &Printer<'_>,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(Summary, Result<(), Error>), Error> {
         let (index, count) = self.shard.unwrap_or((1, 1));
         let mut search = Search::new(Ok(subject), seeds).shard(index, count).jobs(self.threads());
-        search = if twice { search.twice() } else { search };
+        search = if self.twice { search.twice() } else { search };
         search = if self.fail_fast { search.fail_fast() } else { search };
         search = self.budget.iter().fold(search, |search, budget| search.budget(Duration::from_micros(budget.0)));
         search = self.ledger.iter().fold(search, Search::ledger);
@@ -146,7 +159,7 @@ impl Execution {
     }
 }
 
-pub(super) fn jobs(text: &str) -> Result<usize, String> {
+fn jobs(text: &str) -> Result<usize, String> {
     let jobs = text.parse().ok().filter(|jobs| (1..=1024).contains(jobs));
     jobs.ok_or_else(|| "expected a whole number from 1 to 1024".into())
 }

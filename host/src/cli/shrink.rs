@@ -2,6 +2,7 @@
 
 use super::account::{Explained, Inquirer};
 use super::paint::{BAD, BOLD, FAINT, wrap};
+use super::seeds::Jobs;
 use super::waiting::Waiting;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, plan, wrong};
 use crate::Summary;
@@ -13,7 +14,7 @@ use raftbox_event::trace::Keep;
 use raftbox_scenario::SHRUNK_MARK;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
-use raftbox_tools::hunt::{cores, judge};
+use raftbox_tools::hunt::judge;
 use raftbox_tools::search::examples;
 use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
 use raftbox_tools::steps::{self, Row};
@@ -43,9 +44,8 @@ pub(super) struct Args {
     /// Property that the result must violate [default: the first one that the run violates]
     #[arg(long, value_name = "NAME")]
     property: Option<String>,
-    /// Number of threads [default: the number of cores]
-    #[arg(long, value_name = "N", value_parser = super::seeds::jobs)]
-    jobs: Option<usize>,
+    #[command(flatten)]
+    jobs: Jobs,
     /// Save the result as a run file
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath)]
     out: Option<PathBuf>,
@@ -70,7 +70,7 @@ pub(super) fn run(
     // The guest can come from the run file instead of --guest.
     let is_own = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
     let guest = args.guest.as_deref().or((is_own && release::of(&header).is_none()).then(|| Path::new("GUEST.wasm")));
-    let inquirer = &mut Inquirer { nodes: &nodes, threads: args.jobs.unwrap_or_else(cores), environment, err };
+    let inquirer = &mut Inquirer { nodes: &nodes, threads: args.jobs.threads(), environment, err };
     let Some(reduced) = Reduced::find(inquirer, &header, args.property.as_deref(), guest, &mut |_| ())? else {
         let nothing = || wrong(format!("{name}: this run violates nothing, so there is nothing to shrink"));
         return interrupts::received().map(super::Signal::code).ok_or_else(nothing);

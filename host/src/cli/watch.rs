@@ -4,7 +4,7 @@ use super::events::{self, List};
 use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
 use super::state::{Place, State as NodeState};
-use super::{Environment, Error, Format, Show};
+use super::{Environment, Error, Show};
 use crate::cluster::{self, Built, with_engine};
 use raftbox_check::Ruling;
 use raftbox_event::trace::Keep;
@@ -68,10 +68,9 @@ pub(super) struct Watch<'a> {
 impl<'a> Watch<'a> {
     #[allow(clippy::disallowed_methods, reason = "the command prints the speed of a run")]
     pub(super) fn new(header: &Header, show: &'a Show, environment: &'a Environment, out: &'a mut dyn Write) -> Self {
-        let listing = show.lists_events().then(|| match show.format {
-            Format::Text => Listing::Text,
-            Format::Json => Listing::Json(List::default()),
-        });
+        let listing = show
+            .lists_events()
+            .then(|| if show.format.is_text() { Listing::Text } else { Listing::Json(List::default()) });
         Self {
             show,
             environment,
