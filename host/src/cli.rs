@@ -9,6 +9,7 @@
 //! |---|---|
 //! | `watch`, `events`, `state` | print the timeline, the events and the states of nodes of one run |
 //! | `report` | prints the result of one run, as text or as JSON |
+//! | `json` | the fields of runs and searches in JSON |
 //! | `account`, `kept`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
 //! | `plan` | links of runs, and warnings about a plan |
 //! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
@@ -37,6 +38,7 @@ mod go;
 mod harm;
 mod hunt;
 mod interrupts;
+mod json;
 mod junit;
 mod kept;
 mod lanes;

@@ -1,6 +1,7 @@
 //! The flags and the output of `go test` for the Raft lab of a course.
 
 use super::bug_report::BugReport;
+use super::json::Line;
 use super::paint::{FAINT, grouped};
 use super::{Environment, Error, interrupts, notes, wrong};
 use crate::checked_lesson::Checked;
@@ -96,7 +97,7 @@ pub(super) fn tell_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dy
         );
         let shrunk =
             json!({ "name": "faults", "message": message, "before": before, "after": steps.len(), "steps": steps });
-        return Ok(writeln!(out, "{}", json!({ "seed": seed, "shrunk": shrunk, "command": command }))?);
+        return Ok(Line::ShrunkTest { seed, command, shrunk }.print(out)?);
     }
     let snapshots = if plan.snapshots == 0 {
         "no snapshots".into()

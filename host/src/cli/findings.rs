@@ -3,12 +3,12 @@
 //!
 //! One bug fails many seeds. So the text has only the first seed with each cause, unless the user wants all of them.
 
-use super::Environment;
 use super::account::{self, Explained};
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, wrap};
 use super::report::next_note;
 use super::scope::{self, Sign};
 use super::seeds::Reports;
+use super::{Environment, json};
 use crate::Summary;
 use raftbox_check::needs::NEEDS;
 use raftbox_event::printable;
@@ -20,7 +20,6 @@ use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::hunt::tally::{Counts, Tally};
 use raftbox_tools::scope::{Scope, Topic};
 use raftbox_tools::search::{About, Conclusion, Stop};
-use serde_json::{Value, json};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
 use std::path::Path;
@@ -48,22 +47,15 @@ pub(super) fn counted(seeds: u64) -> String {
 /// Says why not all seeds ran, and how many did.
 pub(super) fn reason(summary: &Summary) -> Option<String> {
     let (ran, wanted) = (grouped(summary.seeds), counted(summary.wanted));
-    Some(match stop(summary.stopped?) {
-        (_, "") => format!("the ledgers have only {ran} of {wanted}"),
-        (_, why) => format!("{why} after {ran} of {wanted}"),
-    })
-}
-
-/// Returns the name of a reason to stop in JSON, and its words in the text.
-fn stop(reason: Stop) -> (&'static str, &'static str) {
-    match reason {
-        Stop::Interrupted => ("interrupted", "interrupted"),
-        Stop::Budget => ("budget", "the budget ended"),
-        Stop::FailFast => ("fail-fast", "stopped by --fail-fast"),
-        Stop::Error => ("error", "an error ended the hunt"),
-        Stop::Unread => ("unread", "stopped"),
-        Stop::Incomplete => ("incomplete", ""),
-    }
+    let why = match summary.stopped? {
+        Stop::Interrupted => "interrupted",
+        Stop::Budget => "the budget ended",
+        Stop::FailFast => "stopped by --fail-fast",
+        Stop::Error => "an error ended the hunt",
+        Stop::Unread => "stopped",
+        Stop::Incomplete => return Some(format!("the ledgers have only {ran} of {wanted}")),
+    };
+    Some(format!("{why} after {ran} of {wanted}"))
 }
 
 /// The result of a program in which no test ran, in the words of `go test`.
@@ -119,58 +111,6 @@ pub(super) fn code_of(summaries: &[Summary]) -> u8 {
     scope::exit_code(
         each.chain(lack_tests(summaries).then_some(Conclusion::NoResult)).min().unwrap_or(Conclusion::Pass),
     )
-}
-
-/// Returns a failure as JSON. For programs, `name` is the machine or the test, and `message` follows it.
-pub(super) fn failure_json(failure: &Failure, tested: Tested) -> Value {
-    let message = match failure.event {
-        None if tested == Tested::Programs => format!("inconclusive: {}", failure.what),
-        _ if let Some(exit) = &failure.exit => exit.message.clone(),
-        _ => failure.what.clone(),
-    };
-    json!({ "property": failure.property, "event": failure.event, "name": failure.name(), "message": message })
-}
-
-/// Adds the name of the scenario or the program to an object.
-fn named(about: &About, mut object: Value) -> Value {
-    if about.tested != Tested::Test {
-        object["scenario"] = about.scenario.0.clone().into();
-    }
-    if about.tested != Tested::Guests {
-        object["program"] = about.name.clone().into();
-    }
-    object
-}
-
-/// Returns the result of a search as JSON.
-pub(super) fn summary_json(summary: &Summary) -> Value {
-    let Summary { about, tally, .. } = summary;
-    let cause = |Cause { seed, first, seeds, later }: &Cause| {
-        let mut cause = failure_json(first, about.tested);
-        (cause["seeds"], cause["seed"], cause["later"]) = (json!(seeds), json!(seed), json!(later));
-        cause["command"] = about.command(*seed).into();
-        cause
-    };
-    let mut whole = json!({
-        "seeds": summary.seeds, "failed": summary.failures.len(), "wanted": summary.wanted,
-        "stopped": summary.stopped.map(|reason| stop(reason).0), "causes": Vec::from_iter(summary.by_cause().into_iter().map(cause)),
-        "events": summary.events, "wall_us": u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
-    });
-    (whole["result"], whole["scope"]) = (json!(summary.conclusion()), scope::json(&summary.scope()));
-    if let Some(messages) = &about.build {
-        whole["build"] = json!(messages);
-    }
-    if about.tested != Tested::Test {
-        (whole["faults"], whole["occurred"], whole["reached"]) =
-            (json!(tally.drawn), json!(tally.befell), json!(tally.reached));
-        whole["ignored_steps"] = json!(tally.never_happened());
-        whole["never_reached"] =
-            tally.never().iter().map(|(kind, name)| json!({ "kind": kind, "name": name })).collect();
-    }
-    if about.tested != Tested::Guests {
-        whole["coverage"] = json!(tally.coverage.summary());
-    }
-    named(about, whole)
 }
 
 impl<'a> Printer<'a> {
@@ -242,9 +182,8 @@ impl<'a> Printer<'a> {
     /// Prints the failures of a seed.
     pub(super) fn seed(&self, seed: u64, failures: &[Failure], is_new: bool, out: &mut dyn Write) -> io::Result<()> {
         if !self.reports.is_text() {
-            let failures: Vec<_> = failures.iter().map(|failure| failure_json(failure, self.about.tested)).collect();
-            let line = json!({ "seed": seed, "failures": failures, "command": self.about.command(seed) });
-            writeln!(out, "{}", named(self.about, line))?;
+            let (failures, names) = (json::Failure::all(failures, self.about.tested), json::Names::of(self.about));
+            json::Line::Failed { seed, failures, command: self.about.command(seed), names }.print(out)?;
         } else if !self.shows_run && (is_new || self.reports.verbose) {
             self.failures(&format!("seed {seed}"), seed, failures, out)?;
         }
@@ -276,11 +215,7 @@ impl<'a> Printer<'a> {
         out: &mut dyn Write,
     ) -> io::Result<()> {
         if !self.reports.is_text() {
-            let mut whole = summary_json(summary);
-            if !accounts.is_empty() {
-                whole["accounts"] = json!(accounts);
-            }
-            return writeln!(out, "{whole}");
+            return writeln!(out, "{}", json::search(summary, accounts));
         }
         if let Some(messages) = &self.about.build {
             return writeln!(out, "{messages}\nFAIL\t{} [build failed]", self.about.name);

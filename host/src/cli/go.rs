@@ -4,12 +4,11 @@ use super::course::Course;
 use super::deferred::DeferredErrors;
 use super::programs::{Options, Session};
 use super::schedules::Shrink;
-use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags, wrong};
+use super::{EXIT_CODES, Environment, Error, code, json, notes, tool_flags, wrong};
 use crate::environment::spaced;
 use crate::test::build::{go_package, toolchain};
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{SCHEDULE, Uncompiled, default_flags};
-use serde_json::json;
 use std::io::Write;
 
 const EXAMPLES: &str = "\
@@ -103,7 +102,7 @@ pub(super) fn run(
         match built {
             Ok((binary, uncompiled)) => {
                 if let Some(Uncompiled { files, reason }) = uncompiled.filter(|_| !is_text) {
-                    writeln!(out, "{}", json!({ "program": name, "left_out": files, "reason": reason }))?;
+                    json::Line::LeftOut { program: name.clone(), left_out: files, reason }.print(out)?;
                 }
                 session.run(binary, &command, out, err)?;
             }

@@ -1,9 +1,8 @@
 //! `--keep`: saves the files that a failing seed wrote, in a new folder.
 
-use super::{Error, files, interrupts, notes};
+use super::{Error, files, interrupts, json, notes};
 use raftbox_event::printable;
 use raftbox_programs::WrittenFile;
-use serde_json::json;
 use std::fs;
 use std::io::{self, Write};
 use std::path::{Component, Path, PathBuf};
@@ -50,9 +49,9 @@ pub(super) fn save(
     let unwritten = |error| files::unwritten("--keep", folder, &error);
     let own = new_folder(folder, seed).map_err(unwritten)?;
     let saved = written.iter().map(|file| write(&own, file)).collect::<io::Result<Vec<_>>>().map_err(unwritten)?;
-    let saved = Vec::from_iter(saved.iter().map(|file| file.to_string_lossy()));
+    let saved = Vec::from_iter(saved.iter().map(|file| file.to_string_lossy().into_owned()));
     if !is_text {
-        return Ok(writeln!(out, "{}", json!({ "seed": seed, "kept": saved }))?);
+        return Ok(json::Line::Kept { seed, kept: saved }.print(out)?);
     }
     writeln!(out, "kept the files of seed {seed} in {}:", own.display())?;
     saved.iter().take(NAMED_MAX).try_for_each(|file| writeln!(out, "  {}", printable(file)))?;

@@ -10,7 +10,7 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::release::{self, Release};
 use raftbox_tools::share_link::{self, Broken, RECORDED, ShareLink, Written};
-use serde_json::{Value, json};
+use serde::Serialize;
 use std::io::Write;
 
 /// The origin of a run.
@@ -105,6 +105,7 @@ pub(super) fn tell_release(release: Option<&str>, current: bool, out: &mut dyn W
 }
 
 /// The result of a link: whether its run equals the shared run.
+#[derive(Serialize)]
 pub(super) struct Opened {
     cursor: Option<u64>,
     same: Option<bool>,
@@ -112,6 +113,7 @@ pub(super) struct Opened {
     /// The release that made the link, if it is an earlier one.
     release: Option<&'static str>,
     /// Whether the run uses the current node instead of the node of the link.
+    #[serde(skip)]
     current: bool,
 }
 
@@ -124,10 +126,6 @@ impl Opened {
 
     pub(super) fn is_well(&self) -> bool {
         self.same != Some(false) || self.current
-    }
-
-    pub(super) fn json(&self) -> Value {
-        json!({ "cursor": self.cursor, "same": self.same, "same_guest": self.same_guest, "release": self.release })
     }
 
     pub(super) fn tell(&self, out: &mut dyn Write) -> Result<(), Error> {

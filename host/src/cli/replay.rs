@@ -1,6 +1,7 @@
 //! `replay` and `diff`: compare a run with its recording, and two recordings with each other.
 
 use super::account::Explained;
+use super::json::Replayed;
 use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
 use super::programs::status;
 use super::run::tell;
@@ -89,15 +90,15 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
     if args.show.format.is_json() {
         let correction = diverged.and_then(|diverged| diverged.correction);
         let mut json = report.json(accounts, conclusion);
-        json.insert("recorded_digest".into(), recorded.map(|digest| digest.to_string()).into());
-        json.insert("recorded_release".into(), release.into());
-        json.insert("corrections".into(), correction.iter().map(Correction::to_string).collect());
-        json.insert("same".into(), same.into());
-        json.insert("first_difference".into(), difference.as_ref().map(Parting::json).into());
-        if header.plan.scenario.has_programs() {
-            json.insert("program".into(), header.plan.scenario.name.clone().into());
-        }
-        seen.write_json(&json.into(), out)?;
+        json.first_difference = Some(difference.as_ref().map(Parting::json));
+        json.replayed = Some(Replayed {
+            same,
+            recorded_digest: recorded.map(|digest| digest.to_string()),
+            recorded_release: release,
+            corrections: correction.iter().map(Correction::to_string).collect(),
+            program: header.plan.scenario.has_programs().then(|| header.plan.scenario.name.clone()),
+        });
+        seen.write_json(&json, out)?;
     } else {
         tell(&report, accounts, &args.show, environment, out)?;
         let (verdict, style) = match recorded {

@@ -1,10 +1,9 @@
 //! The report at the end of a run: the table of nodes, the verdicts and the statistics, as text or as JSON.
 
 use super::account::Explained;
-use super::findings::failure_json;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
-use super::{Environment, Error, scope};
+use super::{Environment, Error, json, scope};
 use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_check::needs::{Need, NoteKinds};
@@ -16,13 +15,12 @@ use raftbox_explain::timeline::{Tally, seconds};
 use raftbox_observe::nodes::{Node, Nodes, State as Power};
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::judgement::{Failure, failures};
-use raftbox_scenario::plan::Header;
+use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::scheduler::script::Remark;
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::{Outcome, tally};
 use raftbox_tools::scope::{Demand, Gap, Scope, Topic};
 use raftbox_tools::search::Conclusion;
-use serde_json::{Map, Value, json};
 use std::io::Write;
 
 /// Returns the hint for nodes that do not write all notes: which one to write next, and the properties that raftbox can check then.
@@ -168,44 +166,36 @@ impl Report<'_> {
         u64::try_from(u128::from(count) * 1_000_000 / u128::from(self.wall_us.max(1))).unwrap_or(u64::MAX)
     }
 
-    pub(super) fn json(&self, accounts: &[Explained], conclusion: Conclusion) -> Map<String, Value> {
-        // Of several violations of a property, the map gets the first one.
-        let verdicts =
-            self.rulings.iter().rev().map(Ruling::verdict).map(|(name, verdict)| (name.to_owned(), json!(verdict)));
-        let tested = Tested::of(&self.header.plan.scenario);
+    pub(super) fn json(&self, accounts: &[Explained], conclusion: Conclusion) -> json::Run {
+        let Plan { scenario, seed, .. } = &self.header.plan;
         let Tally { acknowledged, failed, unknown } = self.tally;
-        let whole = json!({
-            "ok": conclusion == Conclusion::Pass,
-            "result": conclusion,
-            "scope": scope::json(&self.scope),
-            "scenario": self.header.plan.scenario.name,
-            "seed": self.header.plan.seed,
-            // Many readers of JSON round numbers above 2^53.
-            "seed_text": self.header.plan.seed.to_string(),
-            "nodes": self.header.plan.scenario.nodes,
-            "digest": self.digest.to_string(),
-            "events": self.events,
-            "turns": self.turns,
-            "sim_us": self.sim_us,
-            "wall_us": self.wall_us,
-            "operations": { "acknowledged": acknowledged, "failed": failed, "unknown": unknown },
-            "verdicts": verdicts.collect::<Map<_, _>>(),
-            "failures": Vec::from_iter(self.failures().iter().map(|failure| failure_json(failure, tested))),
-            "remarks": self.remarks,
-            "expectations": self.expectations.map(Expectations::store),
-            "guest_sha256": self.header.guests.first(),
-        });
-        let Value::Object(mut map) = whole else { unreachable!("it was written as one") };
-        if !self.errors.is_empty() {
-            map.insert("errors".into(), self.errors.clone().into());
+        json::Run {
+            ok: conclusion == Conclusion::Pass,
+            result: conclusion,
+            scope: json::Scope::of(&self.scope),
+            scenario: scenario.name.clone(),
+            nodes: scenario.nodes,
+            seed: *seed,
+            seed_text: seed.to_string(),
+            digest: self.digest.to_string(),
+            guest_sha256: self.header.guests.first().cloned(),
+            events: self.events,
+            turns: self.turns,
+            sim_us: self.sim_us,
+            wall_us: self.wall_us,
+            operations: serde_json::json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
+            // Of several violations of a property, the map gets the first one.
+            verdicts: self.rulings.iter().rev().map(Ruling::verdict).collect(),
+            failures: json::Failure::all(&self.failures(), Tested::of(scenario)),
+            accounts: accounts.to_vec(),
+            expectations: self.expectations.map(Expectations::store),
+            remarks: self.remarks.map(<[Remark]>::to_vec),
+            errors: self.errors.clone(),
+            states: self.states.iter().map(State::json).collect(),
+            started: None,
+            replayed: None,
+            first_difference: None,
         }
-        if !accounts.is_empty() {
-            map.insert("accounts".into(), json!(accounts));
-        }
-        if !self.states.is_empty() {
-            map.insert("states".into(), self.states.iter().map(State::json).collect());
-        }
-        map
     }
 
     pub(super) fn table(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {

@@ -2,13 +2,12 @@
 
 use super::account::{self, Explained, Inquirer};
 use super::deferred::DeferredErrors;
-use super::findings::summary_json;
 use super::paint::{self, FAINT};
 use super::plan::{self, Opened, Source, reproduce};
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
 use super::watch::{Watch, Watched};
-use super::{Environment, Error, Run, Show, files, notes, scope, wrong};
+use super::{Environment, Error, Run, Show, files, json, notes, scope, wrong};
 use crate::Summary;
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes};
@@ -26,7 +25,7 @@ use raftbox_sim::simulation::Record;
 use raftbox_tools::hunt::{Outcome, cores};
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link;
-use serde_json::{Map, Value};
+use serde_json::Value;
 use std::fmt::Display;
 use std::io::Write;
 use std::path::{Path, PathBuf};
@@ -69,16 +68,12 @@ pub(super) fn run(
     let shared = args.sharing.share.then(share).transpose()?.map(|link| in_site(link, args, &header));
     if args.show.format.is_json() {
         let mut json = report.json(accounts, conclusion);
-        json.insert("reproduce".into(), reproduce(args, header.plan.seed).into());
-        json.extend(private.map(|private| ("saved_contains".into(), private.into())));
-        json.extend(shared.map(|link| ("link".into(), link.into())));
-        if let Some(opened) = opened {
-            json.insert("opened".into(), opened.json());
-            json.insert("first_difference".into(), difference.as_ref().map(Parting::json).into());
-        }
+        json.first_difference = link.is_some().then(|| difference.as_ref().map(Parting::json));
+        let reproduce = reproduce(args, header.plan.seed);
+        json.started = Some(json::Started { reproduce, saved_contains: private, link: shared, opened });
         match nodes.guests().is_some() || args.show.lists_events() {
-            true => seen.write_json(&json.into(), out)?,
-            false => writeln!(out, "{}", as_search(json, &built, &report))?,
+            true => seen.write_json(&json, out)?,
+            false => writeln!(out, "{}", as_search(&json, &built, &report))?,
         }
     } else {
         tell(&report, accounts, &args.show, environment, out)?;
@@ -138,7 +133,7 @@ pub(super) fn show_seed(
     }
     let accounts = explain(&report, show.has_account(), questions, inquirer)?;
     if show.format.is_json() {
-        seen.write_json(&report.json(&accounts, report.compared(true)).into(), out)?;
+        seen.write_json(&report.json(&accounts, report.compared(true)), out)?;
     } else {
         tell(&report, &accounts, show, environment, out)?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
@@ -168,15 +163,14 @@ fn kept(args: &Run) -> Keep {
 }
 
 /// Adds the keys of a search with one seed to the report of programs. Release 0.1.2 printed these, in lines.
-fn as_search(mut json: Map<String, Value>, built: &Built, report: &Report<'_>) -> Value {
-    let (outcome, about) = (report.outcome(), built.about("hunt"));
-    json.insert("command".into(), about.command(outcome.seed).into());
-    let search = summary_json(&Summary::of(about, 1, [(outcome.seed, outcome.failures)]));
-    json.extend(
-        ["program", "seeds", "failed", "wanted", "stopped", "causes", "coverage"]
-            .map(|key| (key.to_owned(), search[key].clone())),
-    );
-    json.into()
+fn as_search(run: &json::Run, built: &Built, report: &Report<'_>) -> Value {
+    let (mut json, outcome, about) = (serde_json::json!(run), report.outcome(), built.about("hunt"));
+    json["command"] = about.command(outcome.seed).into();
+    let search = json::search(&Summary::of(about, 1, [(outcome.seed, outcome.failures)]), &[]);
+    for key in ["program", "seeds", "failed", "wanted", "stopped", "causes", "coverage"] {
+        json[key] = search[key].clone();
+    }
+    json
 }
 
 /// Returns a link with the events of a run of programs.

@@ -1,5 +1,6 @@
 //! `--shrink` and `--svg` of tests: the few interruptions that a failure needs, and the steps around them.
 
+use super::json::Line;
 use super::paint::FAINT;
 use super::{Error, files, interrupts, lanes};
 use crate::test::{Language, Reduced, Runner};
@@ -65,7 +66,7 @@ impl Shrink {
             writeln!(out, "  ✗ {message}\n  {FAINT}{command}{FAINT:#}")?;
         } else {
             let shrunk = json!({ "name": name, "message": message, "before": before, "after": count, "steps": story });
-            writeln!(out, "{}", json!({ "seed": seed, "shrunk": shrunk, "command": command }))?;
+            Line::ShrunkTest { seed, command, shrunk }.print(out)?;
         }
         let draw = |file: &PathBuf| {
             files::write_new("--svg", file, lanes::svg(&story, word, &format!("{name}: {message}")).as_bytes())

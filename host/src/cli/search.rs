@@ -3,20 +3,19 @@
 use super::account::{Explained, Inquirer, Questions};
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
-use super::findings::{Printer, code_of, summary_json};
+use super::findings::{Printer, code_of};
 use super::paint::{FAINT, grouped};
 use super::programs::status;
 use super::run::{Files, Paths, Shown, link_of_programs, show_seed};
 use super::seeds::Execution;
 use super::shrink::{self, Destination};
-use super::{Environment, Error, Sharing, Show, code, files, harm, kept, notes, plan, wrong};
+use super::{Environment, Error, Sharing, Show, code, files, harm, json, kept, notes, plan, wrong};
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
 use crate::{Summary, pack};
 use raftbox_scenario::judgement::first_breach;
 use raftbox_tools::search::{About, examples};
-use serde_json::json;
 use std::io::{self, Write};
 use std::ops::Range;
 use std::path::Path;
@@ -88,7 +87,7 @@ impl ClusterSearch<'_> {
     fn report_failed_build(&self, execution: &Execution, messages: &str, out: &mut dyn Write) -> Result<(), Error> {
         let about = About { seeds: self.seeds.clone().unwrap_or(0..1), ..self.changes.about(self.tool(), self.name) };
         let summary = execution.failed_build(about, messages.to_owned())?;
-        writeln!(notes(!self.is_text(), out), "{}", summary_json(&summary))?;
+        writeln!(notes(!self.is_text(), out), "{}", json::search(&summary, &[]))?;
         execution.reports.write_junit(self.tool(), &[summary])
     }
 
@@ -270,6 +269,6 @@ fn share(built: &Built, seed: Option<u64>, sharing: &Sharing, is_text: bool, out
     let link = SiteAddress::of_link(sharing.site.as_ref(), link_of_programs(&built.nodes, &built.header(seed))?, None);
     match is_text {
         true => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
-        false => Ok(writeln!(out, "{}", json!({ "seed": seed, "link": link }))?),
+        false => Ok(json::Line::Shared { seed, link }.print(out)?),
     }
 }

@@ -1,6 +1,7 @@
 //! `shrink`: reduces a failing run to as few steps, nodes and clients as possible.
 
 use super::account::{Explained, Inquirer};
+use super::json::Line;
 use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::seeds::Jobs;
 use super::waiting::Waiting;
@@ -18,7 +19,7 @@ use raftbox_tools::hunt::judge;
 use raftbox_tools::search::examples;
 use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
 use raftbox_tools::steps::{self, Row};
-use serde_json::{Value, json};
+use serde_json::json;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
@@ -150,7 +151,7 @@ fn print_each(
     for (seed, property) in examples::to_shrink(summary).into_iter().take_while(|_| interrupts::received().is_none()) {
         match Reduced::find(inquirer, &built.header(seed), Some(property), guest, &mut |_| ())? {
             Some(reduced) if is_text => writeln!(out).map_err(Error::from).and_then(|()| reduced.tell(out))?,
-            Some(reduced) => writeln!(out, "{}", reduced.json())?,
+            Some(reduced) => reduced.json().print(out)?,
             None => {}
         }
     }
@@ -170,7 +171,7 @@ pub(super) fn print_walk(
     match (is_text, reduced.rows.is_empty()) {
         (true, false) => reduced.tell_steps(inquirer.environment, out)?,
         (true, true) => reduced.tell(out)?,
-        (false, _) => writeln!(out, "{}", reduced.json())?,
+        (false, _) => reduced.json().print(out)?,
     }
     Ok(Some((shrunk_header(&header, reduced.shrunk.plan), reduced.explained)))
 }
@@ -335,14 +336,18 @@ impl Reduced {
     }
 
     /// Returns the result in a format for programs.
-    fn json(&self) -> Value {
-        let Shrunk { property, before, runs, .. } = &self.shrunk;
-        let row = |row: &Row| json!({ "step": row.sentence(), "nodes": row.lines() });
-        json!({
-            "rows": Vec::from_iter(self.rows.iter().map(row)),
-            "shrunk": property, "seed": self.seed, "steps": self.shrunk.len(), "before": before, "runs": runs,
-            "interrupted": self.is_interrupted, "toml": self.text(), "accounts": self.explained.as_slice(),
-        })
+    fn json(&self) -> Line {
+        Line::ShrunkRun {
+            shrunk: self.shrunk.property.clone(),
+            seed: self.seed,
+            steps: self.shrunk.len(),
+            before: self.shrunk.before,
+            runs: self.shrunk.runs,
+            interrupted: self.is_interrupted,
+            toml: self.text(),
+            accounts: Vec::from_iter(self.explained.clone()),
+            rows: self.rows.iter().map(|row| json!({ "step": row.sentence(), "nodes": row.lines() })).collect(),
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use super::events::{self, List};
 use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
 use super::state::{Place, State as NodeState};
-use super::{Environment, Error, Show};
+use super::{Environment, Error, Show, json};
 use crate::cluster::{self, Built, with_engine};
 use raftbox_check::Ruling;
 use raftbox_event::trace::Keep;
@@ -340,7 +340,8 @@ impl Seen {
     }
 
     /// Writes the report as one JSON object. The events come first, if the user requested them.
-    pub(super) fn write_json(&self, report: &serde_json::Value, out: &mut dyn Write) -> Result<(), Error> {
+    pub(super) fn write_json(&self, run: &json::Run, out: &mut dyn Write) -> Result<(), Error> {
+        let report = &serde_json::json!(run);
         match &self.listing {
             Some(Listing::Json(list)) => list.end(report, out)?,
             _ => writeln!(out, "{report:#}")?,

@@ -1,12 +1,93 @@
-//! The result of `raftbox check` as JSON.
+//! The result of `raftbox check` as JSON. The comments on the fields become the tables of docs/histories.md.
 
 use super::{HistoryScope, Source};
 use raftbox_check::LINEARIZABILITY;
 use raftbox_check::history::Operation;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::{Verdict, explain, in_one_line};
-use serde_json::{Map, Value, json};
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
 use std::path::Path;
+
+#[derive(Serialize)]
+struct Checked {
+    /// Whether the verdict is `pass`.
+    ok: bool,
+    /// The file.
+    history: String,
+    /// Always `linearizability`.
+    property: &'static str,
+    /// `pass`, `violated`, `unobserved` (nothing to check) or `unknown`, as for runs.
+    verdict: &'static str,
+    /// The numbers of `acknowledged`, `failed` and `unknown` operations.
+    operations: Value,
+    /// The number of keys that were checked separately. Elements of sets and queues count as keys.
+    keys: u64,
+    /// Unless inconclusive: the number of tested keys of each model: `register`, `versioned register`, `set`, `list`,
+    /// `unordered queue` or `lock`.
+    judged: BTreeMap<&'static str, usize>,
+    /// The names of untested `keys` and unread `fields`. The numbers of ignored `values` in answers to writes, of entries of a
+    /// `nemesis`, and of other `lines`.
+    left_out: Value,
+    /// A note on ignored lines or sorted entries, if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    warning: Option<String>,
+    /// After a pass: the assumed first values, if they were unknown.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    first_values: Option<BTreeMap<String, String>>,
+    /// If inconclusive: the reason.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    why: Option<String>,
+    #[serde(flatten)]
+    limit: Option<Limit>,
+    #[serde(flatten)]
+    violation: Option<Violation>,
+}
+
+#[derive(Serialize)]
+struct Limit {
+    /// At a limit: the undecided key.
+    key: String,
+    /// At a limit: the number of decided keys.
+    decided_keys: u64,
+    /// At a limit: the place up to which the undecided key has an order, or `null`.
+    ordered_to: Option<String>,
+}
+
+#[derive(Serialize)]
+struct Violation {
+    /// If violated: the explanation, in one line.
+    what: String,
+    /// If violated: the operation with the first impossible answer.
+    culprit: Shown,
+    /// If violated: answers that it could have had.
+    possible: Vec<String>,
+    /// If violated: the operations that contradict it.
+    conflict: Vec<Shown>,
+    /// If violated: the operations that wrote the values which these read.
+    written_by: Vec<Shown>,
+}
+
+#[derive(Serialize)]
+struct Shown {
+    /// Its key.
+    key: String,
+    /// Its process.
+    process: u64,
+    /// Its request.
+    operation: String,
+    /// Its answer, or `null`.
+    answer: Option<String>,
+    /// The place of its request, as text.
+    from: String,
+    /// The place of its answer, or `null`.
+    to: Option<String>,
+    /// The line of its request. It is `null` for run files, and if entries share a line.
+    line: Option<u64>,
+    /// The same for its answer.
+    answer_line: Option<u64>,
+}
 
 /// Returns the object of a history. `why` says why the result is inconclusive, if it is.
 pub(super) fn object(
@@ -25,69 +106,59 @@ pub(super) fn object(
     };
     let operations = &source.recorded.history.operations;
     let acknowledged = operations.iter().filter(|operation| operation.answered.is_some()).count();
-    let mut object = json!({
-        "ok": verdict == "pass",
-        "history": file.to_string_lossy(),
-        "property": LINEARIZABILITY,
-        "verdict": verdict,
-        "operations": {
-            "acknowledged": acknowledged,
-            "failed": source.recorded.failed().len(),
-            "unknown": operations.len() - acknowledged,
-        },
-        "keys": report.parts,
-    });
-    let mut add = |name: &str, value: Value| object[name] = value;
-    for (name, value) in HistoryScope::new(judgement, source.recorded.left_out()).fields() {
-        add(name, value);
-    }
-    if let Some(why) = why {
-        add("why", why.into());
-    }
-    if let Some(warning) = &source.warning {
-        add("warning", warning.as_str().into());
-    }
-    if verdict == "pass" && is_unknown {
-        let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-        let values = judgement.first_values.iter().map(|(key, value)| (text(key), text(value).into()));
-        add("first_values", values.collect::<Map<_, _>>().into());
-    }
+    let (failed, unknown) = (source.recorded.failed().len(), operations.len() - acknowledged);
+    let (judged, left_out) = HistoryScope::new(judgement, source.recorded.left_out()).fields();
+    let first_values = judgement.first_values.iter().map(|(key, value)| (text(key), text(value)));
+    let mut checked = Checked {
+        ok: verdict == "pass",
+        history: file.to_string_lossy().into(),
+        property: LINEARIZABILITY,
+        verdict,
+        operations: json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
+        keys: report.parts,
+        judged,
+        left_out,
+        warning: source.warning.clone(),
+        first_values: (verdict == "pass" && is_unknown).then(|| first_values.collect()),
+        why: why.map(str::to_owned),
+        limit: None,
+        violation: None,
+    };
     match &report.verdict {
         Verdict::Not(found) => {
-            let all = |places: &[usize]| places.iter().map(|place| one(source, &operations[*place])).collect::<Value>();
-            let what = in_one_line(&explain(&source.recorded.history, found, |place| source.place(place)));
-            add("what", what.into());
-            add("culprit", one(source, &operations[found.culprit]));
-            add("possible", found.instead.iter().map(ToString::to_string).collect());
-            add("conflict", all(&found.conflict));
-            add("written_by", all(&found.seen));
+            let all = |places: &[usize]| places.iter().map(|place| shown(source, &operations[*place])).collect();
+            checked.violation = Some(Violation {
+                what: in_one_line(&explain(&source.recorded.history, found, |place| source.place(place))),
+                culprit: shown(source, &operations[found.culprit]),
+                possible: found.instead.iter().map(ToString::to_string).collect(),
+                conflict: all(&found.conflict),
+                written_by: all(&found.seen),
+            });
         }
         Verdict::Unknown(key) => {
             let reached = judgement.checked.reached;
-            add("key", shown_key(key));
-            add("decided_keys", judgement.checked.decided.into());
-            add("ordered_to", if reached == 0 { Value::Null } else { source.place(reached).into() });
+            let ordered_to = (reached > 0).then(|| source.place(reached));
+            checked.limit = Some(Limit { key: text(key), decided_keys: judgement.checked.decided, ordered_to });
         }
         Verdict::Linearizable => {}
     }
-    object
+    json!(checked)
 }
 
-fn shown_key(key: &[u8]) -> Value {
-    String::from_utf8_lossy(key).into()
+fn text(bytes: &[u8]) -> String {
+    String::from_utf8_lossy(bytes).into()
 }
 
-/// Returns an operation.
-fn one(source: &Source, operation: &Operation) -> Value {
+fn shown(source: &Source, operation: &Operation) -> Shown {
     let answered = operation.answered.as_ref();
-    json!({
-        "key": shown_key(&operation.key),
-        "process": operation.process,
-        "operation": operation.call.to_string(),
-        "answer": answered.map(|(_, answer)| answer.to_string()),
-        "from": source.place(operation.asked),
-        "to": answered.map(|(place, _)| source.place(*place)),
-        "line": source.line(operation.asked),
-        "answer_line": answered.and_then(|(place, _)| source.line(*place)),
-    })
+    Shown {
+        key: text(&operation.key),
+        process: operation.process,
+        operation: operation.call.to_string(),
+        answer: answered.map(|(_, answer)| answer.to_string()),
+        from: source.place(operation.asked),
+        to: answered.map(|(place, _)| source.place(*place)),
+        line: source.line(operation.asked),
+        answer_line: answered.and_then(|(place, _)| source.line(*place)),
+    }
 }

@@ -4,7 +4,7 @@ use super::{Outcome, outcome};
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::scope::{LeftOut, Model, Object};
 use raftbox_check::history::shown;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 use std::collections::BTreeMap;
 
 /// The most keys or fields that the text names.
@@ -73,12 +73,12 @@ impl<'a> HistoryScope<'a> {
             .collect()
     }
 
-    /// Returns the fields for JSON.
-    pub(super) fn fields(&self) -> [(&'static str, Value); 2] {
-        let judged = Map::from_iter(self.judged.iter().map(|(model, keys)| (model.name().to_owned(), json!(keys))));
+    /// Returns the fields `judged` and `left_out` for JSON.
+    pub(super) fn fields(&self) -> (BTreeMap<&'static str, usize>, Value) {
+        let judged = self.judged.iter().map(|(model, keys)| (model.name(), *keys)).collect();
         let LeftOut { lines, nemesis, fields, values } = self.left_out;
         let keys = Vec::from_iter(self.untested.iter().map(|key| String::from_utf8_lossy(key)));
         let left_out = json!({ "keys": keys, "fields": fields, "values": values, "nemesis": nemesis, "lines": lines });
-        [("judged", judged.into()), ("left_out", left_out)]
+        (judged, left_out)
     }
 }

@@ -1,0 +1,356 @@
+//! The JSON of runs and searches. The comments on the fields become the tables of docs/commands.md.
+//!
+//! The command prints each object through a [`Value`], which sorts the keys.
+
+use super::account::Explained;
+use super::plan::Opened;
+use crate::Summary;
+use raftbox_check::Verdict;
+use raftbox_scenario::expectation::Expectation;
+use raftbox_scenario::judgement;
+use raftbox_sim::scheduler::script::Remark;
+use raftbox_tools::hunt::causes::{Cause, Tested};
+use raftbox_tools::hunt::coverage;
+use raftbox_tools::hunt::tally::Counts;
+use raftbox_tools::scope::{self, Gap, Topic};
+use raftbox_tools::search::{About, Conclusion, Stop};
+use serde::Serialize;
+use serde_json::{Value, json};
+use std::collections::BTreeMap;
+use std::io::{self, Write};
+
+#[derive(Serialize)]
+pub(super) struct Run {
+    /// Whether the run has passed.
+    pub(super) ok: bool,
+    /// Its ending, such as `pass`.
+    pub(super) result: Conclusion,
+    /// Its scope.
+    pub(super) scope: Scope,
+    /// The name of the scenario.
+    pub(super) scenario: String,
+    /// The number of nodes.
+    pub(super) nodes: u32,
+    /// The seed.
+    pub(super) seed: u64,
+    /// The seed as a string, because many parsers round large numbers.
+    pub(super) seed_text: String,
+    /// The hash of the run.
+    pub(super) digest: String,
+    /// The hash of its first module.
+    pub(super) guest_sha256: Option<String>,
+    /// The number of events.
+    pub(super) events: u64,
+    /// The number of calls into nodes.
+    pub(super) turns: u64,
+    /// The virtual time.
+    pub(super) sim_us: u64,
+    /// The real time.
+    pub(super) wall_us: u64,
+    /// The numbers of `acknowledged`, `failed` and `unknown` operations. They are 0 for programs, whose operations `raftbox check` counts.
+    pub(super) operations: Value,
+    /// The verdict of each property.
+    pub(super) verdicts: BTreeMap<&'static str, Verdict>,
+    /// The failures.
+    pub(super) failures: Vec<Failure>,
+    /// An account for each cause, if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) accounts: Vec<Explained>,
+    /// Each expected fact as `what`, with the actual value in `is` if it differs.
+    pub(super) expectations: Option<Vec<Expectation>>,
+    /// Remarks on steps, such as why one did nothing: `origin`, `number`, `step` and `why`.
+    pub(super) remarks: Option<Vec<Remark>>,
+    /// The errors that guests logged, if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) errors: Vec<String>,
+    /// The states of guests, if there are any: `node`, `event`, `at_us` and `state`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) states: Vec<Value>,
+    #[serde(flatten)]
+    pub(super) started: Option<Started>,
+    #[serde(flatten)]
+    pub(super) replayed: Option<Replayed>,
+    /// With `replay` or `--link`: `null`, or the first `event` that differs, the number of events `among` which it lies, and both
+    /// lines in `there`. Without `--current`, `there` is `null` if the file has no effects.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) first_difference: Option<Option<Value>>,
+}
+
+#[derive(Serialize)]
+pub(super) struct Started {
+    /// With `run`: the command that repeats it.
+    pub(super) reproduce: String,
+    /// With `--out` for programs: a note on your data in the run file.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) saved_contains: Option<String>,
+    /// With `--share`: the link.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) link: Option<String>,
+    /// With `--link`: whether it is the `same` run and the `same_guest`, and the link's `cursor` and `release`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) opened: Option<Opened>,
+}
+
+#[derive(Serialize)]
+pub(super) struct Replayed {
+    /// With `replay`: whether the run is the same as in the file.
+    pub(super) same: bool,
+    /// With `replay`: the digest in the file.
+    pub(super) recorded_digest: Option<String>,
+    /// With `replay`: the release that wrote the file, if it is an earlier one.
+    pub(super) recorded_release: Option<&'static str>,
+    /// With `replay`: the corrections in raftbox that can explain a difference.
+    pub(super) corrections: Vec<String>,
+    /// With `replay` of programs: the name of the scenario.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) program: Option<String>,
+}
+
+#[derive(Serialize)]
+pub(super) struct Failure {
+    /// The property. In a Go or Rust test, the name of the test.
+    property: String,
+    /// The failed test, or the machine whose program failed. Otherwise the property.
+    name: String,
+    /// The number of the event, or `null` if the property could not be judged.
+    event: Option<u64>,
+    /// The failure in words.
+    message: String,
+}
+
+impl Failure {
+    pub(super) fn all(failures: &[judgement::Failure], tested: Tested) -> Vec<Self> {
+        failures.iter().map(|failure| Self::of(failure, tested)).collect()
+    }
+
+    fn of(failure: &judgement::Failure, tested: Tested) -> Self {
+        let message = match failure.event {
+            None if tested == Tested::Programs => format!("inconclusive: {}", failure.what),
+            _ if let Some(exit) = &failure.exit => exit.message.clone(),
+            _ => failure.what.clone(),
+        };
+        Self { property: failure.property.clone(), name: failure.name().into(), event: failure.event, message }
+    }
+}
+
+#[derive(Serialize)]
+pub(super) struct Names {
+    /// The name of the scenario; not for tests.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    scenario: Option<String>,
+    /// The name of the cluster file or the tests; not for guests.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    program: Option<String>,
+}
+
+impl Names {
+    pub(super) fn of(about: &About) -> Self {
+        Self {
+            scenario: (about.tested != Tested::Test).then(|| about.scenario.0.clone()),
+            program: (about.tested != Tested::Guests).then(|| about.name.clone()),
+        }
+    }
+}
+
+#[derive(Serialize)]
+pub(super) struct Search {
+    #[serde(flatten)]
+    names: Names,
+    /// The ending, such as `pass`.
+    result: Conclusion,
+    /// The scope of all seeds.
+    scope: Scope,
+    /// The number of seeds that ran. Seeds that a ledger skips do not count.
+    seeds: u64,
+    /// The number of seeds that failed.
+    failed: usize,
+    /// The number of seeds that this shard had to run.
+    wanted: u64,
+    /// `null`, or why not all seeds ran: `interrupted`, `budget`, `fail-fast`, `error`, `unread` (a closed pipe), or `incomplete`
+    /// (in a merge).
+    stopped: Option<&'static str>,
+    /// For each cause, a failure with the number of its `seeds`, the `seed` and `command` of its shortest run, and the properties
+    /// that failed `later`.
+    causes: Vec<Value>,
+    /// The accounts of some of those runs, if there are any.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    accounts: Vec<Explained>,
+    /// The number of events in all runs.
+    events: u64,
+    /// The real time.
+    wall_us: u64,
+    /// After a failed build: the messages of the compiler.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    build: Option<String>,
+    #[serde(flatten)]
+    totals: Option<Totals>,
+    /// Not for guests: `null`, or the call `sites`, the `interrupted` ones, the `orders`, the `last_new_seed`, and whether the search
+    /// is `saturated`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    coverage: Option<Option<coverage::Summary>>,
+}
+
+#[derive(Serialize)]
+struct Totals {
+    /// Not for tests: how often each fault was drawn.
+    faults: Counts,
+    /// Not for tests: how often each effect of a fault occurred.
+    occurred: Counts,
+    /// Not for tests: counts of progress, such as commits.
+    reached: Counts,
+    /// Not for tests: the steps that did nothing in any seed.
+    ignored_steps: Vec<String>,
+    /// Not for tests: the assertions that were never reached, each with `kind` and `name`.
+    never_reached: Vec<Value>,
+}
+
+/// Returns the summary of a search.
+pub(super) fn search(summary: &Summary, accounts: &[Explained]) -> Value {
+    let Summary { about, tally, .. } = summary;
+    let cause = |Cause { seed, first, seeds, later }: &Cause| {
+        let mut cause = json!(Failure::of(first, about.tested));
+        (cause["seeds"], cause["seed"], cause["later"]) = (json!(seeds), json!(seed), json!(later));
+        cause["command"] = about.command(*seed).into();
+        cause
+    };
+    let totals = || Totals {
+        faults: tally.drawn.clone(),
+        occurred: tally.befell.clone(),
+        reached: tally.reached.clone(),
+        ignored_steps: tally.never_happened().into_iter().map(str::to_owned).collect(),
+        never_reached: tally.never().iter().map(|(kind, name)| json!({ "kind": kind, "name": name })).collect(),
+    };
+    json!(Search {
+        names: Names::of(about),
+        result: summary.conclusion(),
+        scope: Scope::of(&summary.scope()),
+        seeds: summary.seeds,
+        failed: summary.failures.len(),
+        wanted: summary.wanted,
+        stopped: summary.stopped.map(stop_name),
+        causes: summary.by_cause().into_iter().map(cause).collect(),
+        accounts: accounts.to_vec(),
+        events: summary.events,
+        wall_us: u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),
+        build: about.build.clone(),
+        totals: (about.tested != Tested::Test).then(totals),
+        coverage: (about.tested != Tested::Guests).then(|| tally.coverage.summary()),
+    })
+}
+
+fn stop_name(reason: Stop) -> &'static str {
+    match reason {
+        Stop::Interrupted => "interrupted",
+        Stop::Budget => "budget",
+        Stop::FailFast => "fail-fast",
+        Stop::Error => "error",
+        Stop::Unread => "unread",
+        Stop::Incomplete => "incomplete",
+    }
+}
+
+/// The lines of a search other than its summary.
+#[derive(Serialize)]
+#[serde(untagged)]
+pub(super) enum Line {
+    /// A seed fails. The line also has `scenario` or `program`, as the summary does.
+    Failed {
+        seed: u64,
+        failures: Vec<Failure>,
+        command: Option<String>,
+        #[serde(flatten)]
+        names: Names,
+    },
+    /// `hunt --shrink` or `hunt deep` has shrunk a run. `shrunk` is the property, and `rows` has the large steps.
+    ShrunkRun {
+        shrunk: String,
+        seed: u64,
+        steps: usize,
+        before: usize,
+        runs: u64,
+        interrupted: bool,
+        toml: String,
+        accounts: Vec<Explained>,
+        rows: Vec<Value>,
+    },
+    /// `--shrink` has shrunk a test. `shrunk` has `name`, `message`, `before`, `after` and `steps`.
+    ShrunkTest { seed: u64, command: String, shrunk: Value },
+    /// `--keep` has saved files.
+    Kept { seed: u64, kept: Vec<String> },
+    /// `--share` has made a link.
+    Shared { seed: u64, link: String },
+    /// Some Go files do not compile for raftbox.
+    LeftOut { program: String, left_out: Vec<String>, reason: String },
+}
+
+impl Line {
+    pub(super) fn print(&self, out: &mut dyn Write) -> io::Result<()> {
+        writeln!(out, "{}", json!(self))
+    }
+}
+
+#[derive(Serialize)]
+pub(super) struct Scope {
+    /// For each kind of fault, how often it had an effect.
+    faults: Counts,
+    /// For each rate, how often it had an effect.
+    rates: Counts,
+    /// For each assertion, how often it was true.
+    assertions: Counts,
+    /// For each kind of progress, how often it succeeded.
+    reached: Counts,
+    /// For each step, the number of seeds in which it had an effect.
+    steps: Counts,
+    /// For each property, the number of seeds in which it was judged.
+    judged: Counts,
+    /// For each log rule, the number of seeds in which it matched.
+    log_rules: Counts,
+    /// The number of tests that ran in all seeds, or `null`.
+    tests: Option<u64>,
+    /// For each `ground`, the `count` of excused failures, and the lowest `seed` with one.
+    excused: Vec<Value>,
+    /// For each `name`, the `count` of seeds with that known failure, the lowest `seed`, and the `reason`.
+    known: Vec<Value>,
+    /// A text for the C compiler, and for each replaced allocator.
+    built_with: Vec<String>,
+    /// For each `name`, a `count` and a `reason`.
+    left_out: Vec<Value>,
+    /// For each `property` that no seed could judge, the note or the log rule that it `needs`.
+    off: Vec<Value>,
+    /// For each `topic` and `name`, a `message`, and whether it `prevents_pass`.
+    gaps: Vec<Gap>,
+}
+
+impl Scope {
+    pub(super) fn of(scope: &scope::Scope) -> Self {
+        let counts = |topic| scope.of(topic).map(|(name, item)| (name.to_owned(), item.count)).collect();
+        let list = |topic, each: fn(&str, &scope::Item) -> Value| {
+            scope.of(topic).map(|(name, item)| each(name, item)).collect()
+        };
+        Self {
+            faults: counts(Topic::Fault),
+            rates: counts(Topic::Rate),
+            assertions: counts(Topic::Assertion),
+            reached: counts(Topic::Reached),
+            steps: counts(Topic::Step),
+            judged: counts(Topic::Property),
+            log_rules: counts(Topic::LogRule),
+            tests: scope.total(Topic::Test),
+            excused: list(
+                Topic::Excused,
+                |name, item| json!({ "ground": name, "count": item.count, "seed": item.seed }),
+            ),
+            known: list(
+                Topic::Known,
+                |name, item| json!({ "name": name, "count": item.count, "seed": item.seed, "reason": item.why }),
+            ),
+            built_with: scope.of(Topic::Build).map(|(choice, _)| choice.to_owned()).collect(),
+            left_out: list(
+                Topic::LeftOut,
+                |name, item| json!({ "name": name, "count": item.count, "reason": item.why }),
+            ),
+            off: scope.off().map(|(property, needs)| json!({ "property": property, "needs": needs })).collect(),
+            gaps: scope.gaps(),
+        }
+    }
+}
