@@ -55,6 +55,7 @@ pages! {
     ]
     commands "commands.md" [
         "exit-codes"
+        "other-flags"
         "read-an-event-line"
         "save-a-run"
         "searches"

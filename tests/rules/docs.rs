@@ -1,6 +1,5 @@
 //! The manual says what the code does: its tables have each setting, fault and property, and its links lead somewhere.
 
-use raftbox::check::Checkers;
 use raftbox::scenario::{AddedFaults, Faults, LIBRARY, variants};
 use raftbox_mutants::here as root;
 use std::collections::BTreeSet;
@@ -83,14 +82,6 @@ fn every_random_fault_is_in_the_manual() {
     assert!(faults.len() >= 26, "{faults:?}");
     faults.extend(["from", "until", "once", "swarm", "core", "budget"].map(str::to_owned));
     assert_complete("docs/scenarios.md", &faults);
-}
-
-#[test]
-fn every_property_is_in_the_manual() {
-    let mut properties: BTreeSet<String> =
-        Checkers::new(3, 2).verdicts().into_iter().map(|(name, _)| name.to_owned()).collect();
-    properties.insert("own-properties".into());
-    assert_complete("docs/checkers.md", &properties);
 }
 
 #[test]

@@ -13,10 +13,20 @@ const END: &str = "<!-- end -->";
 fn part(name: &str) -> String {
     match name.split_once(' ').unwrap_or((name, "")) {
         ("fields", place) => {
-            let (path, name) = place.split_once(' ').expect("a path and a struct");
-            let fields = crate::source::fields(&read(path), name);
+            // Further paths have the structs that it flattens.
+            let (paths, name) = place.rsplit_once(' ').expect("a path and a struct");
+            let fields = crate::source::fields(&String::from_iter(paths.split(' ').map(read)), name);
             table(["field", "meaning"], fields.into_iter().map(|field| [format!("`{}`", field.name), field.doc]))
         }
+        ("commands", "") => crate::flags::commands(),
+        ("flags", heading) => crate::flags::flags(heading),
+        ("exit", "codes") => crate::flags::exit_codes(),
+        ("json", "lines") => crate::flags::lines(),
+        ("properties", "of guests") => crate::properties::of_guests(false),
+        ("properties", "of single steps") => crate::properties::of_guests(true),
+        ("properties", "of servers") => crate::properties::of_servers(),
+        ("notes", "") => crate::properties::notes(),
+        ("assumptions", "") => crate::properties::assumptions(),
         _ => panic!("nothing generates the part \"{name}\""),
     }
 }

@@ -3,9 +3,11 @@
 mod boundary;
 mod docs;
 mod exports;
+mod flags;
 mod generated;
 mod keys;
 mod machine;
 mod outline;
+mod properties;
 mod source;
 mod tidy;

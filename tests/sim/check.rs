@@ -35,8 +35,6 @@
 //! | `verdicts`, `verdict notes` | all verdicts, or that of one property |
 
 use goldenscript::{ArgumentConsumer, Command, Context, Runner};
-use raftbox::check::assumptions::ASSUMPTIONS;
-use raftbox::check::needs::NEEDS;
 use raftbox::check::{Checkers, Expected, Observed, Verdict};
 use raftbox::event::units::Span;
 use raftbox::event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
@@ -104,36 +102,6 @@ fn folder() -> &'static Path {
 
 fn run(name: &str) {
     goldenscript::run(&mut Trace::new(3, 2), folder().join(name).with_extension("txt")).unwrap();
-}
-
-#[test]
-fn the_manual_has_every_assumption() {
-    let manual = include_str!("../../docs/checkers.md");
-    for assumption in ASSUMPTIONS.into_iter().chain([raftbox_check::assumptions::NUMBERS]) {
-        let row = manual.lines().find(|line| line.contains(assumption.needs));
-        let row = row.unwrap_or_else(|| panic!("docs/checkers.md lacks: {}", assumption.needs));
-        let names = assumption.steps.iter().chain(assumption.faults);
-        let properties = assumption.properties.iter().filter(|_| assumption.properties.len() < 5);
-        for name in names.chain(properties) {
-            assert!(row.contains(&format!("`{name}`")), "{name}: {row}");
-        }
-        assert_eq!(row.contains("| inconclusive |"), !assumption.counts, "{row}");
-    }
-}
-
-#[test]
-fn the_manual_has_the_notes_that_each_property_needs() {
-    let manual = include_str!("../../docs/checkers.md");
-    for need in NEEDS {
-        let properties: Vec<_> = need.properties.iter().map(|property| format!("`{property}`")).collect();
-        let row = format!("| `{}` | {} |", need.note, properties.join(", "));
-        assert!(manual.contains(&row), "docs/checkers.md lacks: {row}");
-    }
-    // A node without notes is judged by the others.
-    let needy: Vec<_> = NEEDS.iter().flat_map(|need| need.properties).collect();
-    let others = Checkers::new(3, 1).verdicts().into_iter().map(|(name, _)| name).filter(|name| !needy.contains(&name));
-    let others: Vec<_> = others.collect();
-    assert_eq!(others, ["exactly-once", "guest-trap", "acknowledged-writes", "linearizability", "liveness"]);
 }
 
 #[test]

@@ -25,11 +25,14 @@ pub(super) struct Questions {
 /// The account of a seed.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Explained {
+    /// The seed.
     pub(super) seed: u64,
     /// The event of the failure.
     pub(super) event: u64,
     #[serde(flatten)]
     pub(super) account: FailureAccount,
+    /// With `--likelihood`: `samples`, `runs`, and the `points` of the curve, with `rare` and `certain` among them. A point has
+    /// `events`, `at_us` and `failed`.
     likelihood: Option<Likelihood>,
 }
 

@@ -19,7 +19,7 @@ pub(super) struct BugReport {
     /// Write the account of each cause as Markdown, and its picture as an SVG file beside that
     #[arg(long, value_name = "MD", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(super) report: Option<PathBuf>,
-    /// Width of those pictures; in a narrow one, time runs downward
+    /// Width of the pictures of the report; in a narrow one, time runs downward
     #[arg(long, value_name = "PIXELS", default_value_t = PICTURE_WIDTH, requires = "report", help_heading = "Files to write")]
     #[arg(value_parser = clap::value_parser!(u16).range(320..=4_000))]
     width: u16,

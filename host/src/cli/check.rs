@@ -53,23 +53,24 @@ pub(super) struct Args {
     /// Histories (EDN, JSON, logs or store folders of Jepsen and Maelstrom) or run files
     #[arg(required = true, value_name = "HISTORY", value_hint = ValueHint::FilePath)]
     histories: Vec<PathBuf>,
-    /// Check all keys together instead of each key on its own
+    /// Check all keys at once; that is slower, and gives the same answer
     #[arg(long)]
     together: bool,
     /// Value of every register before the first operation, or nil if keys were absent [default: nil for histories of
     /// raftbox; otherwise unknown, and the first operation that sees a value determines it]
     #[arg(long, value_name = "VALUE", value_parser = initial, allow_hyphen_values = true)]
     initial: Option<Initial>,
-    /// Memory limit of a search; if it needs more, the result is inconclusive
+    /// Memory limit for each key; if it needs more, the result is inconclusive
     #[arg(long, default_value = "1GiB", value_name = "SIZE", value_parser = quantity::<Size>)]
     memory: Size,
-    /// Time limit for each history, such as 30s; beyond it, the result is inconclusive
+    /// Time limit for each history, such as 30s, and at most 24h; beyond it, the result is inconclusive. Reading the file and
+    /// ordering sets and queues do not count
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>)]
     timeout: Option<Span>,
     /// Draw the first history that is not linearizable, as SVG
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     svg: Option<PathBuf>,
-    /// Write the same drawing as an HTML page, with the explanation
+    /// Draw the first history that is not linearizable, as an HTML page with the explanation
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
     html: Option<PathBuf>,
     /// Omit histories that are linearizable
