@@ -572,7 +572,9 @@ impl Cli {
             Some(Command::Cache(args)) => cache::run(&args, environment, out),
             Some(Command::Completions(args)) => completions::print(&args, out),
             Some(Command::Scenarios(Scenarios { guide: true, .. })) => {
-                out.write_all(GUIDE.as_bytes())?;
+                // The comments around the generated tables would only disturb in a terminal.
+                let mut paragraphs = GUIDE.split_inclusive("\n\n").filter(|text| !text.starts_with("<!--"));
+                paragraphs.try_for_each(|text| out.write_all(text.as_bytes()))?;
                 Ok(code::WELL)
             }
             Some(Command::Scenarios(Scenarios { name, .. })) => scenarios::list(name.as_deref(), environment, out),

@@ -1,6 +1,5 @@
-//! The manual says what the code does: its tables have each setting, fault and property, and its links lead somewhere.
+//! The manual says what the code does: it has each setting of a node, and its links lead somewhere.
 
-use raftbox::scenario::{AddedFaults, Faults, LIBRARY, variants};
 use raftbox_mutants::here as root;
 use std::collections::BTreeSet;
 use std::fs;
@@ -10,21 +9,12 @@ pub(crate) fn read(path: &str) -> String {
 }
 
 /// A heading, and the lines up to the next one. Blocks of code are left out.
-pub(crate) struct Section<'a> {
-    pub(crate) heading: &'a str,
+struct Section<'a> {
+    heading: &'a str,
     lines: Vec<&'a str>,
 }
 
-impl Section<'_> {
-    /// Returns the names in the first column of its tables, if the column has one of these titles.
-    pub(crate) fn rows(&self, titles: &[&str]) -> Vec<String> {
-        let tables = self.lines.split(|line| !line.starts_with('|'));
-        let tables = tables.filter(|table| table.first().is_some_and(|line| titles.contains(&first_cell(line))));
-        tables.flatten().flat_map(|line| names(first_cell(line))).collect()
-    }
-}
-
-pub(crate) fn sections(text: &str) -> Vec<Section<'_>> {
+fn sections(text: &str) -> Vec<Section<'_>> {
     let (mut sections, mut is_code) = (vec![Section { heading: "", lines: Vec::new() }], false);
     for line in text.lines() {
         match line {
@@ -53,12 +43,6 @@ fn rows(text: &str) -> BTreeSet<String> {
     text.lines().filter(|line| line.starts_with('|')).flat_map(|line| names(first_cell(line))).collect()
 }
 
-fn assert_complete(page: &str, expected: &BTreeSet<String>) {
-    let rows = rows(&read(page));
-    let missing: Vec<_> = expected.difference(&rows).collect();
-    assert!(missing.is_empty(), "{page} lacks rows for {missing:?}");
-}
-
 #[test]
 fn every_setting_of_a_node_is_in_the_manual() {
     let source = read("node-guest/src/settings.rs");
@@ -73,26 +57,6 @@ fn every_setting_of_a_node_is_in_the_manual() {
     let (missing, unknown) = (Vec::from_iter(settings.difference(&rows)), Vec::from_iter(rows.difference(&settings)));
     assert!(missing.is_empty(), "docs/scenarios.md lacks rows for the settings {missing:?}");
     assert!(unknown.is_empty(), "docs/scenarios.md has rows for {unknown:?}, which no node knows");
-}
-
-#[test]
-fn every_random_fault_is_in_the_manual() {
-    let mut faults: BTreeSet<String> =
-        Faults::KINDS.iter().chain(AddedFaults::KINDS).map(ToString::to_string).collect();
-    assert!(faults.len() >= 26, "{faults:?}");
-    faults.extend(["from", "until", "once", "swarm", "core", "budget"].map(str::to_owned));
-    assert_complete("docs/scenarios.md", &faults);
-}
-
-#[test]
-fn every_built_in_scenario_is_in_the_manual() {
-    let text = read("docs/scenarios.md");
-    let names = LIBRARY.iter().flat_map(|(name, text)| {
-        let variants = variants(name, text).into_iter().map(|variant| variant.name);
-        variants.chain([(*name).to_owned()]).collect::<Vec<_>>()
-    });
-    let missing: Vec<_> = names.filter(|name| !text.contains(&format!("`{name}`"))).collect();
-    assert!(missing.is_empty(), "docs/scenarios.md lacks {missing:?}");
 }
 
 /// The pages of the manual and the reports, as paths from the root.

@@ -12,6 +12,9 @@ const END: &str = "<!-- end -->";
 /// Returns the text of a part.
 fn part(name: &str) -> String {
     match name.split_once(' ').unwrap_or((name, "")) {
+        ("keys", table) => crate::keys::reference(table),
+        ("profiles", _) => crate::keys::profiles(),
+        ("scenarios", _) => crate::keys::scenarios(),
         ("fields", place) => {
             // Further paths have the structs that it flattens.
             let (paths, name) = place.rsplit_once(' ').expect("a path and a struct");
@@ -81,4 +84,10 @@ fn the_generated_parts_of_the_manual_are_current() {
 fn only_the_text_between_the_markers_is_replaced() {
     let page = |text: &str| format!("Before.\n{BEGIN}a b -->\n{text}{END}\nAfter.\n");
     assert_eq!(refreshed(&page("old\n"), str::to_uppercase), page("\nA B\n\n"));
+}
+
+#[test]
+fn the_command_prints_the_guide_without_its_markers() {
+    let (guide, code) = raftbox_test_support::command::command(&["scenarios", "--guide"]);
+    assert!(code == 0 && guide.contains("\n| `latency` |") && !guide.contains("<!--"), "{guide}");
 }

@@ -1,184 +1,252 @@
-//! Each key of a scenario, a cluster file and a lesson has one row in the manual, and each row has a key.
+//! Generates the references of scenarios, cluster files and lessons, and checks that each key of a parser has one row.
 //!
-//! The keys come from the parsers: a table answers an unknown key with the list of its keys. A row counts if it is in a
-//! table of keys or fields, under a heading that names the TOML table in backticks, or that says "top level".
+//! The part `keys TABLE` has a row for each comment in the definition of a table. A comment that begins with `For GROUP: ` is in the
+//! part `keys TABLE for GROUP` instead. The default is that of [`Scenario::default`], unless the comment ends with `Default: VALUE.`
 
-use crate::docs::{Section, read, sections};
-use raftbox_scenario::Scenario;
+use crate::docs::read;
+use crate::generated::{BEGIN, table};
+use crate::source::{Member, fields, members};
 use raftbox_scenario::teaching::Lesson;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use raftbox_scenario::{LIBRARY, PROFILES, Scenario, variants};
+use std::collections::{BTreeMap, BTreeSet};
 use toml::{Table, Value};
 
-/// A key that is like no real one, so that the answer is the whole list.
-const UNKNOWN: &str = "zzzzzzzz";
-
-/// The lists of steps. Their keys are in the guide to scenarios.
-const STEPS: [&str; 2] = ["step", "goal.by"];
-
-/// The tables of a kind of file, by names such as `disk.node`. The top level has an empty name.
-#[derive(Default)]
-struct Tables {
-    keys: BTreeMap<String, BTreeSet<String>>,
-    /// Tables that share their rows with another one: `[client]` has the keys of `[program]`, for example.
-    same_as: BTreeMap<String, String>,
+fn source(file: &str) -> String {
+    read(&format!("host/scenarios/src/{file}.rs"))
 }
 
-/// The keys that lead to a table, each with whether it holds a list of tables.
-type Path = Vec<(String, bool)>;
-
-fn joined(table: &str, key: &str) -> String {
-    if table.is_empty() { key.to_owned() } else { format!("{table}.{key}") }
+/// Returns the entries of a list. Rust allows no doc comments there, so they have plain ones.
+fn entries(source: &str, opening: &str) -> Vec<Member> {
+    members(&source.replace("    // ", "    /// "), opening)
 }
 
-/// Returns the keys of the table at a path, in the parser's order, if there is such a table.
-fn keys_at(path: &Path, parse: fn(Table) -> Option<String>) -> Option<Vec<String>> {
-    let file = path.iter().rev().fold(Table::from_iter([(UNKNOWN.into(), "a".into())]), |table, (key, is_list)| {
-        Table::from_iter([(key.clone(), if *is_list { Value::Array(vec![table.into()]) } else { table.into() })])
-    });
-    let mistake = parse(file)?;
-    let (what, keys) = mistake.lines().next()?.split_once("; available: ")?;
-    what.contains(UNKNOWN).then(|| keys.split(", ").map(str::to_owned).collect())
+/// Returns the values of an enum of keywords.
+fn words(file: &str, opening: &str) -> Vec<Member> {
+    let word = |value: Member| Member { name: format!("{:?}", value.code.split('"').nth(1).unwrap()), ..value };
+    members(&source(file), opening).into_iter().map(word).collect()
 }
 
-impl Tables {
-    /// Asks a parser, which returns the first mistake of a file, for all its tables.
-    fn of(parse: fn(Table) -> Option<String>) -> Self {
-        let (mut tables, mut open) = (Self::default(), VecDeque::from([(String::new(), Path::new())]));
-        while let Some((name, path)) = open.pop_front() {
-            let Some(keys) = keys_at(&path, parse) else { continue };
-            let set = BTreeSet::from_iter(keys.clone());
-            let twin = tables.keys.iter().find(|(_, known)| **known == set).map(|(twin, _)| twin.clone());
-            let home = match (&path[..], twin) {
-                ([(top, _), _], _) if top == "faults" => "faults.KIND".to_owned(),
-                (_, Some(twin)) => {
-                    // Programs contain programs, so the search ends at a known table.
-                    tables.same_as.insert(name, twin);
-                    continue;
-                }
-                _ => name.clone(),
+/// Returns the variants of an enum whose comments begin with their form in a file, such as "`term of S1`: ".
+fn forms(file: &str, opening: &str) -> Vec<Member> {
+    let form = |variant: Member| {
+        let (name, doc) = variant.doc.strip_prefix('`')?.split_once("`: ")?;
+        Some(Member { name: name.into(), doc: doc.into(), ..Member::default() })
+    };
+    members(&source(file), opening).into_iter().filter_map(form).collect()
+}
+
+/// Returns the fields of a kind of fault, by the name of its type.
+fn fault_fields(name: &str) -> Vec<Member> {
+    let source = source("faults");
+    match members(&source, "kinds! {").iter().find(|kind| kind.name == name) {
+        Some(kind) => [fields(&source, "$name"), members(&kind.code, "{")].concat(),
+        None => fields(&source, name),
+    }
+}
+
+/// Returns the keys of a table.
+fn keys(table: &str) -> Vec<Member> {
+    let of = |file, name| fields(&source(file), name);
+    let kinds = || members(&source("faults"), "faults! {").into_iter();
+    let log_rules = |file, list| entries(&read(&format!("host/observe/src/{file}.rs")), list);
+    match table {
+        "scenario" => of("scenario", "Scenario"),
+        "known" => of("judgement/known", "Known"),
+        "expect" => of("expectation", "Expect"),
+        "version" => of("version", "Version"),
+        "network" => of("network", "Network"),
+        "network.link" => of("network", "LinkLatency"),
+        "disk" => of("disk", "Disk"),
+        "disk.node" => of("disk", "NodeDisk"),
+        "clock" => of("clocks", "Clocks"),
+        "clients" => of("clients", "Clients"),
+        "program" => of("program", "Program"),
+        "admin" => of("program/client", "Admin"),
+        "operator" => of("program/operator", "Operator"),
+        "lesson" => of("teaching/file", "File"),
+        "beat" => of("teaching/file", "BeatInFile"),
+        "goal" => of("teaching/file", "Goal"),
+        "rule" => of("teaching", "Rule"),
+        "node" => entries(&source("node_settings"), "const SETTINGS"),
+        "verbs" => entries(&source("step/verbs"), "const VERBS"),
+        "workloads" => words("program/client", "Workload, "),
+        "replacements" => words("program/operator", "Replacement, "),
+        "times" => forms("step", "enum When {"),
+        "quantities" => [forms("fact/quantity", "enum Quantity {"), forms("fact/quantity", "enum OfNode {")].concat(),
+        "relations" => forms("fact", "enum Relation {"),
+        "faults" => {
+            let with_group = |kind: Member| match kind.doc.starts_with("For ") {
+                true => kind,
+                false => Member { doc: format!("For all nodes: {}", kind.doc), ..kind },
             };
-            for (key, is_list) in keys.iter().flat_map(|key| [(key, false), (key, true)]) {
-                open.push_back((joined(&home, key), [&path[..], &[(key.clone(), is_list)]].concat()));
-            }
-            tables.keys.entry(home).or_default().extend(set);
+            of("faults", "Faults").into_iter().chain(kinds().map(with_group)).collect()
         }
-        tables
-    }
-
-    /// Returns the name under which a table is known.
-    fn resolve(&self, name: &str) -> String {
-        name.split('.').fold(String::new(), |table, key| {
-            let name = joined(&table, key);
-            self.same_as.get(&name).cloned().unwrap_or(name)
-        })
-    }
-
-    /// Returns all differences between these tables and the rows of some pages.
-    fn differences(&self, pages: &[(&str, String)]) -> Vec<String> {
-        let (mut wrong, mut headings) = (Vec::new(), BTreeSet::new());
-        let mut rows = BTreeMap::<(String, String), Vec<&str>>::new();
-        for (page, text) in pages {
-            for section in sections(text) {
-                let Some(name) = table_of(&section) else {
-                    if !section.rows(&["key"]).is_empty() {
-                        wrong.push(format!("{page}: \"{}\" has keys, but names no table", section.heading));
-                    }
-                    continue;
-                };
-                let table = self.resolve(name);
-                for key in section.rows(&["key", "field"]) {
-                    if !self.keys.get(&table).is_some_and(|keys| keys.contains(&key)) {
-                        wrong.push(format!("{page}: the code has no key {}", joined(name, &key)));
-                    }
-                    rows.entry((table.clone(), key)).or_default().push(page);
-                }
-                headings.insert(name);
-            }
+        "faults.KIND" => {
+            let mut seen = BTreeSet::new();
+            let all = kinds().flat_map(|kind| fault_fields(kind.type_name()));
+            all.filter(|field| seen.insert(field.name.clone())).collect()
         }
-        let guide = read("host/scenarios/README.md");
-        for (table, key) in self.keys.iter().flat_map(|(table, keys)| keys.iter().map(move |key| (table, key))) {
-            let name = joined(table, key);
-            if STEPS.contains(&table.as_str()) {
-                if ![format!("\n{key} = "), format!("`{key}`")].iter().any(|form| guide.contains(form)) {
-                    wrong.push(format!("host/scenarios/README.md lacks {name}"));
-                }
-                continue;
-            }
-            match rows.get(&(table.clone(), key.clone())).map_or(&[][..], Vec::as_slice) {
-                // A table needs no row if it has a heading.
-                [] if headings.iter().any(|heading| self.is_heading_of(heading, table, key)) => {}
-                [] => wrong.push(format!("{name} has no row")),
-                [_] => {}
-                pages => wrong.push(format!("{name} has several rows, in {pages:?}")),
-            }
+        "log" => {
+            let lists = [("logs", "const KEYS"), ("logs/progress", "const KEYS"), ("logs/progress", "const STANDINGS")];
+            let all = lists.into_iter().flat_map(|(file, list)| log_rules(file, list));
+            all.map(|rule| Member { name: rule.name.to_lowercase(), ..rule }).collect()
         }
-        wrong
-    }
-
-    fn is_heading_of(&self, heading: &str, table: &str, key: &str) -> bool {
-        let (outer, last) = heading.rsplit_once('.').unwrap_or(("", heading));
-        last == key && self.resolve(outer) == table
+        _ => panic!("there is no table \"{table}\""),
     }
 }
 
-/// Returns the name of the table that a section describes.
-fn table_of<'a>(section: &Section<'a>) -> Option<&'a str> {
-    let named = section.heading.split('`').skip(1).step_by(2).find(|code| code.starts_with('['));
-    let top = || section.heading.to_lowercase().contains("top level").then_some("");
-    named.map(|code| code.trim_matches(['[', ']'])).or_else(top)
+/// Returns the name of the table of a part, and the keys of that part.
+fn select(part: &str) -> (&str, Vec<Member>) {
+    let (table, wanted) = part.split_once(" for ").unwrap_or((part, ""));
+    let in_group = |key: Member| {
+        let (group, doc) = key.doc.strip_prefix("For ").and_then(|doc| doc.split_once(": ")).unwrap_or(("", &key.doc));
+        (group == wanted).then(|| Member { doc: doc.into(), ..key.clone() })
+    };
+    (table, keys(table).into_iter().filter_map(in_group).collect())
 }
 
-fn scenario_tables() -> Tables {
-    let mut tables = Tables::of(|mut file| {
+fn quoted<'a>(names: impl Iterator<Item = &'a str>) -> String {
+    Vec::from_iter(names.map(|name| format!("`{name}`"))).join(", ")
+}
+
+/// Returns the default of a key as a file would write it, or "" if it has none.
+fn default_of(table: &str, key: &Member) -> String {
+    let scenario = Value::try_from(Scenario::default()).unwrap();
+    let table = if table == "scenario" { Some(&scenario) } else { scenario.get(table) };
+    match table.and_then(|table| table.get(&key.name)) {
+        Some(Value::Table(_)) => String::new(),
+        Some(value) if !["[]", "\"\""].contains(&value.to_string().as_str()) => format!("`{value}`"),
+        _ if key.type_name() == "bool" => "`false`".into(),
+        _ => String::new(),
+    }
+}
+
+/// Returns the part `keys TABLE`, or `keys TABLE for GROUP`.
+pub(crate) fn reference(part: &str) -> String {
+    let (name, keys) = select(part);
+    match name {
+        "verbs" => table(["do", "needs", "can have", "meaning"], keys.iter().map(verb_row)),
+        "faults" if name != part => table(["kind", "fields", "meaning"], keys.iter().map(fault_row)),
+        _ => {
+            let is_value = ["workloads", "replacements", "quantities", "relations"].contains(&name);
+            table([if is_value { "form" } else { "key" }, "default", "meaning"], keys.iter().map(|key| row(name, key)))
+        }
+    }
+}
+
+fn row(table: &str, key: &Member) -> [String; 3] {
+    let name = format!("`{}`", key.name);
+    match key.doc.split_once(" Default: ") {
+        Some((meaning, default)) => [name, default.trim_end_matches('.').into(), meaning.into()],
+        None => [name, default_of(table, key), key.doc.clone()],
+    }
+}
+
+fn fault_row(kind: &Member) -> [String; 3] {
+    let fields = fault_fields(kind.type_name());
+    [format!("`{}`", kind.name), quoted(fields.iter().map(|field| field.name.as_str())), kind.doc.clone()]
+}
+
+fn verb_row(verb: &Member) -> [String; 4] {
+    let lists = Vec::from_iter(verb.code.split(['[', ']']).map(|list| quoted(list.split('"').skip(1).step_by(2))));
+    [lists[0].clone(), lists[1].clone(), lists[3].clone(), verb.doc.clone()]
+}
+
+/// Returns the part `profiles`, from the comments at the start of their files.
+pub(crate) fn profiles() -> String {
+    let about = |text: &str| Vec::from_iter(text.lines().map_while(|line| line.strip_prefix("# "))).join(" ");
+    table(["profile", "meaning"], PROFILES.iter().map(|(name, text)| [format!("`{name}`"), about(text)]))
+}
+
+/// Returns the part `scenarios`: the names of the built-in ones. A comment in their list is a heading.
+pub(crate) fn scenarios() -> String {
+    let mut part = String::new();
+    for ((name, text), entry) in LIBRARY.iter().zip(entries(&source("library"), "const LIBRARY")) {
+        part +=
+            &if entry.doc.is_empty() { format!(", `{name}`") } else { format!("\n\n### {}\n\n`{name}`", entry.doc) };
+        let variants = variants(name, text);
+        if !variants.is_empty() {
+            part += &format!(" ({})", quoted(variants.iter().map(|variant| variant.name.as_str())));
+        }
+    }
+    part.trim_start().into()
+}
+
+/// Returns the sorted keys of each table that a parser knows. A table answers an unknown key with the list of its keys.
+fn parsed_tables(first_mistake: fn(Table) -> Option<String>) -> BTreeSet<Vec<String>> {
+    const UNKNOWN: &str = "zzzzzzzz";
+    // A path has the keys that lead to a table, each with whether it holds a list of tables.
+    let (mut tables, mut paths) = (BTreeSet::new(), vec![Vec::<(String, bool)>::new()]);
+    let mut of_faults = BTreeSet::new();
+    while let Some(path) = paths.pop() {
+        let file = path.iter().rev().fold(Table::from_iter([(UNKNOWN.into(), "a".into())]), |table, (key, is_list)| {
+            Table::from_iter([(key.clone(), if *is_list { Value::Array(vec![table.into()]) } else { table.into() })])
+        });
+        let mistake = first_mistake(file).unwrap_or_default();
+        let answer = mistake.lines().next().and_then(|line| line.split_once("; available: "));
+        let Some((_, keys)) = answer.filter(|(what, _)| what.contains(UNKNOWN)) else { continue };
+        let keys = BTreeSet::from_iter(keys.split(", ").map(str::to_owned));
+        match &path[..] {
+            // The keys of steps are in the rows of their verbs.
+            [.., (list, _)] if list == "step" || list == "by" => {}
+            [(top, _), _] if top == "faults" => of_faults.extend(keys),
+            // Programs contain programs, so the search ends at a known table.
+            _ if !tables.insert(Vec::from_iter(keys.clone())) => {}
+            _ => {
+                let inner = keys.iter().flat_map(|key| [(key.clone(), false), (key.clone(), true)]);
+                paths.extend(inner.map(|key| [path.clone(), vec![key]].concat()));
+            }
+        }
+    }
+    if !of_faults.is_empty() {
+        tables.insert(Vec::from_iter(of_faults));
+    }
+    tables
+}
+
+/// Asserts that some pages together have each of these tables, with one row for each key.
+fn assert_documented(parsed: &BTreeSet<Vec<String>>, count: usize, pages: &str) {
+    assert!(parsed.len() >= count, "the search found only {parsed:?}");
+    let mut rows = BTreeMap::<&str, Vec<String>>::new();
+    for rest in pages.split(&format!("{BEGIN}keys ")).skip(1) {
+        let (table, keys) = select(rest.split_once(" -->").unwrap().0);
+        rows.entry(table).or_default().extend(keys.into_iter().map(|key| key.name));
+    }
+    rows.values_mut().for_each(|keys| keys.sort());
+    for keys in parsed {
+        assert!(
+            rows.values().any(|rows| rows == keys),
+            "the generated parts need exactly one row for each of {keys:?}"
+        );
+    }
+}
+
+#[test]
+fn every_key_of_a_scenario_or_a_cluster_has_one_row() {
+    let parsed = parsed_tables(|mut file| {
         // The parser looks at the log rules only if there is a program to run.
         if let Some(Value::Table(program)) = file.get_mut("program") {
             program.entry("go").or_insert(".".into());
         }
         Scenario::read("file", &file.to_string(), None).err().map(|mistake| mistake.to_string())
     });
-    // The parser handles these two before it looks for unknown keys, and does not list them.
-    for (table, key) in [("", "seed"), ("program.log", "built_in")] {
-        tables.keys.get_mut(table).unwrap().insert(key.into());
-    }
-    tables
+    assert_documented(&parsed, 15, &(read("docs/scenarios.md") + &read("docs/clusters.md")));
 }
 
-fn lesson_tables() -> Tables {
-    Tables::of(|mut file| {
+fn lesson_tables() -> BTreeSet<Vec<String>> {
+    parsed_tables(|mut file| {
         file.entry("title").or_insert("a".into());
         Lesson::read("file", &file.to_string(), None).err().map(|mistake| mistake.to_string())
     })
 }
 
-fn assert_documented(tables: &Tables, pages: &[&str]) {
-    let wrong = tables.differences(&Vec::from_iter(pages.iter().map(|page| (*page, read(page)))));
-    assert!(wrong.is_empty(), "{pages:?} differ from the code:\n{}", wrong.join("\n"));
-}
-
-#[test]
-fn every_key_of_a_scenario_or_a_cluster_has_one_row() {
-    assert_documented(&scenario_tables(), &["docs/scenarios.md", "docs/clusters.md"]);
-}
-
 #[test]
 fn every_key_of_a_lesson_has_one_row() {
-    assert_documented(&lesson_tables(), &["docs/formats.md"]);
+    assert_documented(&lesson_tables(), 4, &read("docs/formats.md"));
 }
 
 #[test]
-fn missing_repeated_and_unknown_rows_are_reported() {
-    let page = "### `[disk]`\n| key |\n|---|\n| `sync` |\n| `sync` |\n| `size` |\n| `colour` |\n";
-    let wrong = scenario_tables().differences(&[("a.md", page.into())]).join("\n") + "\n";
-    for line in [
-        "disk.sync has several rows",
-        "the code has no key disk.colour",
-        "\ndisk.survive has no row",
-        "\nnetwork has no row",
-        "\nnetwork.link.from has no row",
-        "\nfaults.KIND.every has no row",
-        "\nprogram.log.leader has no row",
-    ] {
-        assert!(wrong.contains(line), "{line:?} is not in {wrong}");
-    }
-    assert!(!wrong.contains("\ndisk has") && !wrong.contains("disk.size"), "{wrong}");
+#[should_panic(expected = r#"for each of ["name", "off", "on", "variant"]"#)]
+fn a_forgotten_table_is_reported() {
+    assert_documented(&lesson_tables(), 4, &read("docs/formats.md").replace("generated: keys rule", ""));
 }

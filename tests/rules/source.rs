@@ -44,7 +44,7 @@ pub(crate) fn members(source: &str, opening: &str) -> Vec<Member> {
             next.doc += if doc.is_empty() { "\n" } else { doc };
         } else if text.starts_with("#[") {
             next.attributes += text;
-        } else if !text.starts_with("//") {
+        } else if !text.starts_with("//") && !text.starts_with("$(") {
             next.doc = next.doc.lines().next().unwrap_or_default().trim().into();
             next.code = format!("{line}\n");
             found.push(std::mem::take(&mut next));

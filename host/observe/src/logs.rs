@@ -33,10 +33,15 @@ const CANDIDATE: Meaning = Meaning::Role(Role::Candidate);
 
 /// The keys of rules in a cluster file.
 pub const KEYS: [(&str, Meaning); 5] = [
+    // The server becomes the leader. Election Safety needs its `{term}`.
     ("leader", LEADER),
+    // The server becomes a follower of `{node}`. This needs the rule `leader`.
     ("follower", FOLLOWER),
+    // The server starts an election. This needs the rule `leader`.
     ("candidate", CANDIDATE),
+    // The server votes for `{node}`.
     ("vote", Meaning::Vote),
+    // The server has committed the entries up to `{index}`.
     ("commit", Meaning::Commit),
 ];
 

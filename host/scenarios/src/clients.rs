@@ -8,26 +8,26 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Clients {
-    /// The number of clients, from C1 on. One more client, the auditor, reads all keys at the end.
+    /// The number of clients, 1 to 64. One more client, the auditor, reads all keys at the end.
     pub count: u32,
     /// The time between an answer and the client's next operation.
     pub think: Spans,
     /// How long a client waits for an answer before it tries another node.
     pub timeout: Span,
-    /// The number of attempts before a client gives up with an unknown outcome.
+    /// The tries for one operation, 1 to 1000. After the last one, its outcome is unknown.
     pub attempts: u32,
     /// The most operations of each client; 0 for no limit.
     pub operations: u64,
-    /// The number of keys in each family: `a` (appends), `c` (counters), `r` (registers).
+    /// The number of keys of each kind, 1 to 1000: `a0`… for appends, `c0`… for counters, and `r0`… for the rest.
     pub keys: u32,
-    /// The length of the values that clients put.
+    /// The size of values in put and compare-and-set, at most 64 KiB. The built-in node needs an `arena` of 64 times this, plus 4 KiB.
     pub value: Size,
-    /// The weight of each kind of operation: append, increment, get, put, delete, compare-and-set.
+    /// The weights of append, increment, get, put, delete and compare-and-set.
     pub mix: [u32; 6],
-    /// The weight of each read mode: through the log, by read index, by lease, local.
+    /// The weights of reads through the log, by read index, by lease, and from a node's own data. Default: `[1, 0, 0, 0]`.
     #[serde(skip_serializing_if = "is_through_the_log")]
     pub reads: [u32; 4],
-    /// Whether clients only read and write digits at the keys `x`, `y` and `z`, for people who watch them. They turn to the first voters.
+    /// Whether clients only read and write digits at `x`, `y` and `z`, and ask the first voters. That is easier to watch.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub simple: bool,
 }

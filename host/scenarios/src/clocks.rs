@@ -14,11 +14,11 @@ const FIRST_DAY: Date = date(2026, 1, 1);
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Clocks {
-    /// How far each clock is ahead of virtual time.
+    /// How far each clock is ahead at the start.
     pub ahead: Spans,
-    /// The largest drift of each clock in either direction, in parts per million.
+    /// The most that each clock runs fast or slow, in parts per million, up to 900000.
     pub drift: u32,
-    /// The day on which a run of programs starts, such as `2027-03-01`.
+    /// For programs: The day on which the run starts. Set it if your certificates need another one. Default: `"2026-01-01"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub date: Option<Spelled<Date>>,
 }

@@ -11,24 +11,27 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Disk {
-    /// The time of a sync.
+    /// How long a sync takes.
     pub sync: Spans,
-    /// The share of sectors of unsynced writes that survive a crash, drawn for each sector. In half of the crashes with
-    /// a share above 0, the first part of the writes survives instead, as on a disk that writes in order.
+    /// The chance that an unsynced sector survives a crash. With `"0"`, a crash loses all unsynced data. With any other value, every second
+    /// crash on average imitates a disk that writes in order: it keeps the writes up to a random point, and loses the rest. Default: `"0"`;
+    /// for programs `"1/2"`.
     pub survive: Ratio,
-    /// Nodes with a different disk.
+    /// Each `[[disk.node]]` gives one node another disk.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub node: Vec<NodeDisk>,
-    /// When the name of a program's file is durable. By default, even seeds follow ext4 and odd seeds POSIX.
+    /// For programs: When a new, renamed or removed file is durable. With `"posix"`, that needs a sync of its folder. With `"ext4"`, a sync
+    /// of any folder or changed file is enough. Default: `"ext4"` in even seeds, `"posix"` in odd seeds.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub names: Option<NameRule>,
-    /// The most bytes of the files that a program's machine writes to.
+    /// For programs: The room for the files that a machine writes to, from 1 MiB to 16 GiB. Default: `"4GiB"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub size: Option<Size>,
-    /// Whether the data of a failed sync stays unsaved after a restart of the program, as on ext4.
+    /// For programs: Whether the data of a failed sync stays unsaved after a restart of the program, as on ext4. Few programs survive that.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_cache: bool,
-    /// The files of programs in which `rot` changes a byte, such as `*.blk`.
+    /// For programs: Files in which the fault `rot` may change any durable byte, by the end of their path: `["*.blk"]`. Without this key,
+    /// it changes only bytes that a later write proves to have been durable.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rot: Vec<String>,
 }
@@ -47,12 +50,12 @@ keywords! {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct NodeDisk {
-    /// The node.
+    /// The node, such as `"S1"`.
     pub node: step::Name,
-    /// The time of a sync.
+    /// Replaces `sync` of `[disk]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub sync: Option<Spans>,
-    /// The share of sectors of unsynced writes that survive a crash.
+    /// Replaces `survive` of `[disk]`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub survive: Option<Ratio>,
 }

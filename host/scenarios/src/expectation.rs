@@ -24,12 +24,11 @@ use std::fmt;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Expect {
-    /// The violated properties, in any order. All others must hold.
+    /// The properties that the run must violate, except `own-properties` and those of programs. All others must hold.
     pub violates: Vec<String>,
-    /// Facts at the end of the fault window, before the healing.
+    /// Facts that must be true at the end of `for`, before the faults are healed: `["commit of S1 = 4"]`.
     pub facts: Vec<Fact>,
-    /// Whether these facts need leaders that append an empty entry after their election, or leaders that do not. They do not apply
-    /// to other nodes.
+    /// Whether the facts need guests whose new leaders append an empty entry. For other guests, they are not applicable.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub no_op: Option<bool>,
 }

@@ -30,19 +30,19 @@ enum Relation {
     AtLeast,
     Less,
     More,
-    /// The first node has all entries of the second one's log.
+    /// `S3 has the log of S1`: S3 has the last entry of S1's log, and so all entries before it.
     Has,
-    /// The link from the first node to the second one works.
+    /// `S1 reaches S2`: The link in this direction works.
     Reaches,
-    /// It is cut.
+    /// `S1 does not reach S2`: The link in this direction is cut.
     Misses,
-    /// The disk of the first node has a vote for the second one, in the node's current term.
+    /// `S2 has voted for S1`: The disk of S2 has this vote for its current term.
     VotedFor,
-    /// The program has printed a line with this text.
+    /// `S1 has printed ready`: The program has printed a line with this text.
     HasPrinted,
-    /// It has done so in the last turn of the run.
+    /// `S1 prints ready`: The program has printed such a line just now, in the last turn.
     Prints,
-    /// The program has had a [rare](raftbox_observe::rarity) moment in the last turn of the run.
+    /// `S1 does something rare`: The program has just done something at which the fault `rare` aims.
     DoesRare,
 }
 

@@ -1,37 +1,5 @@
 //! Random faults: their kinds, how often they happen, and how long they last.
 //!
-//! | key | fault |
-//! |---|---|
-//! | `crash` | a node crashes, perhaps within a turn, and restarts, perhaps to crash again soon |
-//! | `kill`, `terminate` | a program gets SIGKILL or SIGTERM, and restarts |
-//! | `blackout` | most or all machines of programs crash at once |
-//! | `leader`, `after` | the leader, or a program that has just printed a line, crashes, pauses or is cut off |
-//! | `rare` | a program crashes right after a kind of action that is rare in its run |
-//! | `upgrade` | one more program is replaced by its next version |
-//! | `bridge` | two groups of programs are connected only through one server |
-//! | `pause` | a node takes no turns for a while |
-//! | `slow` | all messages from and to a node take longer |
-//! | `partition` | nodes are split into groups |
-//! | `one_way` | one direction between two nodes is cut |
-//! | `deaf`, `mute` | a node receives no messages, or no messages from it arrive |
-//! | `flap` | a link is cut and heals again and again |
-//! | `jam` | messages between two groups wait, and then arrive all at once |
-//! | `clog` | messages between two nodes take longer |
-//! | `swizzle` | nodes are clogged one after the other, and freed in another order |
-//! | `clock` | a clock jumps, and drifts |
-//! | `stall` | a disk does not answer |
-//! | `sync_fails`, `write_fails` | a sync or a write fails; the node restarts after the given time |
-//! | `full` | a disk is full; the node restarts when there is space again |
-//! | `rot` | a durable byte changes |
-//! | `sites` | fault points of the guest fire |
-//! | `transfer`, `members` | a client requests another leader, or other voters and learners |
-//! | `replace` | a member is removed, and comes back with a new disk; in runs without `members`, or with `unsafe_replace` |
-//! | `compact` | a client requests a snapshot; each seed also draws the log size at which nodes take snapshots |
-//! | `burst` | two or three faults of other kinds happen within a short time |
-//! | `misdirect` | a write goes to a wrong place |
-//! | `lie` | a disk reports successful syncs, but keeps nothing |
-//! | `wipe`, `swap` | a disk is wiped, or exchanged with another node's |
-//!
 //! Raft does not promise to survive `misdirect`, `lie`, `wipe` and `swap`, so `chaos` has none of them. `rot` damages a
 //! node permanently, since the node stops itself. So `rot` and these four hit at most `budget` nodes, always the same
 //! ones. If the members may change, they hit no node, since the majority is not known in advance.
@@ -60,29 +28,31 @@ macro_rules! faults {
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
         pub struct Faults {
-            /// The start of the fault window.
+            /// The time at which random faults begin. `[network]` and a guest's `sites` apply in the whole fault window.
             pub from: Span,
-            /// The end of the fault window; 0 for the whole of `for`.
+            /// The time at which they end. Default: the end of `for`.
             pub until: Span,
-            /// The fact for which the faults wait. `from` and `until` count from the time at which it is first true.
+            /// A fact to wait for, such as `"a leader is known"`. `from` and `until` count from then. The run fails if it is never true.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub once: Option<Fact>,
-            /// Whether each seed has its own mix: it leaves out some kinds, and changes the frequency of the others.
+            /// Whether each seed has its own mix, because some bugs never show if every fault happens all the time. A seed leaves out some
+            /// kinds, and varies the rates of the others and of `[network]`. Half of the seeds set `disk.survive` to 0 or 1.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
-            /// Whether random large steps follow the steps of the scenario, until the fault window ends.
+            /// Whether random large steps follow those of the file. Only guests can *walk*, and they then have no kind but `sites`.
             #[serde(skip_serializing_if = "Not::not")]
             pub walk: bool,
-            /// Whether `replace` wipes a disk as soon as the removal is committed, even if an outdated configuration can then get a quorum.
+            /// Whether `replace` wipes a guest's disk as soon as its removal is committed, also beside `members`. Correct nodes can fail
+            /// then.
             #[serde(skip_serializing_if = "Not::not")]
             pub unsafe_replace: bool,
-            /// Whether only a majority is healed after the fault window, and the other nodes keep their faults.
+            /// Whether raftbox may heal only a majority after the fault window, which must then serve clients alone. Programs ignore it.
             #[serde(skip_serializing_if = "Not::not")]
             pub core: bool,
-            /// The most nodes with permanent damage. By default, a majority stays undamaged.
+            /// The number of voters that `rot`, `misdirect`, `lie`, `wipe` and `swap` may damage. Default: the largest minority.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub budget: Option<u32>,
-            /// The kinds that are switched off. They stay in the scenario, so that a seed mixes the other kinds as before.
+            /// The kinds that are switched off. A seed mixes the other kinds as before.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub without: Vec<String>,
             $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $kind: Option<$type>,)*
@@ -114,75 +84,75 @@ macro_rules! faults {
 }
 
 faults! {
-    /// A node crashes, and restarts.
+    /// A node crashes and restarts. It can lose unsynced writes.
     crash: Crashes,
-    /// A node pauses, and resumes.
+    /// A node stops running, and loses nothing.
     pause: Recurring,
-    /// The network is split, and heals.
+    /// The nodes are split into groups.
     partition: Partitions,
-    /// One direction between two nodes is cut, and heals.
+    /// One direction of one link is cut.
     one_way: Recurring,
-    /// A clock jumps, and drifts.
+    /// A clock jumps, and then runs fast or slow. raftbox cannot judge leases across a jump, or beyond `lease_drift`.
     clock: ClockFaults,
-    /// A node receives no messages.
+    /// A node receives nothing from other nodes.
     deaf: Recurring,
-    /// No messages from a node arrive.
+    /// No other node receives anything from a node.
     mute: Recurring,
-    /// A link is cut and heals again and again.
+    /// A link is cut and heals, again and again.
     flap: Flaps,
-    /// Messages between two groups wait.
+    /// Messages between two groups wait, and then arrive all at once.
     jam: Recurring,
-    /// Messages between two nodes take longer.
+    /// Messages in one direction of one link take longer.
     clog: Slows,
-    /// Nodes are clogged one after the other, and freed in another order.
+    /// Messages to several nodes take longer, with staggered starts and ends.
     swizzle: Slows,
-    /// All messages from and to a node take longer.
+    /// Messages to and from one node take longer.
     slow: Slows,
-    /// A disk does not answer.
+    /// A disk does not answer syncs.
     stall: Recurring,
-    /// A disk fails a sync.
+    /// The next sync fails. After `lasts`, a stopped node restarts. One that stops later can stay down until the fault window ends.
     sync_fails: Recurring,
-    /// A disk fails a write.
+    /// The next write fails, and a stopped node restarts in the same way.
     write_fails: Recurring,
-    /// A disk is full.
+    /// A disk is full. After `lasts` it has room again, and a stopped node restarts.
     full: Recurring,
-    /// A durable byte changes.
+    /// A durable byte changes. A node with checksums can detect the damage, and may halt permanently.
     rot: Rare,
-    /// A write goes to a wrong place.
+    /// A write goes to another place in its file, and the disk reports success.
     misdirect: Rare,
-    /// A disk reports successful syncs, but keeps nothing.
+    /// A disk confirms syncs, but saves nothing. The node crashes at the end.
     lie: Recurring,
-    /// A node crashes, and its disk is wiped.
+    /// A node crashes, and restarts with an empty disk.
     wipe: Recurring,
-    /// Two nodes crash, and get each other's disks.
+    /// Two nodes crash, and restart with each other's disks. It needs a `budget` of at least 2. With 2, half of the swaps are skipped.
     swap: Recurring,
-    /// Fault points of the guest fire.
+    /// The fault points of a guest fire, or the failpoints of a Go server.
     sites: Sites,
-    /// A client requests another leader.
+    /// A client of guests asks the leader to hand over to another node.
     transfer: Rare,
-    /// A client requests other members.
+    /// A client, or the operator of programs, asks to make nodes voters or learners, or to remove them.
     members: Rare,
-    /// A member is removed, and comes back with a new disk.
+    /// A member is removed, and joins again with an empty disk. Guests need three voters, and omit it in runs with `members`.
     replace: Recurring,
-    /// A client requests a snapshot.
+    /// A client of guests asks a node to take a snapshot.
     compact: Compactions,
-    /// Faults of other kinds happen within a short time.
+    /// Two or three other kinds of the run happen at nearly the same time: any but `sites`, `replace` and those of programs.
     burst: Bursts,
-    /// A program gets SIGKILL, and restarts.
+    /// For programs: A program gets SIGKILL, and restarts. Its machine stays on, so its writes stay and its connections close.
     kill: Recurring,
-    /// A program gets SIGTERM, and restarts. If it still runs then, it gets SIGKILL first.
+    /// For programs: The same with SIGTERM. A program that still runs after `lasts` gets SIGKILL.
     terminate: Recurring,
-    /// A majority of the machines, or more, crash at once.
+    /// For programs: A majority of the machines, or more, crash at once.
     blackout: Recurring,
-    /// Two groups are connected only through one server.
+    /// For programs: Two groups are connected only through one server.
     bridge: Recurring,
-    /// The leader crashes, pauses or is cut off.
+    /// For programs: The leader crashes, pauses or is cut off. When it recovers, so do all servers with the same fault.
     leader: Recurring,
-    /// A server crashes, pauses or is cut off right after it has printed a line.
+    /// For programs: A server crashes, pauses or is cut off right after it prints one of `lines`.
     after: AfterLines,
-    /// One more server gets SIGTERM, and starts with the new program.
+    /// For programs: One more server gets SIGTERM, and restarts as its next version, with its old files.
     upgrade: Recurring,
-    /// A server crashes right after it has done something rare.
+    /// For programs: A random server crashes at its next rare moment. `crash = false` switches this off too.
     rare: Recurring,
 }
 
@@ -195,7 +165,7 @@ pub struct AfterLines {
     pub every: Span,
     /// The duration.
     pub lasts: Spans,
-    /// The texts of the lines.
+    /// The texts that `after` waits for. Each fault picks one.
     pub lines: Vec<String>,
 }
 
@@ -218,7 +188,7 @@ macro_rules! kinds {
         #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(deny_unknown_fields)]
         pub struct $name {
-            /// The mean time between two faults of the kind.
+            /// The mean time between two faults of the kind, at least 1 ms.
             pub every: Span,
             $($(#[$key_about])* pub $key: $type,)*
         }
@@ -241,12 +211,12 @@ kinds! {
     }
     /// Crashes.
     Crashes {
-        /// How long a node is down.
+        /// The range of their durations. `until` cuts them short, except for `replace`, `upgrade`, `after` and `rare`.
         lasts: Spans,
-        /// The share of crashes within a turn, after one of its effects.
+        /// The share of crashes in the middle of a node's work. Default: `"0"`.
         #[serde(default = "never")]
         within_turn: Ratio,
-        /// The share of crashes with another one soon after the restart.
+        /// The share of crashes that recur within 0.3 s of the restart. Default: `"0"`.
         #[serde(default = "never", skip_serializing_if = "Ratio::is_never")]
         again: Ratio,
     }
@@ -254,7 +224,7 @@ kinds! {
     Partitions {
         /// The duration.
         lasts: Spans,
-        /// The most groups.
+        /// The most groups of a partition. Default: `2`.
         #[serde(default = "two", skip_serializing_if = "is_two")]
         groups: u32,
     }
@@ -262,25 +232,25 @@ kinds! {
     Flaps {
         /// The duration.
         lasts: Spans,
-        /// How long the link stays cut or healed each time.
+        /// How long the link stays cut or healed each time, at least 1 ms.
         period: Spans,
     }
     /// Slow links and nodes.
     Slows {
         /// The duration.
         lasts: Spans,
-        /// The additional latency.
+        /// How much longer the messages of `slow`, `clog` and `swizzle` take.
         by: Spans,
     }
     /// Requests for snapshots.
     Compactions {
-        /// Log sizes at which nodes take a snapshot automatically. Each seed draws one as the setting `snapshot_bytes`.
+        /// Log sizes. Each seed draws one as `snapshot_bytes`, which overrides `[draw]` and `[node]`. Default: none.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         at: Vec<Size>,
     }
     /// Faults that happen close together.
     Bursts {
-        /// The longest time between the first and the last of them. Most bursts are shorter.
+        /// The longest time in which the faults of a burst begin.
         within: Span,
     }
     /// Wrong clocks.

@@ -1,6 +1,6 @@
 //! The guide to the scenario format.
 
-/// The guide in Markdown: every key, step and fact, each with an example.
+/// The guide in Markdown: every key, step and fact. Its tables are generated, and stand between HTML comments.
 pub const GUIDE: &str = include_str!("../README.md");
 
 #[cfg(test)]
@@ -30,11 +30,11 @@ mod tests {
 
     #[test]
     fn every_row_of_facts_is_read() {
-        let rows = GUIDE.lines().filter_map(|line| line.strip_prefix("| `"));
-        for quantity in rows.flat_map(|row| row.split(" | ").next().unwrap().split("`, `")) {
-            let quantity = quantity.trim_end_matches('`');
-            let read = |value: &str| format!("{quantity} = {value}").parse::<Fact>().is_ok();
-            assert!(["3", "S1", "leader", "voter", "1s"].into_iter().any(read), "{quantity}");
+        let section = GUIDE.split("\n## ").find(|section| section.starts_with("Facts")).unwrap();
+        for row in section.split("\n| `").skip(1) {
+            let (start, _) = row.split_once('`').unwrap();
+            let read = |rest: &str| format!("{start}{rest}").parse::<Fact>().is_ok();
+            assert!(["", " = 3", " = S1", " = leader", " = voter", " = 1s"].into_iter().any(read), "{start}");
         }
     }
 }

@@ -15,6 +15,7 @@ pub const PROFILES: &[(&str, &str)] = &[
 
 /// The built-in scenarios: a name, and the text.
 pub const LIBRARY: &[(&str, &str)] = &[
+    // Workloads
     ("first-sight", include_str!("../library/first-sight.toml")),
     ("tour", include_str!("../library/tour.toml")),
     ("calm", include_str!("../library/calm.toml")),
@@ -26,9 +27,9 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("slow-links", include_str!("../library/slow-links.toml")),
     ("endurance", include_str!("../library/endurance.toml")),
     ("rolling-upgrade", include_str!("../library/rolling-upgrade.toml")),
-    // The scenario of the challenges.
+    // Challenges
     ("practice", include_str!("../library/practice.toml")),
-    // The scenarios of the lecture. The nodes of the variant `off` lack one rule.
+    // The lecture
     ("lecture-election", include_str!("../library/lecture-election.toml")),
     ("lecture-timeouts", include_str!("../library/lecture-timeouts.toml")),
     ("lecture-votes", include_str!("../library/lecture-votes.toml")),
@@ -36,7 +37,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("lecture-restriction", include_str!("../library/lecture-restriction.toml")),
     ("lecture-commits", include_str!("../library/lecture-commits.toml")),
     ("lecture-reads", include_str!("../library/lecture-reads.toml")),
-    // Scenarios that teach, each with the expected result.
+    // Situations that teach Raft
     ("log-replication", include_str!("../library/log-replication.toml")),
     ("first-election", include_str!("../library/first-election.toml")),
     ("first-write", include_str!("../library/first-write.toml")),
@@ -77,7 +78,7 @@ pub const LIBRARY: &[(&str, &str)] = &[
     ("empty-voter", include_str!("../library/empty-voter.toml")),
     ("empty-voter-at-once", include_str!("../library/empty-voter-at-once.toml")),
     ("rolled-back", include_str!("../library/rolled-back.toml")),
-    // Scenarios named after the tests of well-known courses, to watch a failing test.
+    // Tests of Raft courses
     ("lab-initial-election", include_str!("../library/lab-initial-election.toml")),
     ("lab-re-election", include_str!("../library/lab-re-election.toml")),
     ("lab-many-elections", include_str!("../library/lab-many-elections.toml")),

@@ -8,35 +8,35 @@ use serde::{Deserialize, Serialize};
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Network {
-    /// The latency of a message.
+    /// How long a message takes.
     pub latency: Spans,
-    /// Links with a different latency, by direction.
+    /// Each `[[network.link]]` gives one direction of one link another latency.
     pub link: Vec<LinkLatency>,
     /// The share of messages that are lost.
     pub loss: Ratio,
-    /// The share that arrive twice.
+    /// The share of messages that arrive twice.
     pub duplicate: Ratio,
-    /// The share that later messages overtake; the others of a link arrive in order.
+    /// The share of messages that later ones can overtake. The others arrive in order.
     pub reorder: Ratio,
-    /// The additional latency of these.
+    /// How much longer these take.
     pub reorder_delay: Spans,
-    /// The share of lost messages that arrive late after all.
+    /// The share of lost messages that arrive after all.
     pub late: Ratio,
-    /// How late they arrive.
+    /// How much later these arrive.
     pub late_delay: Spans,
-    /// The share of messages between nodes that arrive with a changed byte. (The client protocol has no checksum.)
+    /// The share of messages between nodes that arrive with a changed byte.
     #[serde(skip_serializing_if = "Ratio::is_never")]
     pub corrupt: Ratio,
-    /// The share of messages with a latency spike; later messages on the link wait.
+    /// The share of messages that take much longer. Later messages on the link wait behind them.
     #[serde(skip_serializing_if = "Ratio::is_never")]
     pub spike: Ratio,
-    /// The additional latency of these.
+    /// How much longer these take.
     #[serde(skip_serializing_if = "Spans::is_zero")]
     pub spike_delay: Spans,
-    /// The bandwidth of each link and direction, in bytes per second; 0 for no limit.
+    /// The size that a link carries in a second, in each direction. Default: no limit.
     #[serde(skip_serializing_if = "Size::is_zero")]
     pub bandwidth: Size,
-    /// The queue of a link with limited bandwidth, in bytes. A link with a full queue drops messages; 0 for no limit.
+    /// The size that can wait for a link with a `bandwidth`. Further messages are lost. Default: no limit.
     #[serde(skip_serializing_if = "Size::is_zero")]
     pub queue: Size,
 }
@@ -45,11 +45,11 @@ pub struct Network {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct LinkLatency {
-    /// The sender.
+    /// The sender, such as `"S1"` or `"C1"`.
     pub from: step::Name,
     /// The receiver.
     pub to: step::Name,
-    /// The latency of a message.
+    /// How long a message takes in this direction.
     pub latency: Spans,
 }
 

@@ -18,31 +18,51 @@ use raftbox_event::units::{Size, Span};
 enum Kind {
     Time,
     Size,
-    /// A number, in the words of the manual.
-    Number(&'static str),
+    Number,
     Switch,
 }
 
 /// The settings of the built-in node. The node itself refuses unknown ones, so a setting that is missing here still works.
 const SETTINGS: &[(&str, Kind)] = &[
+    // The interval of the leader's heartbeats. Default: `"50ms"`.
     ("heartbeat", Kind::Time),
+    // The shortest election timeout. It must exceed `heartbeat`, and the time that the largest command takes to arrive. Default: `"150ms"`.
     ("election_min", Kind::Time),
+    // The upper limit of the random election timeouts. It must exceed `election_min`. Default: `"300ms"`.
     ("election_max", Kind::Time),
+    // A node asks whether it could win before it raises its term (thesis, 9.6). Default: `true`.
     ("pre_vote", Kind::Switch),
+    // A new leader appends an empty entry (paper, 8). Default: `true`.
     ("no_op", Kind::Switch),
+    // A leader steps down if it has not heard from a quorum for `election_min` (thesis, 6.2). Default: `true`.
     ("check_quorum", Kind::Switch),
+    // A node ignores vote requests while it hears from a leader (thesis, 4.2.3). Default: `true`.
     ("sticky_leader", Kind::Switch),
+    // A leader steps down if its disk has not answered for this time. 0: never. Default: `"2s"`.
     ("disk_stall", Kind::Time),
+    // A leader answers lease reads at once while no other node can be elected (thesis, 6.4.1). It needs `sticky_leader`. Default: `false`.
     ("lease", Kind::Switch),
-    ("lease_drift", Kind::Number("parts per million")),
-    ("inflight_max", Kind::Number("number")),
-    ("batch_entries", Kind::Number("number")),
+    // The clock drift that a lease allows for, in parts per million. Nodes cannot check it. Default: `10000`.
+    ("lease_drift", Kind::Number),
+    // The most unanswered appends with entries to one follower. Default: `16`.
+    ("inflight_max", Kind::Number),
+    // The most entries in one append. Default: `64`.
+    ("batch_entries", Kind::Number),
+    // The most bytes of entries or of a snapshot in one message, up to 1/16 of `arena` and 1 MiB. A larger entry is sent alone. Default:
+    // `"64KiB"`.
     ("batch_bytes", Kind::Size),
+    // A leader refuses commands while its log is larger. An entry counts as its bytes plus 64. Default: 1/4 of `arena`, the maximum.
     ("log_bytes", Kind::Size),
+    // A leader refuses commands while its uncommitted entries are larger. Default: 1/2 of `log_bytes`.
     ("uncommitted_bytes", Kind::Size),
+    // A node takes a snapshot after it has applied entries of this size, up to 1/2 of `log_bytes`. 0: on request. Default: 1/4 of
+    // `log_bytes`.
     ("snapshot_bytes", Kind::Size),
-    ("snapshot_keep", Kind::Number("number")),
-    ("sessions_max", Kind::Number("number")),
+    // The most entries that stay behind a snapshot, for slow followers. They fill at most 1/2 of `snapshot_bytes`. Default: `256`.
+    ("snapshot_keep", Kind::Number),
+    // The most open client sessions. A new one replaces the least recently used. Default: `1024`.
+    ("sessions_max", Kind::Number),
+    // A session expires if it is unused for this time, by the times in the log. 0: never. Default: `"1h"`.
     ("session_expiry", Kind::Time),
 ];
 
@@ -89,7 +109,7 @@ pub fn check(key: &str, setting: &Setting) -> Result<(), String> {
     let quantity = |text: &str| match kind {
         Kind::Time => text.parse::<Span>().map(drop),
         Kind::Size => text.parse::<Size>().map(drop),
-        Kind::Number(_) => Err(format!("is {text:?}; expected a whole number without a unit")),
+        Kind::Number => Err(format!("is {text:?}; expected a whole number without a unit")),
         Kind::Switch => Err(format!("is {text:?}; expected true or false")),
     };
     let wrong = match (kind, setting) {
@@ -200,25 +220,6 @@ impl Scenario {
 mod tests {
     use super::*;
     use crate::LIBRARY;
-
-    #[test]
-    fn the_manual_has_the_same_kinds() {
-        let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../docs/scenarios.md");
-        let page = std::fs::read_to_string(path).unwrap();
-        let manual = page.split("\n## ").find(|section| section.starts_with("Settings of the built-in node")).unwrap();
-        for (name, kind) in SETTINGS {
-            let word = match kind {
-                Kind::Time => "time",
-                Kind::Size => "size",
-                Kind::Number(words) => words,
-                Kind::Switch => "switch",
-            };
-            assert!(manual.contains(&format!("| `{name}` | {word} |")), "{name} is no {word} in docs/scenarios.md");
-        }
-        let rows = manual.lines().filter(|line| line.starts_with("| `")).count();
-        assert_eq!(rows, SETTINGS.len(), "docs/scenarios.md has other settings");
-        assert!(manual.contains("| `election_max` | time | 300 ms |"));
-    }
 
     #[test]
     fn a_value_without_its_unit_is_refused_with_the_fix() {

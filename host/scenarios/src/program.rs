@@ -43,126 +43,130 @@ pub struct Program {
     /// The folder of a Rust package with a program.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub rust: Option<PathBuf>,
-    /// Flags of `go build` or `cargo build`.
+    /// Flags of `go build` or `cargo build`, such as `["-tags=test"]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub flags: Vec<String>,
-    /// The arguments. `{node}` becomes the number of the node.
+    /// The arguments, with placeholders.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub args: Vec<String>,
-    /// Variables of the environment. `{node}` becomes the number of the node.
+    /// A table of environment variables, with placeholders.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
-    /// Files and folders that it finds, each with its source. `{node}` in a source becomes the number of the node.
+    /// More files and folders. Each absolute path in the program has its source: `{ "/etc/app.toml" = "conf/{node}.toml" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
-    /// [Rules](raftbox_observe::logs) for the lines in which a Raft server reports its state.
+    /// For servers: The log rules.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub log: BTreeMap<String, String>,
-    /// The kinds of random faults that its machines do not have.
+    /// For servers: Random faults that spare their machines, such as `["crash", "full"]`. Network faults hit all servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
-    /// The number of clients.
+    /// `[client]` only: the number of clients, at most 64. Default: `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// The protocol of the built-in client, if that is the program.
+    /// For the built-in client: `"http"`, `"redis"` or `"etcd"`. For etcd, omit the requests: the client uses the JSON form of the v3 API,
+    /// and also runs watches and transactions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
-    /// The port that the built-in client connects to.
+    /// For the built-in client: The port of the servers. Default: 80; 6379 for Redis; 2379 for etcd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub port: Option<u32>,
-    /// The servers that it uses.
+    /// For the built-in client: The servers that it uses, such as `["S1", "S2"]`. Default: all.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub servers: Vec<Name>,
-    /// Its request to read.
+    /// For the built-in client: The request to read. Default: `"GET /{key}"`; `"GET {key}"` for Redis.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub read: Option<String>,
-    /// Its request to write.
+    /// For the built-in client: The request to write. Default: `"PUT /{key} {value}"`; `"SET {key} {value}"` for Redis.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub write: Option<String>,
-    /// Its request to compare and set.
+    /// For the built-in client: The request that writes `{value}` if the key has the value `{old}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cas: Option<String>,
-    /// The number of its operations at a time.
+    /// For the built-in client: The number of operations at a time, at most 64. With 1, there are no readers. Default: `4`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workers: Option<u32>,
-    /// The number of its keys.
+    /// For the built-in client: The number of registers, at most 32. With 1, requests need no `{key}`. Default: `3`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keys: Option<u32>,
-    /// The time that it waits for a reply.
+    /// For the built-in client: How long it waits for a reply. Default: `"1500ms"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// Programs that some nodes run instead.
+    /// Each `[[program.other]]` or `[[client.other]]` gives some machines another program. It inherits no key.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other: Vec<Self>,
-    /// The nodes of such another program.
+    /// For other programs: The machines that run it, such as `["S3"]`. If several tables name one at the same `boot`, the last wins.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<Name>,
-    /// The boot from which they run it, from 1. So a node can be upgraded.
+    /// For other programs: The first start that uses it. With 2, a server changes its program at its first restart. Default: `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub boot: Option<u32>,
-    /// The time or the fact for which a machine waits before its first start.
+    /// A time or a fact for which the first start waits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<Spelled<When>>,
-    /// The pause after which a server starts again if it exits.
+    /// For servers: The pause before a server starts again after an exit, at least 1 ms. Without it, the server stays down.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restart: Option<Spelled<Restart>>,
-    /// The name of the Raft group of its servers, if they are no replicas of those of `[program]`.
+    /// For other programs: The name of a separate Raft group, such as `"proxy"`. Without it, all servers are one group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// The name of this version of the server.
+    /// For servers: The name of this version in the output. Default: that of the folder, or of the table if all folders have one name.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<Setting>,
-    /// Whether an upgrade gives a server this program.
+    /// For other programs: Whether the fault `upgrade` gives servers this program. Only one table can have it, and needs no `nodes`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub upgrade: bool,
-    /// With `false`, a Raft library in Go gets no tap, and raftbox reads no facts at all.
+    /// For servers: `false` removes the tap from its Raft library, and ignores printed facts. `true` warns if a Go program has no tap.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tap: Option<bool>,
-    /// Whether it syncs before it replies. It must, unless this is `false`.
+    /// For servers: `false` accepts that the program replies before it syncs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub syncs: Option<bool>,
-    /// The request that `[setup]` sends, instead of running a program.
+    /// `[setup]` only: a request instead of a program, such as `"POST /init [1,2,3]"`. raftbox sends it once S1 listens, as `[client]`
+    /// would. `servers`, `protocol` and `port` change that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// The request of the built-in client to delete a key.
+    /// For the built-in client: The request to delete, such as `"DELETE /{key}"`. Each reply without an error is a success. With `""`, the
+    /// client never deletes. Default: none for HTTP; `"DEL {key}"` for Redis; built in for etcd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,
-
-    // Only `[client]` has the remaining keys. They apply to all built-in clients, also to those of `[[client.other]]`.
-    /// Headers of each HTTP request.
+    /// For all built-in clients: More HTTP headers: `{ Authorization = "Bearer x" }`. `Content-Type` follows from the body.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// The path of the value in the JSON that answers a read, such as `node.value`.
+    /// For all built-in clients: The path of the value in the JSON of an HTTP reply: `"node.value"`, `"kvs.0.v"` or `"{key}"`. Default: the
+    /// whole body.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
-    /// Statuses and texts that mean that a key has no value.
+    /// For all built-in clients: Statuses, and texts in a reply, which mean that the key has no value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<Setting>,
-    /// Statuses and texts that mean that a compare-and-set found another value.
+    /// For all built-in clients: Those which mean that a compare-and-set found another value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub mismatch: Vec<Setting>,
-    /// Statuses and texts that mean that an operation had no effect.
+    /// For all built-in clients: Those which mean that the operation had no effect.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rejected: Vec<Setting>,
-    /// Statuses and texts that mean that an operation may have an effect.
+    /// For all built-in clients: Those which mean that the operation may have an effect, such as `[421, "MOVED"]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<Setting>,
-    /// The most bytes that follow the number in a value.
+    /// For all built-in clients: The client adds up to this many letters `x` to each number that it writes to a register, so that values
+    /// span sectors and packets. At most 256 KiB. Set `"0B"` if your servers store only numbers. raftbox does so itself for requests that
+    /// have no room for text, such as `PUT /kv/{value}` or `PUT /kv {"v": {value}}`. Default: `"2000B"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub padding: Option<Size>,
-    /// The kind of data.
+    /// For all built-in clients: The kind of data. Default: `"register"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workload: Option<Workload>,
-    /// The request that releases a lock.
+    /// For all built-in clients: The request that releases a lock.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub release: Option<String>,
-    /// The request with which each server tells its own state.
+    /// For all built-in clients: The request for the state of one replica.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub state: Option<String>,
-    /// Requests that administer the cluster during the faults.
+    /// For all built-in clients: Requests that administer the cluster during the faults.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub admin: Vec<Admin>,
-    /// Whether a read may return an old value.
+    /// For all built-in clients: Whether a read of a register may return an old value. Not for etcd.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_reads: bool,
 }

@@ -25,76 +25,74 @@ pub const CLIENTS_MAX: u32 = 64;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Scenario {
-    /// Its name, as the command uses it.
+    /// The name in reports. Default: `"unnamed"`; for programs the name of the file.
     pub name: String,
     /// A description in one or two sentences.
     pub about: String,
-    /// The profile with the defaults.
+    /// The profile that supplies the keys which the file leaves out.
     pub profile: String,
-    /// The number of nodes, S1 to S9 at most.
+    /// The number of nodes, 1 to 9.
     pub nodes: u32,
-    /// The number of voters at first, from S1 on; by default all nodes. The others are spares until a step makes them
-    /// members.
+    /// The number of voters at the start, from S1 on. The others can become members later. Default: all; a walk draws it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voters: Option<u32>,
-    /// How long clients send requests and faults may happen. After that, all faults are healed, and the auditor reads
-    /// every key.
+    /// The *fault window*: how long clients send requests and faults happen.
     #[serde(rename = "for")]
     pub duration: Span,
-    /// The time limit, after that, for the cluster to recover and to answer the last reads.
+    /// How long the cluster may then take to recover.
     pub settle: Span,
-    /// The memory of a guest.
+    /// The memory of each guest, from 1 MiB to 256 MiB.
     pub arena: Size,
-    /// The settings of all nodes, by their names in the guest.
+    /// Settings of all nodes. A name has lowercase letters, digits and `_`. A value is one line of at most 1,024 bytes.
     pub node: BTreeMap<String, Setting>,
-    /// Settings that differ between seeds. Each seed draws one of the values of each setting, unless `node` sets it or there
-    /// are none.
+    /// Settings with a list of values, of which each seed draws one: `batch_entries = [1, 8, 64]`. `[node]` and `--set` take precedence. An
+    /// empty list leaves the default.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub draw: BTreeMap<String, Vec<Setting>>,
-    /// The name of the guest that nodes run, if it is not the usual one.
+    /// The build that all guests run: a broken node such as `"vote_forgotten"`, a module such as `"./old.wasm"` beside the file, or `"old"`
+    /// for the module of `--old`. Default: `"usual"`, the node of `--guest` or the built-in one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guest: Option<String>,
-    /// Additional settings of some nodes, from some boot on.
+    /// Other settings or another build for some guests. If several tables set the same thing, the last one wins.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub version: Vec<Version>,
-    /// The program that the nodes run, if they are no Raft guests.
+    /// For programs: The program of the servers.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub program: Option<Program>,
-    /// The program that uses these nodes.
+    /// For programs: The client. Without one, the run ends after `for`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub client: Option<Program>,
-    /// The network.
+    /// The delays and losses of messages.
     pub network: Network,
-    /// The disks.
+    /// The speed of the disks, and their state after a crash.
     pub disk: Disk,
-    /// The clocks.
+    /// The errors of the clocks at the start.
     pub clock: Clocks,
-    /// The clients.
+    /// The clients of guests. A walk chooses their requests itself.
     pub clients: Clients,
-    /// Random faults, determined by the seed.
+    /// Random faults. The seed decides when they happen, and to which nodes.
     pub faults: Faults,
-    /// Scripted steps.
+    /// Each `[[step]]` is an action at an exact moment.
     pub step: Vec<Step>,
-    /// The expected result.
+    /// The result that the run must have. Flags such as `--set` and `--nodes` switch it off.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expect>,
-    /// The variants in a file, each a table of differences. A scenario that was read is one of them, and has no
-    /// variants itself.
+    /// Each `[variant.NAME]` overrides keys other than `name` and `profile`, and adds steps. Run it as `FILE:NAME`.
     #[serde(skip_serializing, deserialize_with = "variant::passed_over")]
     pub variant: (),
-    /// The program that prepares the cluster. Clients and random faults wait for its end.
+    /// For programs: A command that runs once. Clients and random faults wait for its end, while the time of `for` passes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub setup: Option<Program>,
-    /// With `false`, a failure counts although a fault explains it.
+    /// With `false`, a failure counts even if a fault explains it. Default: `true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub excuses: Option<bool>,
-    /// For programs: the number of learners at first. They follow the voters.
+    /// For programs: The number of servers that begin as learners. They follow the first `voters`. Default: `0`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub learners: Option<u32>,
-    /// For programs: the way in which their members are changed.
+    /// For programs: The requests that change the members.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub operator: Option<Operator>,
-    /// The failures that do not fail a run.
+    /// Each `[[known]]` names a failure that raftbox counts, but that does not fail a run.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub known: Vec<Known>,
 }

@@ -1,16 +1,6 @@
 //! Steps: scripted events in `[[step]]` tables, and manual interventions, which have the same form.
 //!
-//! A step has one of these times:
-//!
-//! * `at = "1.5s"`: at this time of the run.
-//! * `after = 1234`: as soon as the run has this number of events, before its next cause. So a replay repeats a manual
-//!   step at exactly the same place.
-//! * `then = "50ms"`: this long after the previous step in the file.
-//! * `once = "winner of term 2 = S3"`: after the previous step, as soon as this [fact](crate::fact) is true.
-//!
-//! A [large step](Large) needs no time: it follows the previous step at once.
-//!
-//! `then` and `once` are only for steps of a scenario. Steps with the same time run in the order of the file, and each
+//! The [times](When) `then` and `once` are only for steps of a scenario. Steps with the same time run in the order of the file, and each
 //! sees the effects of the one before. A manual step after the fault window is not healed. It extends the run by two
 //! seconds, in which the auditor reads again.
 //!
@@ -52,13 +42,14 @@ pub struct Step {
 /// The time of a step.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum When {
-    /// At this time.
+    /// `at = "1.5s"`: At this time.
     At(Span),
-    /// As soon as the run has this number of events, before its next cause.
+    /// `after = 1234`: As soon as the run has this number of events. The page writes your clicks this way, so that a replay repeats them
+    /// exactly.
     After(u64),
-    /// This long after the previous step in the file, or after the start of the run.
+    /// `then = "50ms"`: This long after the previous step in the file, or after the start of the run.
     Then(Span),
-    /// After the previous step in the file, as soon as this fact is true.
+    /// `once = "commit of S1 >= 3"`: As soon as this fact is true, but not before the previous step in the file.
     Once(Fact),
 }
 

@@ -93,13 +93,13 @@ keywords! {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Rule {
-    /// Its short name.
+    /// The short name of the rule.
     pub name: String,
-    /// The behaviour of a server with it.
+    /// A sentence that describes a server with the rule.
     pub on: String,
-    /// The behaviour without it.
+    /// A sentence that describes a server without the rule.
     pub off: String,
-    /// The variant of the scenario whose servers lack it.
+    /// The variant of the scenario that lacks the rule, for example through `guest = "earlier_terms_counted"`.
     #[serde(skip_serializing)]
     pub variant: String,
 }

@@ -14,15 +14,15 @@ use std::collections::BTreeMap;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Version {
-    /// The nodes.
+    /// The nodes, such as `["S1", "S2"]`.
     pub nodes: Vec<Name>,
-    /// The first boot with these settings, from 1.
+    /// The first boot that has this version. Default: `1`.
     #[serde(default = "first")]
     pub boot: u32,
-    /// The settings, by name.
+    /// Their settings, such as `set.heartbeat = "40ms"`.
     #[serde(default)]
     pub set: BTreeMap<String, Setting>,
-    /// The name of their guest from that boot on, if it changes: see [builds](super::builds).
+    /// Their build, written like `guest` at the top level.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub guest: Option<String>,
 }

@@ -8,7 +8,14 @@ use raftbox_event::{Cause, Effect, Event, NodeId, Operation, SERVERS_MAX, Standi
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The keys of these rules in a cluster file.
-pub const KEYS: [&str; 3] = [APPLIED, SNAPSHOT, TERM];
+pub const KEYS: [&str; 3] = [
+    // The server has applied the entry `{index}`, or has restored a snapshot up to there.
+    APPLIED,
+    // The server installs a snapshot from the leader. raftbox counts these, and needs no rule with a tap, etcd, raft-rs or hashicorp/raft.
+    SNAPSHOT,
+    // The server's term changes to `{term}`. raftbox checks that it never falls while the server runs.
+    TERM,
+];
 /// The key of the rule for applied entries.
 pub const APPLIED: &str = "applied";
 const SNAPSHOT: &str = "snapshot";
@@ -17,8 +24,14 @@ pub const TERM: &str = "term";
 
 /// The keys of the rules for changes of the members, each with the place that its line reports.
 #[doc(hidden)]
-pub const STANDINGS: [(&str, Standing); 3] =
-    [("voter", Standing::Voter), ("learner", Standing::Learner), ("removed", Standing::Removed)];
+pub const STANDINGS: [(&str, Standing); 3] = [
+    // `{node}` has become a voter. Without `{node}`, this rule and the next two are about the server that prints the line.
+    ("voter", Standing::Voter),
+    // `{node}` has become a learner.
+    ("learner", Standing::Learner),
+    // `{node}` has been removed.
+    ("removed", Standing::Removed),
+];
 /// Both kinds of keys.
 #[doc(hidden)]
 pub const ALL_KEYS: [&str; 6] = [APPLIED, SNAPSHOT, TERM, STANDINGS[0].0, STANDINGS[1].0, STANDINGS[2].0];

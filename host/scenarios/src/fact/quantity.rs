@@ -10,48 +10,48 @@ use std::str::FromStr;
 /// A quantity of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Quantity {
-    /// The node that became leader in this term.
+    /// `winner of term 5`: The node that became the leader of this term, or `nobody`.
     Winner(u64),
-    /// The number of elections with a winner.
+    /// `elections`: How often a node became the leader. `a leader is known` is short for `elections >= 1`.
     Elections,
     /// A quantity of a node.
     Node(OfNode, NodeId),
-    /// The term of an entry of a node's log.
+    /// `entry 3 of S1`: The term of this entry in its log; 0 if it has none, or got it only in a leader's snapshot.
     Entry(u64, NodeId),
-    /// The answer to a client's last operation.
+    /// `answer to C1`: The answer to the client's last request, written like `answer` of the step `request`.
     Answer(ClientId),
-    /// The total time without a leader.
+    /// `time without a leader`: The total time without a leader since the first election.
     Leaderless,
-    /// The number of lines that a program has printed.
+    /// `lines printed by S1`: The number of lines that this program has printed.
     Lines(Endpoint),
 }
 
 /// A quantity of a node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum OfNode {
-    /// Its term.
+    /// `term of S1`: Its term.
     Term,
-    /// Its role.
+    /// `role of S1`: One of `leader`, `follower`, `candidate`, `pre-candidate`, `learner`, `down`, `paused` and `unknown`.
     Role,
-    /// The leader that it follows.
+    /// `leader of S1`: The leader that it follows, or `nobody`.
     Leader,
-    /// The index of its last entry.
+    /// `log of S1`: The index of its last entry.
     Log,
-    /// Its commit index.
+    /// `commit of S1`: Its commit index.
     Commit,
-    /// The last index that it has applied.
+    /// `applied of S1`: The last index that it has applied.
     Applied,
-    /// How often another node denied it a vote.
+    /// `votes refused to S1`: How often another node denied it a vote or pre-vote.
     VotesRefused,
-    /// How often it rejected an append.
+    /// `appends refused by S1`: How often it rejected entries or a heartbeat.
     AppendsRefused,
-    /// How often it rejected a client's request.
+    /// `requests refused by S1`: How often it rejected a client's request.
     RequestsRefused,
-    /// How many entries it removed from its log.
+    /// `entries dropped by S1`: How many entries its `Truncate` notes deleted from the end of its log.
     Dropped,
-    /// How often it installed a snapshot.
+    /// `snapshots installed by S1`: How often it installed a leader's snapshot.
     Installed,
-    /// Its place in the last committed configuration.
+    /// `membership of S1`: Its place in the last committed configuration: `voter`, `learner`, `none` or `unknown`.
     Membership,
 }
 

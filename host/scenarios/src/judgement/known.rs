@@ -15,7 +15,7 @@ pub struct Known {
     /// A part of the message. Without one, each violation of the property is known.
     #[serde(default)]
     pub cause: String,
-    /// Why it is accepted.
+    /// Why you accept it. Reports print this.
     pub reason: String,
 }
 

@@ -22,18 +22,18 @@ keywords! {
     /// The kind of data that the servers keep.
     #[derive(Default)]
     Workload, "workload" {
-        /// Keys with a value each.
+        /// `write` sets `{key}` to `{value}`, and `read` returns it. Only registers have `cas` and default requests.
         #[default]
         Register = "register",
-        /// A set that grows.
+        /// `write` adds `{value}`, and `read` returns all elements.
         Set = "set",
-        /// A list that grows at its end.
+        /// `write` appends `{value}`, and `read` returns all elements in their order.
         Log = "log",
-        /// A queue.
+        /// `write` enqueues `{value}`, and `read` removes and returns one element, or none. At the end, the client empties the queue.
         Queue = "queue",
-        /// A lock with its owner.
+        /// `write` acquires a lock for the owner `{value}`, and `release` releases it. A refusal is a `mismatch`. The lock must not expire.
         Lock = "lock",
-        /// The client only administers the servers, and compares them.
+        /// The client sends only `admin` and `state`. Use it beside a client of your own.
         None = "none",
     }
 }
@@ -43,9 +43,9 @@ keywords! {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Admin {
-    /// The request. `{node}` becomes the number of a random server, and `{revision}` a recent revision of etcd.
+    /// The request. `{node}` is the number of a random server, `{node0}` that number minus 1, and `{revision}` a recent revision of etcd.
     pub request: String,
-    /// The mean time between two of them.
+    /// The mean time between two such requests, at least 10 ms.
     pub every: Span,
 }
 

@@ -22,7 +22,7 @@ pub const TIMEOUT: Span = Span(1_500_000);
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Operator {
-    /// The request that makes a new server a voter.
+    /// The request that makes a new server a voter. Without it, a new voter is a learner first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub add: Option<String>,
     /// The request that makes a new server a learner.
@@ -34,46 +34,53 @@ pub struct Operator {
     /// The request that makes a voter a learner.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub demote: Option<String>,
-    /// The request that removes a member.
+    /// The request that removes a member. If it lacks `{node}`, the operator never removes learners.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub remove: Option<String>,
-    /// More arguments for a server that joins.
+    /// Arguments that a joining server gets after those of `[program]`, even on the machine of a `[[program.other]]`. `{peer}` is a voter,
+    /// another one at each start. `{role}` is `voter` or `learner`. `{members}` lists all members, with commas.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub join: Vec<String>,
-    /// The form of a member in `{members}`.
+    /// The form of one member in `{members}`. Default: `"{node}"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub member: Option<String>,
-    /// Whether a new server starts only after it has been added.
+    /// Whether a new server starts only after it has been added, as in etcd.
     #[serde(skip_serializing_if = "Not::not")]
     pub add_first: bool,
-    /// Whether it gives up the first change that the leader does not confirm. Without a value, some seeds of a swarm do that.
+    /// Whether the operator is impatient: if the leader refuses a change or does not reply, it makes no more changes, and that server's
+    /// membership stays unknown. It gives up only during the faults, and never on an addition with `add_first`. Default: `false`, but
+    /// `true` in one seed of eight with `swarm`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub gives_up: Option<bool>,
-    /// The kinds of replacements that the server allows.
+    /// The kinds of replacements that your server allows. Default: `["new-name"]`, if voters can be added and removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replace: Option<Vec<Replacement>>,
-    /// With `false`, a machine never gets a server with another number.
+    /// Whether a removed machine can return with a new number. With `false`, it stays out unless you set `replace`. Default: `true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub new_numbers: Option<bool>,
-    /// The fewest voters that random changes leave.
+    /// The fewest voters that the fault `members` leaves. A replacement has one fewer for a time. Default: 3, or fewer in a small cluster.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub min_voters: Option<u32>,
-    /// The request for the members that one server knows.
+    /// The request for the members that one server knows. With it, raftbox checks that the members agree. Any 2xx reply is a list, unless
+    /// it has a text of `rejected` or `unknown`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub list: Option<String>,
-    /// The text for a voter in its reply.
+    /// The text for a voter in the reply to `list`, such as `"voter {node}"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voter: Option<String>,
-    /// The text for a learner in its reply.
+    /// The text for a learner in that reply. If both texts match, the longer one counts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub learner: Option<String>,
-    /// The time for which the operator waits for a reply.
+    /// How long it waits for a reply during the faults. A pause of the server does not count. Default: that of `[client]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timeout: Option<Span>,
-    /// For the key of a request, the text of a refusal which means that the change has happened.
+    /// A text in the refusal of a request which means that the change has happened: `already.remove = "no such member"`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub already: BTreeMap<String, String>,
-    /// The command, or the protocol of the requests. Reading a file fills in that of its client. Without one, its machine runs `[client]`.
+    /// Another port or protocol, such as `{ protocol = "http", port = 8080 }`, or a command, such as `{ go = "./ctl" }`. A command gets
+    /// each request as its arguments, succeeds with exit code 0, and prints the reply. Default: the protocol and port of `[client]`.
+    ///
+    /// Reading a file fills in that default. If it is still missing, the operator's machine runs `[client]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub program: Option<Program>,
 }
@@ -81,13 +88,13 @@ pub struct Operator {
 keywords! {
     /// A way to replace a server.
     Replacement, "replacement" {
-        /// An empty disk, and the next number of the machine.
+        /// The operator removes the server, and adds one with an empty disk and the next number.
         NewName = "new-name",
-        /// An empty disk, and the same number.
+        /// The same, with the old number and address. Raft does not promise to survive that.
         OldName = "old-name",
-        /// The same, and a founder starts with its first arguments.
+        /// Like `"old-name"`, but a founder starts with its first arguments, without `join`, as in a stateful set of Kubernetes.
         FoundingFlags = "founding-flags",
-        /// The same disk and name, at another address.
+        /// The machine restarts with its disk and its name at another address, such as `10.1.0.3`. Servers must know each other by name.
         NewAddress = "new-address",
     }
 }

@@ -1,12 +1,15 @@
 //! The keys and the verb that release 0.1.3 added, as its users see them.
 
+#![allow(missing_docs, reason = "the open types describe the keys, and the manual is generated from them")]
+
 use crate::step::Target;
 use crate::{Admin, AfterLines, Recurring, Setting};
 use raftbox_event::units::Size;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The keys that [`Scenario`](super::Scenario) has no field for, in the shape that they have in a file.
+/// The keys that [`Scenario`](super::Scenario) has no field for, in the shape that they have in a file. `docs/clusters.md` in the
+/// repository describes them.
 ///
 /// ```
 /// # mod raftbox { pub use raftbox_scenario::stored as scenario; }
@@ -23,16 +26,12 @@ use std::collections::BTreeMap;
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct AddedKeys {
-    /// Random faults.
     #[serde(skip_serializing_if = "is_default")]
     pub faults: AddedFaults,
-    /// The disks of programs.
     #[serde(skip_serializing_if = "is_default")]
     pub disk: AddedDisk,
-    /// The clocks of programs.
     #[serde(skip_serializing_if = "is_default")]
     pub clock: AddedClock,
-    /// The built-in client.
     #[serde(skip_serializing_if = "is_default")]
     pub client: AddedClient,
 }
@@ -43,13 +42,13 @@ pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
 
 /// Defines tables whose keys are all optional.
 macro_rules! tables {
-    ($($(#[$about:meta])* $name:ident { $($(#[$key_about:meta])* $key:ident: $type:ty,)* })*) => {$(
+    ($($(#[$about:meta])* $name:ident { $($key:ident: $type:ty,)* })*) => {$(
         $(#[$about])*
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
         #[non_exhaustive]
         pub struct $name {
-            $($(#[$key_about])* #[serde(skip_serializing_if = "is_default")] pub $key: $type,)*
+            $(#[serde(skip_serializing_if = "is_default")] pub $key: $type,)*
         }
     )*};
 }
@@ -57,41 +56,26 @@ macro_rules! tables {
 tables! {
     /// The added keys of `[disk]`.
     AddedDisk {
-        /// When a name is durable: `ext4` or `posix`. By default, even seeds have the first and odd seeds the second.
         names: Option<String>,
-        /// The most bytes of the files that a machine writes to.
         size: Option<Size>,
-        /// Whether a sync does not save the data of a failed one even after a restart of the program, as on ext4.
         stale_cache: bool,
-        /// The files in which `rot` changes a byte, such as `*.blk`.
         rot: Vec<String>,
     }
     /// The added keys of `[clock]`.
     AddedClock {
-        /// The day on which the run starts, such as `2027-03-01`.
         date: Option<String>,
     }
     /// The added keys of `[client]`, for the built-in client.
     AddedClient {
-        /// Headers of each HTTP request.
         headers: BTreeMap<String, String>,
-        /// The path of the value in the JSON that answers a read, such as `node.value`.
         answer: Option<String>,
-        /// Statuses and texts that mean that a compare-and-set found another value.
         mismatch: Vec<Setting>,
-        /// Statuses and texts that mean that an operation had no effect.
         rejected: Vec<Setting>,
-        /// Statuses and texts that mean that an operation may have an effect.
         unknown: Vec<Setting>,
-        /// The most bytes that follow the number in a value.
         padding: Option<Size>,
-        /// The kind of data: `register`, `set`, `log`, `queue`, `lock`, or `none`.
         workload: Option<String>,
-        /// The request that releases a lock.
         release: Option<String>,
-        /// The request with which each server tells its own state.
         state: Option<String>,
-        /// Requests that administer the cluster during the faults.
         admin: Vec<Admin>,
     }
 }
@@ -103,22 +87,16 @@ tables! {
 #[serde(default, deny_unknown_fields)]
 #[non_exhaustive]
 pub struct AddedFaults {
-    /// A program gets SIGKILL, and restarts.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub kill: Option<Recurring>,
-    /// A program gets SIGTERM, and restarts. If it still runs then, it gets SIGKILL first.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub terminate: Option<Recurring>,
-    /// A majority of the machines, or more, crash at once.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub blackout: Option<Recurring>,
-    /// Two groups are connected only through one server.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub bridge: Option<Recurring>,
-    /// The leader crashes, pauses or is cut off.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub leader: Option<Recurring>,
-    /// A server crashes, pauses or is cut off right after it has printed a line.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub after: Option<AfterLines>,
 }

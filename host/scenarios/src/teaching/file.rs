@@ -16,45 +16,73 @@ const WORDS_MAX: (usize, usize) = (25, 70);
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct File {
+    /// A built-in scenario such as `"figure-8"`, or a file beside the lesson. It must have Raft nodes, not programs. It runs with seed 1.
     scenario: Option<String>,
+    /// The title.
     title: String,
+    /// The chapter.
     topic: String,
+    /// `"beginner"`, `"intermediate"` or `"advanced"`. Default: `"beginner"`.
     level: Option<Level>,
+    /// The length in class.
     minutes: Option<u32>,
+    /// A list of words for the search.
     about: Vec<String>,
+    /// The reason why the subject matters.
     why: String,
+    /// The conclusion.
     #[serde(default)]
     learnt: String,
+    /// A list of sources.
     #[serde(default)]
     read: Vec<String>,
+    /// The value that C1 writes, in the letters a to z. The reader can replace it, and C1 is called "You".
     word: Option<String>,
+    /// The parts that each figure has.
     #[serde(default)]
     shows: String,
+    /// A rule of Raft that the reader can switch off.
     rule: Option<Rule>,
+    /// Each `[[beat]]` is one sentence about one moment of the run.
     #[serde(default)]
     beat: Vec<BeatInFile>,
+    /// Two tables `[[exercise]]` are the question and the answer of a printable exercise.
     #[serde(default)]
     exercise: Vec<BeatInFile>,
+    /// A task in the sandbox.
     goal: Option<Goal>,
 }
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct BeatInFile {
+    /// The sentence, with at most 25 words. `{plum}` has the colour of the entry with that label.
     say: String,
+    /// A word before the sentence, such as `"Later"`.
     tag: Option<String>,
+    /// `"off"` or `"on"`: the beat belongs to only one run of a lesson with a `[rule]`.
     rule: Option<Switch>,
+    /// Another scenario. This beat and the later ones show its run, from the start.
     scenario: Option<String>,
+    /// The same for a variant of the scenario.
     variant: Option<String>,
+    /// A time. The moment includes all events of that time.
     at: Option<Span>,
+    /// A fact or a list of facts. The moment is the first one between two turns at which all are true. Without `at`, one must be false at
+    /// the previous beat.
     #[serde(default)]
     until: Facts,
+    /// A span of time. `"0s"` includes the other events of the same time.
     then: Option<Span>,
+    /// A fact or a list of facts.
     #[serde(default)]
     holds: Facts,
+    /// More parts of the figure.
     #[serde(default)]
     shows: String,
+    /// Makes the sentence a question: two to four pairs of a text and a fact. Exactly one fact must be true at the beat that answers.
     options: Option<Vec<(String, Fact)>>,
+    /// Whether this beat answers the last question. If none says so, the next beat answers.
     #[serde(default)]
     answers: bool,
 }
@@ -62,13 +90,20 @@ struct BeatInFile {
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Goal {
+    /// The text of the task.
     #[serde(rename = "do")]
     what: String,
+    /// Another scenario than that of the lesson.
     scenario: Option<String>,
+    /// A variant of the scenario.
     variant: Option<String>,
+    /// The time at which the sandbox opens the run.
     from: Option<Span>,
+    /// A property that the run must violate.
     violates: Option<String>,
+    /// A fact that must be true when the scenario's `for` is over.
     fact: Option<Fact>,
+    /// A solution: steps that are added to those of the scenario.
     by: Vec<stored::Step>,
 }
 
