@@ -30,7 +30,12 @@ struct Seen {
 
 /// A program from the text of its functions.
 fn program(body: &str) -> Kind {
-    let program = Program::new(&wat::parse_str(format!("(module {HEAD} {body})")).unwrap(), None).unwrap();
+    importing("", body)
+}
+
+/// The same, with more imports.
+fn importing(imports: &str, body: &str) -> Kind {
+    let program = Program::new(&wat::parse_str(format!("(module {imports} {HEAD} {body})")).unwrap(), None).unwrap();
     Kind { program, settings: Settings::new("program".into()) }
 }
 
@@ -250,17 +255,38 @@ fn a_full_disk_takes_a_part_of_a_write() {
 }
 
 #[test]
-fn an_exit_after_damage_of_the_disk_is_no_failure() {
-    // It fails at its second start.
-    let kind = [counts_starts(
-        "(if (i32.eq (i32.load8_u (i32.const 600)) (i32.const 49)) (then (call $exit (i32.const 1))))",
-        SYNC,
-    )];
-    let failures = |damage: &str| {
-        let toml = format!("nodes = 1\n{}", steps(&[(1, CRASH), (2, damage), (3, RESTART)]));
-        run(&kind, &toml, 0).failures.len()
+fn a_read_of_damaged_bytes_excuses_an_exit_until_the_next_sync() {
+    // At its first start, it saves 8 bytes. At the second, it makes some calls, and fails.
+    let failures = |fault: &str, then: &str| {
+        let body = format!(
+            "(drop (call $seek (local.get $fd) (i64.const 0) (i32.const 2) (i32.const 16)))
+            (drop (call $seek (local.get $fd) (i64.const 0) (i32.const 0) (i32.const 24)))
+            (i32.store (i32.const 0) (i32.const 600)) (i32.store (i32.const 4) (i32.const 4))
+            (if (i32.load (i32.const 16)) (then {then} (call $exit (i32.const 1))))
+            {WRITE} {WRITE} {SYNC} {WAIT}"
+        );
+        let toml = format!("nodes = 1\n{}", steps(&[(1, CRASH), (2, fault), (3, RESTART)]));
+        let seek = r#"(import "wasi_snapshot_preview1" "fd_seek" (func $seek (param i32 i64 i32 i32) (result i32)))"#;
+        run(&[importing(seek, &with_file("tmp/file", 1, &body))], &toml, 0).failures.len()
     };
-    assert_eq!([failures("do = 'rot'\nfile = 1\noffset = 0\nxor = 1"), failures("do = 'backup'")], [0, 1]);
+    // Each call moves 4 bytes, so the second one reaches the changed byte.
+    const READ: &str = "(drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))";
+    const WRITE: &str = "(drop (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))";
+    const WAIT_A_SECOND: &str = "(call $sleep (i64.const 1000000000))";
+    const REWIND: &str = "(drop (call $seek (local.get $fd) (i64.const 4) (i32.const 0) (i32.const 24)))";
+    let rot = "do = 'rot'\nfile = 1\noffset = 5\nxor = 1";
+    for (fault, calls, expected) in [
+        (rot, &[READ, READ][..], 0),
+        (rot, &[READ, READ, WAIT_A_SECOND, WAIT_A_SECOND], 0),
+        (rot, &[READ, READ, SYNC, REWIND, READ], 0),
+        (rot, &[], 1),
+        (rot, &[READ], 1),
+        (rot, &[READ, READ, SYNC], 1),
+        (rot, &[WRITE, WRITE, REWIND, READ], 1),
+        ("do = 'backup'", &[READ, READ], 1),
+    ] {
+        assert_eq!(failures(fault, &calls.concat()), expected, "{fault} {calls:?}");
+    }
 }
 
 #[test]

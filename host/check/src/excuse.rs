@@ -46,9 +46,9 @@ pub enum DiskTrouble {
     FailedWrite,
     /// A sync of this process failed.
     FailedSync,
-    /// The process started on a disk with changed or missing bytes.
+    /// The process read changed bytes, or a file that can lack some.
     Damaged,
-    /// The process started on the data of another server.
+    /// The process read the data of another server.
     Foreign,
 }
 
@@ -89,7 +89,10 @@ pub(crate) struct Excuses {
 impl Excuses {
     /// Excuses a failure if it has a ground and excuses are on. Returns whether it did.
     pub(crate) fn grant(&mut self, property: &'static str, node: NodeId, event: u64, ground: Option<Ground>) -> bool {
-        let Some(ground) = ground.filter(|_| !self.are_off) else { return false };
+        if self.are_off {
+            return false;
+        }
+        let Some(ground) = ground else { return false };
         self.granted.push(Excuse { property, node, event, ground });
         true
     }

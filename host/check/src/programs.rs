@@ -432,7 +432,7 @@ impl Programs {
         self.running().filter(|node| self.calm.as_ref().is_some_and(|calm| is_left_out(node, calm)))
     }
 
-    /// A disk fault excuses a server that has stopped applying entries at that fault.
+    /// Judges the members that must catch up. If a disk fault excuses one, the others are judged without it.
     fn catching_up(&self, excuses: &mut Excuses) -> Option<Ruling> {
         let (calm, is_over) = (self.calm.as_ref()?, self.exits.have_ended_well());
         let mut judged = Vec::from_iter(self.running().iter().filter(|node| self.members.must_catch_up(*node, calm)));
@@ -442,11 +442,7 @@ impl Programs {
             // Of two different states, each can be the old one.
             let suspects = breach.culprit.map_or_else(|| breach.others.clone(), |culprit| vec![culprit]);
             let excused = suspects.into_iter().map(Endpoint::program).find(|node| {
-                let trouble = match self.replicas.advanced(*node) {
-                    Some(at) => self.disks.explaining(*node, at, ""),
-                    None => self.disks.unresolved(*node),
-                };
-                excuses.grant(MEMBER_CATCHES_UP, *node, breach.event, trouble.map(Ground::Lag))
+                excuses.grant(MEMBER_CATCHES_UP, *node, breach.event, self.disks.excuse(*node).map(Ground::Lag))
             });
             match excused {
                 Some(excused) => judged.retain(|node| *node != excused),

@@ -38,8 +38,8 @@ use super::signs::sign;
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId, Survivor,
-    SyncedBytes, one_line,
+    Cause, DATAGRAM, Decision, DiskNote, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId,
+    Survivor, SyncedBytes, one_line,
 };
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
@@ -254,6 +254,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 None => format!("sync {sync}"),
             },
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("it {}", bytes.words()),
+            _ if let Some(note) = DiskNote::of(effect) => format!("it {}", note.words()),
             _ if let Some((node, name)) = FileName::of(effect) => {
                 if let FileName::Found { file, path, .. } | FileName::Given { file, path, .. } = name {
                     self.paths.insert((node, file), path.to_owned());

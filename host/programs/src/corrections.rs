@@ -85,6 +85,8 @@ pub(crate) enum Addition {
     NamedRefusals,
     /// inotify reports opens, reads and an overflow, checks rights, and keeps watching a removed file while it is open.
     LinuxWatches,
+    /// Notes say when a program reads damaged data, or gets the error of an earlier sync.
+    DiskNotes,
 }
 
 impl Addition {
@@ -112,7 +114,8 @@ impl Addition {
             | Self::Readers
             | Self::DefaultDeletes
             | Self::NamedRefusals
-            | Self::LinuxWatches => Version::V0_1_5,
+            | Self::LinuxWatches
+            | Self::DiskNotes => Version::V0_1_5,
         }
     }
 }

@@ -4,6 +4,7 @@
 
 mod addresses;
 mod arguments;
+mod damage;
 mod lines;
 mod simulated;
 mod storage;

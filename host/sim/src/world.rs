@@ -390,6 +390,8 @@ impl<E: Engine<Turn>> World<E> {
                 let theirs = std::mem::take(&mut self.context(other).disk);
                 let mine = std::mem::replace(&mut self.context(index).disk, theirs);
                 self.context(other).disk = mine;
+                self.context(index).disk.suspect_all();
+                self.context(other).disk.suspect_all();
             }
             DiskFault::Lies { lies } => self.context(index).disk.set_lies(lies),
             DiskFault::BackedUp => {
@@ -399,7 +401,10 @@ impl<E: Engine<Turn>> World<E> {
             DiskFault::Restored { from } => {
                 let from = self.index(from).ok_or(Moot::NoSuchEndpoint)?;
                 is_down(index)?;
-                let copy = self.context(from).backup.clone().ok_or(Moot::NothingThere)?;
+                let mut copy = self.context(from).backup.clone().ok_or(Moot::NothingThere)?;
+                if from != index {
+                    copy.suspect_all();
+                }
                 self.context(index).disk.replace(copy);
             }
         }

@@ -1,23 +1,12 @@
 //! Follows the disk faults that excuse the failure of a program, or qualify a violation.
 //!
-//! A process meets an error when its call fails. It can meet damage only after a start, because it keeps its files in memory. No event
-//! shows a read, so the time and the program's own words must connect a failure with the fault.
+//! A process *meets* a fault when a call returns an error, or when it reads damaged data. That excuses it until a later sync succeeds:
+//! from then on, it works with its disk again.
 
 use crate::{Breach, Caveat, DiskTrouble};
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, SyncScope};
+use raftbox_event::{Cause, Decision, DiskFault, DiskNote, Effect, Endpoint, Event, NodeId, Operation, SyncScope};
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
-
-/// The time in which a program reacts to a fault.
-const REACTION: Micros = 1_000_000;
-/// A pause or a sync of at least this length is no part of that time.
-const LONG_WAIT: Micros = 50_000;
-/// The words with which programs report a failed call, in lower case.
-const ERROR_WORDS: [&str; 8] =
-    ["i/o error", "input/output error", "no space", "disk full", "disk error", "disk fail", "sync fail", "write fail"];
-/// The words with which programs report wrong data, in lower case.
-const DAMAGE_WORDS: [&str; 8] =
-    ["corrupt", "checksum", "crc", "damage", "hash mismatch", "malformed", "decode", "unmarshal"];
 
 /// The state of the data on a disk. It moves with the data in a swap, a backup and a restore.
 #[derive(Clone, Copy, Debug, Default)]
@@ -27,13 +16,12 @@ struct Data {
     is_damaged: bool,
 }
 
-/// A fault that the current process has met.
+/// The last fault that the current process has met.
 #[derive(Clone, Copy, Debug)]
 struct Met {
-    /// The end of the time for a reaction.
-    until: Micros,
-    /// Whether a sync has succeeded after that time.
-    syncs_again: bool,
+    trouble: DiskTrouble,
+    /// The number of the first sync that begins afterwards. An earlier sync says nothing about the reaction of the process.
+    first_sync: u64,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -45,14 +33,16 @@ struct Disk {
     has_lost: bool,
     /// Whether it had syncs that ext4 might have answered otherwise.
     is_posix: bool,
-    met: BTreeMap<DiskTrouble, Met>,
-    /// The start of the pause or the sync for which the process waits.
-    waiting: Option<Micros>,
+    /// The damage that the current process can read.
+    readable: Option<DiskTrouble>,
+    met: Option<Met>,
+    /// The number of the process's next sync.
+    next_sync: u64,
 }
 
 impl Disk {
-    fn meet(&mut self, trouble: DiskTrouble, at: Micros) {
-        self.met.insert(trouble, Met { until: at + REACTION, syncs_again: false });
+    fn meet(&mut self, trouble: DiskTrouble) {
+        self.met = Some(Met { trouble, first_sync: self.next_sync });
     }
 
     fn replace(&mut self, data: Data) {
@@ -63,25 +53,31 @@ impl Disk {
         self.replace(Data { is_damaged: true, ..self.data });
     }
 
-    fn boot(&mut self, node: NodeId, at: Micros) {
-        (self.met, self.waiting) = Default::default();
-        if *self.data.owner.get_or_insert(node) != node {
-            self.meet(DiskTrouble::Foreign, at);
+    fn boot(&mut self, node: NodeId) {
+        let owner = *self.data.owner.get_or_insert(node);
+        self.readable = if owner != node {
+            Some(DiskTrouble::Foreign)
         } else if self.data.is_damaged {
-            self.meet(DiskTrouble::Damaged, at);
+            Some(DiskTrouble::Damaged)
+        } else {
+            None
+        };
+        (self.met, self.next_sync) = (None, 0);
+        // A run from before 0.1.5 shows no reads, so its start counts as one. In later runs, `NothingRead` takes that back.
+        self.read_damage();
+    }
+
+    fn read_damage(&mut self) {
+        if let Some(trouble) = self.readable {
+            self.meet(trouble);
         }
     }
 
-    fn end_wait(&mut self, at: Micros) {
-        let Some(since) = self.waiting.take().filter(|since| at - since >= LONG_WAIT) else { return };
-        self.met.values_mut().filter(|met| since <= met.until).for_each(|met| met.until += at - since);
-    }
-
-    fn synced(&mut self, at: Micros, succeeds: bool) {
-        self.end_wait(at);
-        self.met.values_mut().for_each(|met| met.syncs_again |= succeeds && at > met.until);
+    fn synced(&mut self, sync: u64, succeeds: bool) {
         if !succeeds {
-            self.meet(DiskTrouble::FailedSync, at);
+            self.meet(DiskTrouble::FailedSync);
+        } else if self.met.is_some_and(|met| sync >= met.first_sync) {
+            self.met = None;
         }
         // The next process can find a hole in place of these writes.
         if !succeeds || self.lies {
@@ -104,24 +100,27 @@ impl Disks {
 
     /// Processes an event of a machine.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId) {
-        let (at, disk) = (observed.at, self.disk(node));
+        let disk = self.disk(node);
         match observed.event {
-            Event::Cause(Cause::Boot { .. }) => disk.boot(node, at),
-            Event::Cause(Cause::Pause { .. }) => disk.waiting = disk.waiting.or(Some(at)),
-            Event::Cause(Cause::Resume { .. }) => disk.end_wait(at),
-            Event::Cause(Cause::Synced { status, .. }) => disk.synced(at, *status >= 0),
+            Event::Cause(Cause::Boot { .. }) => disk.boot(node),
+            Event::Cause(Cause::Synced { sync, status, .. }) => disk.synced(*sync, *status >= 0),
             Event::Cause(Cause::Decide { decision: Decision::Failed { .. }, .. }) => {
-                disk.meet(DiskTrouble::FailedWrite, at);
+                disk.meet(DiskTrouble::FailedWrite)
             }
             Event::Cause(Cause::Decide { decision: Decision::Misdirected { .. }, .. }) => disk.damage(),
             Event::Cause(Cause::Disk { fault, .. }) => self.fault(node, *fault),
             Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. }) if disk.is_posix => {
                 self.posix_crash.get_or_insert(observed.index);
             }
-            Event::Effect(effect @ Effect::SyncFile { .. }) => {
+            Event::Effect(effect @ Effect::SyncFile { sync, .. }) => {
                 disk.is_posix |= effect.sync_scope().is_some_and(SyncScope::is_posix);
-                disk.waiting.get_or_insert(at);
+                disk.next_sync = sync + 1;
             }
+            Event::Effect(effect) if let Some(note) = DiskNote::of(effect) => match note {
+                DiskNote::NothingRead => disk.met = None,
+                DiskNote::ReadsDamage => disk.read_damage(),
+                DiskNote::EarlierError => disk.meet(DiskTrouble::FailedSync),
+            },
             event if let Some((_, Operation::Installs { .. })) = Operation::of(event) => disk.has_lost = false,
             _ => {}
         }
@@ -147,25 +146,9 @@ impl Disks {
         }
     }
 
-    fn find(&self, node: NodeId, fits: impl Fn(DiskTrouble, &Met) -> bool) -> Option<DiskTrouble> {
-        self.all.get(&node)?.met.iter().find(|(trouble, met)| fits(**trouble, met)).map(|(trouble, _)| *trouble)
-    }
-
-    /// Returns the fault that explains a failure at this time: the process has only just met it, or its `words` name it.
-    pub(super) fn explaining(&self, node: NodeId, at: Micros, words: &str) -> Option<DiskTrouble> {
-        let words = words.to_ascii_lowercase();
-        self.find(node, |trouble, met| {
-            let names = match trouble {
-                DiskTrouble::FailedWrite | DiskTrouble::FailedSync => ERROR_WORDS,
-                DiskTrouble::Damaged | DiskTrouble::Foreign => DAMAGE_WORDS,
-            };
-            at <= met.until || names.iter().any(|name| words.contains(name))
-        })
-    }
-
-    /// Returns the fault at which a process has stopped using its disk.
-    pub(super) fn unresolved(&self, node: NodeId) -> Option<DiskTrouble> {
-        self.find(node, |_, met| !met.syncs_again)
+    /// Returns the fault that excuses the process of a machine now.
+    pub(super) fn excuse(&self, node: NodeId) -> Option<DiskTrouble> {
+        Some(self.all.get(&node)?.met?.trouble)
     }
 
     /// Adds a caveat to a violation that concerns a machine whose disk has lost data.

@@ -1,17 +1,30 @@
 //! Tests that a pass of programs is earned: excuses are narrow, no line is dropped, and a held property was tested.
 
 use super::*;
-use raftbox_event::{Decision, DiskFault, LINE_BYTES_MAX};
+use raftbox_event::{Decision, DiskFault, DiskNote, LINE_BYTES_MAX, SyncScope};
 
-/// Returns the events of a step of a script. Any other text is a printed line.
-fn events(node: NodeId, step: &str) -> Vec<Event<'_>> {
+/// Returns the events of a step of a script. `begun` counts the syncs of its process. Any other text is a printed line.
+fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {
+    let note = |note: DiskNote| vec![Event::Effect(note.effect(node))];
     let disk = |fault| Cause::Disk { node, fault };
     let cause = match step {
-        "boot" => Cause::Boot { node, survivors: Vec::new() },
-        "pause" => Cause::Pause { node },
-        "resume" => Cause::Resume { node },
+        "boot" => return [events(node, "old boot", begun), note(DiskNote::NothingRead)].concat(),
+        "old boot" => {
+            *begun = 0;
+            Cause::Boot { node, survivors: Vec::new() }
+        }
+        "read" => return note(DiskNote::ReadsDamage),
+        "earlier error" => return note(DiskNote::EarlierError),
         "sigterm" => Cause::Terminate { node },
-        "sync" | "eio" => Cause::Synced { node, boot: 1, sync: 0, status: -i32::from(step == "eio") },
+        "begin sync" => {
+            *begun += 1;
+            return vec![Event::Effect(SyncScope::with_names(1).effect(node, *begun - 1))];
+        }
+        "end sync" | "fail sync" => {
+            Cause::Synced { node, boot: 1, sync: *begun - 1, status: -i32::from(step == "fail sync") }
+        }
+        "sync" => return [events(node, "begin sync", begun), events(node, "end sync", begun)].concat(),
+        "eio" => return [events(node, "begin sync", begun), events(node, "fail sync", begun)].concat(),
         "full" => Cause::Decide { node, boot: 1, call: 0, n: 0, decision: Decision::Failed { status: -1 } },
         "rot" => disk(DiskFault::Rot { file: 1, offset: 0, xor: 1 }),
         "wipe" => disk(DiskFault::Wiped),
@@ -41,10 +54,12 @@ fn run(mut programs: Programs, script: &str) -> Programs {
     });
     let all =
         [1, 2, SERVERS_MAX + 1].map(|node| (node, "boot")).into_iter().chain(steps).chain([(SERVERS_MAX + 1, "done")]);
-    let mut at = 0;
+    let (mut at, mut begun) = (0, BTreeMap::new());
     for (index, (node, step)) in (0..).zip(all) {
         at += if step == "wait" { 2_000_000 } else { 1 };
-        events(node, step).iter().for_each(|event| programs.observe(&Observed { index, at, event, note: None }));
+        for event in &events(node, step, begun.entry(node).or_default()) {
+            programs.observe(&Observed { index, at, event, note: None });
+        }
     }
     programs.finish();
     programs
@@ -80,17 +95,18 @@ fn check(property: &str, cases: &[(&str, &str)]) {
 }
 
 #[test]
-fn a_disk_error_excuses_only_the_exit_that_it_causes() {
+fn a_disk_error_excuses_an_exit_until_a_later_sync_succeeds() {
     check(
         PROGRAMS,
         &[
             ("eio; panic: no; exit", "exit after a failed sync"),
             ("full; panic: no; trap", "exit after a failed write"),
-            ("eio; pause; wait; resume; panic: no; exit", "exit after a failed sync"),
-            ("eio; wait; exit", "exit after a failed sync"),
-            ("eio; wait; sync; panic: flush: I/O error; exit", "exit after a failed sync"),
-            ("eio; wait; sync; exit", "violated"),
-            ("eio; wait; panic: no; exit", "violated"),
+            ("eio; wait; panic: no; exit", "exit after a failed sync"),
+            ("begin sync; full; end sync; exit", "exit after a failed write"),
+            ("eio; sync; earlier error; exit", "exit after a failed sync"),
+            ("eio; sync; exit", "violated"),
+            ("eio; sync; panic: flush: I/O error; exit", "violated"),
+            ("eio; recovered: runtime error: index out of range [1]; wait; exit", "violated"),
             ("eio; panic: assignment to entry in nil map; exit", "violated"),
             ("eio; thread 'a' panicked at a.rs:1:1:; index out of bounds: 1; exit", "violated"),
             ("eio; trying again; trap", "violated"),
@@ -105,16 +121,18 @@ fn damage_moves_with_the_data_and_an_empty_disk_has_none() {
     check(
         PROGRAMS,
         &[
-            ("rot; boot; exit; wait; boot; panic: no; exit", "exit on a damaged disk"),
-            ("rot; boot; wait; panic: bad checksum; exit", "exit on a damaged disk"),
-            ("rot; backup; wipe; restore; boot; exit", "exit on a damaged disk"),
-            ("swap; S2 boot; S2 exit", "exit on another server's disk"),
-            ("backup; S2 restore; S2 boot; S2 exit", "exit on another server's disk"),
+            ("rot; boot; read; exit; boot; read; wait; panic: no; exit", "exit on a damaged disk"),
+            ("rot; boot; read; sync; read; exit", "exit on a damaged disk"),
+            ("rot; old boot; exit", "exit on a damaged disk"),
+            ("rot; backup; wipe; restore; boot; read; exit", "exit on a damaged disk"),
+            ("swap; S2 boot; S2 read; S2 exit", "exit on another server's disk"),
+            ("backup; S2 restore; S2 boot; S2 read; S2 exit", "exit on another server's disk"),
             ("rot; exit", "violated"),
-            ("rot; boot; wait; panic: no; exit", "violated"),
-            ("rot; wipe; boot; exit", "violated"),
-            ("backup; rot; restore; boot; exit", "violated"),
-            ("swap; swap; boot; exit", "violated"),
+            ("rot; boot; panic: bad checksum; exit", "violated"),
+            ("rot; boot; read; sync; panic: bad checksum; exit", "violated"),
+            ("rot; wipe; old boot; exit", "violated"),
+            ("backup; rot; restore; old boot; exit", "violated"),
+            ("swap; swap; boot; read; exit", "violated"),
         ],
     );
 }
@@ -140,8 +158,9 @@ fn a_server_that_works_after_a_disk_fault_must_catch_up() {
         MEMBER_CATCHES_UP,
         &[
             ("applied 1 a; eio; wait; applied 1 a; S2 applied 3 c", "lag after a failed sync"),
-            ("rot; boot; S2 applied 3 c", "lag on a damaged disk"),
-            ("eio; wait; applied 2 b; S2 applied 3 c", "violated"),
+            ("rot; boot; read; S2 applied 3 c", "lag on a damaged disk"),
+            ("rot; boot; S2 applied 3 c", "violated"),
+            ("eio; sync; applied 2 b; S2 applied 3 c", "violated"),
             ("wipe; boot; S2 applied 3 c", "violated"),
             ("eio; restored snapshot, applied 3 c; S2 applied 3 c", "held"),
             ("applied 1 a; done; S2 done", "unobserved"),
@@ -210,7 +229,7 @@ fn each_assertion_is_judged_or_leaves_no_result() {
             (&wrong.replace("hit", "met"), "unknown"),
             (&wrong.replace("true", "false"), "unobserved"),
             (&format!("full; {wrong}"), "false assertion after a failed write"),
-            (&format!("full; wait; {wrong}"), "violated"),
+            (&format!("full; sync; {wrong}"), "violated"),
         ],
     );
 }

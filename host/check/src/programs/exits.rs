@@ -19,7 +19,7 @@ use std::ops::Range;
 pub(super) const TERMINATED: u32 = 143;
 /// The exit code of a program that SIGKILL has ended.
 pub(super) const KILLED: u32 = 137;
-/// A program's last line can be the reason of its exit if at most this time lies between them.
+/// A message quotes a program's last line if at most this time lies between that line and the exit. No verdict depends on it.
 const LAST_WORDS: Micros = 100_000;
 /// The most bytes that are kept of the report of a crash.
 const CRASH_BYTES_MAX: usize = 64 << 10;
@@ -72,10 +72,9 @@ struct Running {
 }
 
 impl Running {
-    /// Returns the message of its crash, or the line that it has just printed.
-    fn last_words(&self, at: Micros) -> Option<String> {
-        reasons::crash(&self.output)
-            .or_else(|| reasons::last_line(&self.output).filter(|_| at - self.printed <= LAST_WORDS))
+    /// Whether the runtime has reported a defect: in a crash, or in the last line, if the program has recovered and logged it.
+    fn shows_defect(&self) -> bool {
+        self.has_defect || self.output.lines().next().is_some_and(reasons::mentions_defect)
     }
 
     /// Returns the failure of the program, with the reason in its output. Each failed test is a failure of its own.
@@ -180,11 +179,8 @@ impl Exits {
         if self.is_expected(node, ending) || is_orderly && members.roster.server(node).may_be_removed() {
             return;
         }
-        let (ground, failures) = (self.ground(now.at, node, ending, disks), self.failures_of(now, node, ending, disks));
-        // A member that exits with code 0 takes itself for removed, and the operator knows better.
-        let has_left =
-            ending == Ending::Code(0) && members.operating.changes_members && members.roster.server(node).is_member();
-        let ground = ground.filter(|ground| !(has_left && matches!(ground, Ground::Retirement | Ground::Restart)));
+        let (ground, failures) =
+            (self.ground(node, ending, disks, members), self.failures_of(now, node, ending, disks));
         if !excuses.grant(PROGRAMS, node, now.event, ground) {
             self.failures.extend(failures);
         } else if ground == Some(Ground::Restart) {
@@ -204,24 +200,32 @@ impl Exits {
     }
 
     /// Returns the excuse for an unexpected end.
-    fn ground(&self, at: Micros, node: NodeId, ending: Ending, disks: &Disks) -> Option<Ground> {
+    fn ground(&self, node: NodeId, ending: Ending, disks: &Disks, members: &Members) -> Option<Ground> {
         let program = &self.running[&node];
-        let last_words = program.last_words(at).unwrap_or_default();
-        let has_defect = program.has_defect || reasons::mentions_defect(&last_words);
         // A panic can end in a trap. Any other trap is an endless loop or a forbidden instruction.
-        if node > SERVERS_MAX || has_defect || ending == Ending::Trap && !program.is_crashing {
+        let is_stopped = ending == Ending::Trap && !program.is_crashing;
+        if node > SERVERS_MAX || is_stopped || program.shows_defect() {
             return None;
         }
-        let is_orderly = ending == Ending::Code(0) || !program.is_crashing;
-        // An orderly shutdown can take any time.
-        let shutdown = disks.unresolved(node).filter(|_| is_orderly);
-        match disks.explaining(node, at, &last_words).or(shutdown) {
-            Some(trouble) => Some(Ground::Exit(trouble)),
-            None if !is_orderly => None,
-            None if program.signalled.is_some() => Some(Ground::Signal),
-            None if self.starts.restarts(node) => Some(Ground::Restart),
-            None => (ending == Ending::Code(0)).then_some(Ground::Retirement),
+        if let Some(trouble) = disks.excuse(node) {
+            return Some(Ground::Exit(trouble));
         }
+        let succeeds = ending == Ending::Code(0);
+        // Only a disk fault excuses a panic.
+        if program.is_crashing && !succeeds {
+            return None;
+        }
+        if program.signalled.is_some() {
+            return Some(Ground::Signal);
+        }
+        // A member that exits with code 0 takes itself for removed, and the operator knows better.
+        if succeeds && members.operating.changes_members && members.roster.server(node).is_member() {
+            return None;
+        }
+        if self.starts.restarts(node) {
+            return Some(Ground::Restart);
+        }
+        succeeds.then_some(Ground::Retirement)
     }
 
     fn failures_of(&self, now: EventRef, node: NodeId, ending: Ending, disks: &Disks) -> Vec<Breach> {

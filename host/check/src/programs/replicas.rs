@@ -93,9 +93,8 @@ impl Replicas {
         self.goal.get_or_insert_with(|| self.progress.goal());
     }
 
-    /// Returns the time until which a server has applied new entries in all its groups.
-    pub(super) fn advanced(&self, node: NodeId) -> Option<Micros> {
-        self.advances.iter().filter(|((server, _), _)| *server == node).map(|(_, (_, line))| line.at).min()
+    fn has_applied(&self, node: NodeId) -> bool {
+        self.advances.keys().any(|(server, _)| *server == node)
     }
 
     fn applied(&mut self, now: EventRef, node: NodeId, group: &str, index: u64, hash: &str, rest: &str) {
@@ -168,7 +167,7 @@ impl Replicas {
             return Some(status(None, false, "reply to `state` with data of the store"));
         }
         let has_reported = |node: &NodeId| match has_rule {
-            true => self.goal.as_ref().is_some_and(|goal| !goal.is_empty()) && self.advanced(*node).is_some(),
+            true => self.goal.as_ref().is_some_and(|goal| !goal.is_empty()) && self.has_applied(*node),
             false => self.progress.states().contains_key(node),
         };
         // The report of one replica agrees with itself.

@@ -290,6 +290,11 @@ impl Machine for Simulated {
         self.turn().fact(text.as_bytes());
     }
 
+    fn read(&mut self, files: &Files, inode: InodeId, bytes: Range<u64>) {
+        let (storage, turn) = self.storage();
+        storage.read(turn, files, inode, &bytes);
+    }
+
     fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {
         let (storage, turn) = self.storage();
         storage.write(turn, files, inode, at, bytes)

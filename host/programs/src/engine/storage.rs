@@ -7,13 +7,14 @@
 //! | a folder | covers it | covers it if a name in this folder is not durable |
 //! | a file | covers it if the file has changed, or was created or renamed | covers it only for new rights, if its creation is durable |
 
+use super::damage::Damage;
 use super::sync_errors::SyncErrors;
 use crate::clock::START;
 use crate::corrections::{Addition, Version};
 use crate::errno::{Answer, Errno};
 use crate::files::mappings::{Mapping, small};
 use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT, Syncer};
-use raftbox_event::{FileName, NAMES_FILE, SyncScope};
+use raftbox_event::{DiskNote, FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
 use raftbox_sim::world::metadata::Holes;
 use raftbox_sim::world::program::Written;
@@ -41,6 +42,8 @@ pub(crate) struct Storage {
     /// The removed files that a crash can still bring back, each with a change after its removal.
     removed: BTreeMap<u32, u64>,
     errors: SyncErrors,
+    /// The damage that the program can read, if the disk had a fault.
+    damage: Option<Damage>,
     /// The bytes of all files, without their holes.
     used: u64,
     /// Whether the last write found the disk full.
@@ -65,12 +68,17 @@ impl Storage {
         // An earlier program on this machine can have left changes that are not durable.
         let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());
         let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|freed| (freed.file, changes)).collect();
+        let mut damage = if version.has(Addition::DiskNotes) { Damage::of(turn.metadata()) } else { None };
         // A file whose name was lost leaves its number to a new one.
         turn.free_files(&|file| file > last || (changes == 0 && removed.contains_key(&file)));
         let mut used = 0;
         for (inode, file) in files.on_disk() {
-            files.load(inode, turn.read_file(file));
-            let (size, about) = (files.size(inode), turn.metadata().files.entry(file).or_default());
+            let bytes = turn.read_file(file);
+            let (size, about) = (bytes.len() as u64, turn.metadata().files.entry(file).or_default());
+            if let Some(damage) = &mut damage {
+                damage.add_file(file, about, &bytes);
+            }
+            files.load(inode, bytes);
             // A crash can leave the file shorter than it was.
             about.holes.remove(&(size..u64::MAX));
             used += size - about.holes.within(&(0..size));
@@ -85,19 +93,22 @@ impl Storage {
                 turn.name_file(&FileName::Found { file, size: files.size(inode), path: &path });
             }
         }
-        let (changed, covering) = (BTreeMap::new(), BTreeMap::new());
+        if damage.is_some() {
+            turn.note_disk(DiskNote::NothingRead);
+        }
         Self {
             rules,
             version,
             journal,
             changes,
-            changed,
+            changed: BTreeMap::new(),
             created: BTreeMap::new(),
             anywhere: changes,
             durable: 0,
-            covering,
+            covering: BTreeMap::new(),
             removed,
             errors: SyncErrors::default(),
+            damage,
             used,
             is_full: false,
             regained: 0,
@@ -215,6 +226,20 @@ impl Storage {
         }
     }
 
+    /// The program reads some bytes of a file, or lists a folder.
+    pub(crate) fn read(&mut self, turn: &mut Turn, files: &Files, inode: InodeId, bytes: &Range<u64>) {
+        let Some(damage) = &mut self.damage else { return };
+        if let Some(file) = files.disk_file(inode) {
+            damage.read(turn, file, bytes);
+        } else if files.is_folder(inode) {
+            damage.list_folder(turn);
+        }
+    }
+
+    fn overwrite(&mut self, file: u32, bytes: &Range<u64>) {
+        self.damage.iter_mut().for_each(|damage| damage.overwrite(file, bytes));
+    }
+
     /// Writes to a file. Returns the number of bytes that had room.
     pub(crate) fn write(
         &mut self,
@@ -247,6 +272,7 @@ impl Storage {
             }
             _ => answer(written).map(|()| bytes.len())?,
         };
+        self.overwrite(file, &(at..at + count as u64));
         let before = self.used;
         self.take_room(holes(turn, file), size, &(at..at + count as u64));
         assert!(count == 0 || self.used - before <= free, "a write takes only free space");
@@ -263,6 +289,7 @@ impl Storage {
         bytes: &[u8],
     ) -> Answer {
         let file = self.prepare(turn, files, inode, 0)?;
+        self.overwrite(file, &(at..at + bytes.len() as u64));
         self.take_room(holes(turn, file), files.size(inode), &(at..at + bytes.len() as u64));
         Ok(turn.write_part(file, at, bytes)?)
     }
@@ -294,6 +321,7 @@ impl Storage {
         }
         let file = self.prepare(turn, files, inode, len)?;
         answer(turn.truncate_file(file, len, false)?)?;
+        self.overwrite(file, &(len..u64::MAX));
         let holes = holes(turn, file);
         self.used -= size.saturating_sub(len) - holes.within(&(len..size));
         holes.remove(&(len..size));
@@ -349,6 +377,7 @@ impl Storage {
     /// Begins to make a file or a folder durable. Returns the number of the answer.
     pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: Syncer) -> Answer<u64> {
         let number = self.sync_inode(turn, files, syncer)?;
+        self.damage.iter_mut().for_each(Damage::begin_sync);
         if files.disk_file(syncer.inode).is_some() && self.version.has(Addition::LinuxFiles) {
             self.errors.begin(number, syncer, files.openings);
         }
@@ -373,7 +402,11 @@ impl Storage {
     /// Takes the answer of the disk to a sync. Returns whether the call of the program succeeds.
     pub(crate) fn synced(&mut self, turn: &mut Turn, number: u64, succeeds: bool) -> bool {
         self.settle_names(turn, number, succeeds);
-        self.errors.end(number, succeeds)
+        let call_succeeds = self.errors.end(number, succeeds);
+        if succeeds && !call_succeeds && self.version.has(Addition::DiskNotes) {
+            turn.note_disk(DiskNote::EarlierError);
+        }
+        call_succeeds
     }
 
     fn settle_names(&mut self, turn: &mut Turn, number: u64, succeeds: bool) {

@@ -7,6 +7,13 @@ use crate::files::{InodeId, NameChange, Place, Syncer, event};
 use std::ops::Range;
 
 impl Kernel {
+    /// Reports to the machine that the program reads or maps some bytes of a file, or lists a folder.
+    pub(crate) fn note_read(&mut self, inode: InodeId, bytes: Range<u64>) {
+        if let Some(machine) = &mut self.machine {
+            machine.read(&self.files, inode, bytes);
+        }
+    }
+
     /// Writes to a file, and to the disk of the machine.
     pub(crate) fn write(&mut self, inode: InodeId, at: u64, bytes: &[u8]) -> Answer<usize> {
         let count = match &mut self.machine {

@@ -41,6 +41,8 @@ pub(crate) trait Machine: Any + Send {
     /// Records a fact of a Raft node.
     fn fact(&mut self, _text: &str) {}
 
+    /// The program reads or maps some bytes of a file, or lists a folder.
+    fn read(&mut self, _files: &Files, _node: InodeId, _bytes: Range<u64>) {}
     /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
     fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
     /// Does the same for a part of a dirty page of a mapping.

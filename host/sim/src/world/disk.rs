@@ -82,6 +82,8 @@ impl Disk {
             return false;
         }
         self.durable.get_mut(file).write(offset, &[byte[0] ^ xor]);
+        #[cfg(any(test, feature = "wasmtime"))]
+        self.metadata.corrupt(file, offset, byte[0] ^ xor);
         match &mut self.current {
             // After a failed sync the node's view cannot be rebuilt, so it gets the same damage.
             Some(current) if self.failed => {
@@ -92,6 +94,12 @@ impl Disk {
         }
         self.check();
         true
+    }
+
+    /// Records that any file can be wrong. The page runs no programs, so it does not need that.
+    pub(super) fn suspect_all(&mut self) {
+        #[cfg(any(test, feature = "wasmtime"))]
+        self.metadata.suspect_all();
     }
 
     /// Erases the disk.

@@ -1,9 +1,12 @@
-//! The times, the holes and the first rights of a program's files. They are durable at once, as a journal can make them, so they need no events.
+//! The times, the holes, the first rights and the damage of a program's files.
+//!
+//! They are durable at once, as a journal can make them, so they need no events.
 
+use raftbox_event::NAMES_FILE;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The parts of a file that take no room. Each has its start and its end, and no two overlap.
+/// Parts of a file, such as those that take no room. Each has its start and its end, and no two overlap.
 #[derive(Clone, Debug, Default)]
 pub struct Holes(BTreeMap<u64, u64>);
 
@@ -45,6 +48,10 @@ pub struct About {
     pub size: Option<u64>,
     /// Its holes.
     pub holes: Holes,
+    /// The bytes that `rot` has changed, by their offsets, each with its wrong value.
+    pub corrupted: BTreeMap<u64, u8>,
+    /// Whether any part of it can be wrong: writes were lost or misplaced, or it comes from another machine.
+    pub is_suspect: bool,
 }
 
 /// The metadata on a disk.
@@ -57,6 +64,31 @@ pub struct Metadata {
     /// The rights that a file or folder has after a line of the journal of names, by the number of that line. They come from a later
     /// line, which a crash can lose.
     pub rights: BTreeMap<u64, u16>,
+    /// Whether a fault has changed or moved the disk.
+    pub had_fault: bool,
+}
+
+impl Metadata {
+    /// Records that a byte now has a wrong value.
+    pub(super) fn corrupt(&mut self, file: u32, offset: u64, value: u8) {
+        self.had_fault = true;
+        if file == NAMES_FILE {
+            return self.suspect_all();
+        }
+        self.files.entry(file).or_default().corrupted.insert(offset, value);
+    }
+
+    /// Records that any part of a file can be wrong.
+    pub(super) fn suspect(&mut self, file: u32) {
+        self.had_fault = true;
+        self.files.entry(file).or_default().is_suspect = true;
+    }
+
+    /// Records that for all files.
+    pub(super) fn suspect_all(&mut self) {
+        self.had_fault = true;
+        self.files.values_mut().for_each(|about| about.is_suspect = true);
+    }
 }
 
 #[cfg(test)]

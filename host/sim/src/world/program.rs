@@ -7,7 +7,8 @@ use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope, SyncedBytes,
+    Connection, DATAGRAM, Decision, DiskNote, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope,
+    SyncedBytes,
 };
 use raftbox_observe::roster::Roster;
 
@@ -45,7 +46,10 @@ impl Turn {
         let node = self.node();
         self.context().disk.write(file, at, bytes);
         self.context().disk.drop_overwritten();
-        self.context().disk.has_misdirected |= at != offset;
+        if at != offset {
+            self.context().disk.has_misdirected = true;
+            self.metadata().suspect(file);
+        }
         let len = u32::try_from(bytes.len()).map_err(|_| Stop::Forbidden("a write has more than 4 GiB".into()))?;
         let hash = raftbox_abi::hash(bytes);
         self.effect(&Effect::Write { node, file, offset, len, hash })
@@ -185,6 +189,12 @@ impl Turn {
     pub fn name_file(&mut self, name: &FileName<'_>) {
         let (node, (kind, body)) = (self.node(), name.encode());
         self.step.effect(&Effect::Note { node, kind, body: &body });
+    }
+
+    /// Records that the program meets a fault of its disk. No crash follows it either.
+    pub fn note_disk(&mut self, note: DiskNote) {
+        let node = self.node();
+        self.step.effect(&note.effect(node));
     }
 
     /// Records a fact of a Raft node. No crash follows it either.

@@ -81,6 +81,9 @@ impl Disk {
             self.failed = true;
             self.current();
         }
+        if !ok || self.lies {
+            self.suspect_all();
+        }
         if ok && self.lies {
             return Some(sync.ticket);
         }

@@ -1,0 +1,45 @@
+//! The moments at which a program meets a fault of its disk. The checkers derive excuses from these notes.
+//!
+//! A machine writes them only after a fault, so other runs have none. A failed write or sync needs no note, because it is a cause.
+
+use crate::{Effect, NodeId};
+
+/// The kind of the first note. Run files store the kinds.
+const FIRST_KIND: u32 = 0x4649_0101;
+
+/// A note of a machine about its disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum DiskNote {
+    /// The program starts on a disk that had a fault, and has read nothing yet. Machines before 0.1.5 do not record reads.
+    NothingRead,
+    /// The program reads bytes that a fault can have changed, or that come from another machine.
+    ReadsDamage,
+    /// A sync reports the failure of an earlier one, as Linux does once for each descriptor.
+    EarlierError,
+}
+
+impl DiskNote {
+    /// Returns the effect that records it.
+    #[must_use]
+    pub fn effect(self, node: NodeId) -> Effect<'static> {
+        Effect::Note { node, kind: FIRST_KIND + self as u32, body: &[] }
+    }
+
+    /// Returns the note in an effect, if it is one of these.
+    #[must_use]
+    pub fn of(effect: &Effect<'_>) -> Option<Self> {
+        let Effect::Note { kind, .. } = *effect else { return None };
+        let all = [Self::NothingRead, Self::ReadsDamage, Self::EarlierError];
+        all.get(kind.checked_sub(FIRST_KIND)? as usize).copied()
+    }
+
+    /// Describes it, to follow the name of its machine.
+    #[must_use]
+    pub fn words(self) -> &'static str {
+        match self {
+            Self::NothingRead => "starts on a disk that had a fault",
+            Self::ReadsDamage => "reads data that a fault has hit",
+            Self::EarlierError => "gets the error of an earlier sync",
+        }
+    }
+}

@@ -1,0 +1,69 @@
+//! Notices when a program reads data that a fault of its disk has hit.
+//!
+//! A program keeps its files in memory, so it can only meet the damage that was there at its start.
+
+use raftbox_event::DiskNote;
+use raftbox_sim::world::metadata::{About, Holes, Metadata};
+use raftbox_sim::world::turn::Turn;
+use std::collections::BTreeMap;
+use std::ops::Range;
+
+#[derive(Default)]
+pub(super) struct Damage {
+    /// The places in each file that can be wrong, and that the program has not overwritten.
+    places: BTreeMap<u32, Holes>,
+    /// Whether a folder can list the wrong files.
+    has_wrong_names: bool,
+    /// Whether a read was recorded since the last sync began. Only a sync ends an excuse, so more notes would add nothing.
+    is_recorded: bool,
+}
+
+impl Damage {
+    /// Returns `None` if the disk had no fault.
+    pub(super) fn of(metadata: &Metadata) -> Option<Self> {
+        let has_wrong_names = metadata.files.values().any(|about| about.is_suspect);
+        metadata.had_fault.then(|| Self { has_wrong_names, ..Self::default() })
+    }
+
+    /// Finds the damage in a file that the program starts with.
+    pub(super) fn add_file(&mut self, file: u32, about: &About, bytes: &[u8]) {
+        let places = self.places.entry(file).or_default();
+        if about.is_suspect {
+            // The end of the file can be wrong too, and a read at the end finds that.
+            return places.push(0..bytes.len() as u64 + 1);
+        }
+        for (&offset, value) in &about.corrupted {
+            let is_still_there = usize::try_from(offset).is_ok_and(|offset| bytes.get(offset) == Some(value));
+            if is_still_there {
+                places.push(offset..offset + 1);
+            }
+        }
+    }
+
+    pub(super) fn overwrite(&mut self, file: u32, bytes: &Range<u64>) {
+        self.places.entry(file).and_modify(|places| places.remove(bytes));
+    }
+
+    pub(super) fn read(&mut self, turn: &mut Turn, file: u32, bytes: &Range<u64>) {
+        if self.places.get(&file).is_some_and(|places| places.within(bytes) > 0) {
+            self.record(turn);
+        }
+    }
+
+    pub(super) fn list_folder(&mut self, turn: &mut Turn) {
+        if self.has_wrong_names {
+            self.record(turn);
+        }
+    }
+
+    pub(super) fn begin_sync(&mut self) {
+        self.is_recorded = false;
+    }
+
+    fn record(&mut self, turn: &mut Turn) {
+        if !self.is_recorded {
+            self.is_recorded = true;
+            turn.note_disk(DiskNote::ReadsDamage);
+        }
+    }
+}
