@@ -31,6 +31,13 @@ pub fn one_line(text: &str) -> String {
     whole
 }
 
+/// Returns the first `most` characters of a text, with one space in place of each run of white space.
+#[must_use]
+pub fn excerpt(text: &str, most: usize) -> String {
+    let words = text.split_whitespace().flat_map(|word| word.chars().chain([' ']));
+    words.take(most).collect::<String>().trim_end().into()
+}
+
 /// Names as a list: `S1, S2 and S4`.
 #[must_use]
 pub fn names(nodes: impl IntoIterator<Item = impl fmt::Display>) -> String {

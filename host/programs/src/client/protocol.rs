@@ -354,7 +354,7 @@ fn first_word(text: &str) -> (&str, &str) {
 
 /// Returns the start of a server's text, for an error message.
 pub(super) fn excerpt(text: &str) -> String {
-    text.split_whitespace().flat_map(|word| word.chars().chain([' '])).take(100).collect::<String>().trim_end().into()
+    raftbox_event::excerpt(text, 100)
 }
 
 fn etcd_request(operation: Operation, text: &dyn Fn(u64) -> String) -> (&'static str, Value) {

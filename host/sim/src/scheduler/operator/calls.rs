@@ -4,7 +4,7 @@ use super::Operator;
 use super::moves::Move;
 use crate::scheduler::Scheduler;
 use crate::scheduler::script::Number;
-use raftbox_event::{Change, Effect, Event, LINE_BYTES_MAX, Micros, NodeId, Operation, Signal};
+use raftbox_event::{Change, Effect, Event, LINE_BYTES_MAX, Micros, NodeId, Operation, Signal, excerpt};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Server;
 use std::collections::BTreeMap;
@@ -53,12 +53,6 @@ pub(super) struct Call {
     /// The time at which the operator gives it up, until it has done that.
     until: Option<Micros>,
     output: Vec<u8>,
-}
-
-/// Returns the start of a reply, on one line.
-fn excerpt(reply: &str) -> String {
-    let words = reply.split_whitespace().flat_map(|word| word.chars().chain([' ']));
-    words.take(EXCERPT_MAX).collect::<String>().trim_end().into()
 }
 
 /// Replaces `{node}`, `{node0}` and `{peer}`.
@@ -194,7 +188,7 @@ impl Scheduler {
             }
             Purpose::List if succeeds => self.take_list(operator, server, &reply),
             Purpose::Change(_) | Purpose::List => {
-                self.apply(Operation::Refuses(&excerpt(&reply)).on(server));
+                self.apply(Operation::Refuses(&excerpt(&reply, EXCERPT_MAX)).on(server));
                 if let Purpose::Change(change) = purpose
                     && (is_at_leader || until.is_none())
                 {
@@ -202,7 +196,7 @@ impl Scheduler {
                 }
             }
             Purpose::Errand(errand) => {
-                let text = format!("{}: {}", excerpt(&errand.request), excerpt(&reply));
+                let text = format!("{}: {}", excerpt(&errand.request, EXCERPT_MAX), excerpt(&reply, EXCERPT_MAX));
                 self.apply(Operation::Answers(succeeds, text.trim_end_matches([':', ' '])).on(server));
                 if !succeeds && errand.server.is_none() && !self.healed {
                     operator.errands.push_front(Errand { tried: errand.tried | NodeSet::only(server), ..errand });
