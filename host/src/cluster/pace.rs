@@ -45,8 +45,7 @@ fn probe(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
 /// The result of a crash of the first leader.
 #[derive(Serialize, Deserialize)]
 enum Succession {
-    /// The time of the first leader, and the time from its crash to the next one.
-    Measured { start: Micros, election: Micros },
+    Measured(Pace),
     /// The logs show no leader, or the run ends too early.
     Unseen,
     /// No other server led within [`PATIENCE`].
@@ -71,7 +70,7 @@ fn elections(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
         })?
     {}
     Ok(match (first, crash, second) {
-        (Some(start), _, Some(election)) => Succession::Measured { start, election },
+        (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }),
         // A cluster without events and clients has waited to its end.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
             Succession::Missing
@@ -98,7 +97,7 @@ fn successions(built: &Built, needs_successor: bool, environment: &Environment) 
             Succession::Missing if needs_successor => elections(built, &disk, LONG_REIGN, seed)?,
             found => found,
         });
-        if !matches!(all.last(), Some(Succession::Measured { .. })) {
+        if !matches!(all.last(), Some(Succession::Measured(_))) {
             break;
         }
     }
@@ -121,7 +120,7 @@ pub(super) fn fit(
     let needs_successor = members >= 3 && !assumed.faults.without.iter().any(|kind| kind == "leader");
     for found in successions(built, needs_successor, environment)? {
         match found {
-            Succession::Measured { start, election } => all.push(Pace { start, election }),
+            Succession::Measured(pace) => all.push(pace),
             Succession::Missing if needs_successor => {
                 let why = format!(
                     "raftbox crashed the leader, and no log showed a new one for {}. Repair the elections or `log.leader`, \

@@ -3,13 +3,13 @@
 use crate::Error;
 use crate::environment::Environment;
 use crate::environment::variables;
-use crate::test::build::{COMMAND, cargo};
+use crate::test::build::{COMMAND, cargo, toolchain, warn_of_builds};
 use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
 use raftbox_programs::client::{Config, Dialect, Protocol};
 use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
 use raftbox_toolchain::go::flags::Flags;
-use raftbox_toolchain::go::{Program, Toolchain, Unbuilt, harness};
+use raftbox_toolchain::go::{Program, Unbuilt, harness};
 use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
@@ -167,13 +167,13 @@ fn go(
         )));
     }
     (flags.folder, flags.packages) = (Some(std::path::absolute(path)?), vec![".".into()]);
-    let mut warn = |all: &[String]| all.iter().try_for_each(|warning| writeln!(warnings, "warning: {warning}"));
     let (module, layout) = if is_test {
-        let go = Toolchain::find(&environment.builds().join("go"), &flags).map_err(|failure| wrong(failure.0))?;
+        let go = toolchain(&flags, environment, warnings)?;
         let built = go.packages(&flags).and_then(|all| Ok((go.build(&all[0], &flags)?, go.layout(&all[0]))));
-        warn(&go.take_warnings())?;
+        warn_of_builds(&go, warnings)?;
         built.map_err(failed)?
     } else {
+        let mut warn = |all: &[String]| all.iter().try_for_each(|warning| writeln!(warnings, "warning: {warning}"));
         match Program::build(&environment.builds(), &flags, &variables()) {
             Ok(Program { module, layout, warnings }) => warn(&warnings).map(|()| (module, layout))?,
             Err(Unbuilt::NoGo(failure)) => return Err(wrong(failure.0)),

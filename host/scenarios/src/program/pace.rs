@@ -17,7 +17,7 @@ const ELECTION: Micros = 300_000;
 const LOSS: &str = "1/200";
 
 /// How quickly servers elect a leader.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, serde::Serialize, serde::Deserialize)]
 pub struct Pace {
     /// The time from the start to the first leader.
     pub start: Micros,
