@@ -403,10 +403,16 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         if self.best.len() <= FEW {
             return Ok(());
         }
-        self.other_seeds = OTHER_SEEDS;
-        self.reduce()?;
-        self.other_seeds = 0;
+        self.with_other_seeds(OTHER_SEEDS, Self::reduce)?;
         self.shorten()
+    }
+
+    /// Runs a part of the search that tries each change with `count` more seeds.
+    fn with_other_seeds<T>(&mut self, count: usize, search: impl FnOnce(&mut Self) -> T) -> T {
+        self.other_seeds = count;
+        let result = search(self);
+        self.other_seeds = 0;
+        result
     }
 
     /// Simplifies everything except the steps, one value at a time. Returns whether anything changed.

@@ -96,9 +96,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         self.reduce_steps()?;
         // Steps without any other use can still move the timeouts of this seed into place.
         if self.best.len() > LONG {
-            self.other_seeds = super::OTHER_SEEDS;
-            self.reduce_steps()?;
-            self.other_seeds = 0;
+            self.with_other_seeds(super::OTHER_SEEDS, Self::reduce_steps)?;
         }
         self.use_lead_only_for_winners()?;
         // The steps can take longer with a corrected node.

@@ -83,9 +83,10 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         self.try_each(self.scenario().has_programs().into(), &|_, scenario| in_time(scenario))?;
         while self.scenario().has_programs() && (MANY + 1..before).contains(&self.best.len()) {
             self.remove_idle()?;
-            (before, self.other_seeds) = (self.best.len(), OTHER_SEEDS);
-            self.remove_steps(|steps, part| part < before / PARTS || steps <= MANY)?;
-            self.other_seeds = 0;
+            before = self.best.len();
+            self.with_other_seeds(OTHER_SEEDS, |this| {
+                this.remove_steps(|steps, part| part < before / PARTS || steps <= MANY)
+            })?;
         }
         Ok(())
     }
@@ -98,15 +99,16 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         let (mut plan, mut steps) = (self.best.plan.clone(), Vec::new());
         plan.scenario.operator.get_or_insert_default();
         self.watch(plan, self.at, |observed| steps.extend(sent(observed)))?;
-        self.other_seeds = super::OTHER_SEEDS;
-        let is_kept = self.try_each(usize::from(steps.len() <= REQUESTS_MAX), &|_, scenario| {
+        if steps.len() > REQUESTS_MAX {
+            return Ok(false);
+        }
+        let use_steps = |_, scenario: &mut Scenario| {
             scenario.client.iter_mut().for_each(|client| client.admin.clear());
             scenario.operator.get_or_insert_default();
             scenario.step.extend(steps.iter().cloned());
             in_time(scenario);
-        });
-        self.other_seeds = 0;
-        Ok(is_kept?.is_some())
+        };
+        Ok(self.with_other_seeds(super::OTHER_SEEDS, |this| this.try_each(1, &use_steps))?.is_some())
     }
 }
 
