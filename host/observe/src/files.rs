@@ -320,20 +320,22 @@ impl Files {
                 (None, None) => format!("is gone, with its {} bytes: its name was lost", old.size),
             })
         };
-        let known: BTreeSet<(&str, u32)> =
-            restart.before.iter().flat_map(|one| [(&*one.path, 0), ("", one.file)]).collect();
-        let back =
-            restart.after.iter().filter(|new| !known.contains(&(&*new.path, 0)) && !known.contains(&("", new.file)));
-        let back = back.filter(|_| replaced.is_none());
-        let losses = restart.before.iter().filter_map(|old| Some((old.path.clone(), loss(old)?)));
-        restart.losses =
-            losses.chain(back.map(|new| (new.path.clone(), "is back: its removal was lost".into()))).collect();
         for old in &restart.before {
-            let Some(file) = files.get(&old.file).filter(|_| replaced.is_none()) else { continue };
-            let has_name = by_path.get(&*old.path).is_some_and(|new| new.file == old.file);
-            let change = if has_name { file.unsynced().map(|(change, _)| change) } else { file.named.as_ref() };
-            if let Some(change) = change.filter(|_| loss(old).is_some()) {
-                restart.undone.push((old.path.clone(), change.clone()));
+            let Some(loss) = loss(old) else { continue };
+            restart.losses.push((old.path.clone(), loss));
+            if replaced.is_none()
+                && let Some(file) = files.get(&old.file)
+            {
+                let has_name = by_path.get(&*old.path).is_some_and(|new| new.file == old.file);
+                let change = if has_name { file.unsynced().map(|(change, _)| change) } else { file.named.as_ref() };
+                restart.undone.extend(change.map(|change| (old.path.clone(), change.clone())));
+            }
+        }
+        let old_paths = BTreeSet::from_iter(restart.before.iter().map(|old| &old.path));
+        let old_files = BTreeSet::from_iter(restart.before.iter().map(|old| old.file));
+        for new in &restart.after {
+            if replaced.is_none() && !old_paths.contains(&new.path) && !old_files.contains(&new.file) {
+                restart.losses.push((new.path.clone(), "is back: its removal was lost".into()));
             }
         }
         Restart { lost, ..restart }
