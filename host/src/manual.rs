@@ -77,10 +77,8 @@ pages! {
         "c-code"
         "accounts"
         "bugs-in-go-tests"
-        "hunts-of-real-servers"
         "public-bugs"
         "raft-guests"
-        "seeds-that-repeat-a-finding"
         "storage-engines"
         "taps"
         "the-lab"
@@ -111,6 +109,7 @@ pages! {
     ]
     lab "lab.md" []
     machine "machine.md" [
+        "c-code"
         "coverage"
         "limits"
         "loops-that-never-wait"

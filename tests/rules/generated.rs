@@ -30,6 +30,9 @@ fn part(name: &str) -> String {
         ("properties", "of servers") => crate::properties::of_servers(),
         ("notes", "") => crate::properties::notes(),
         ("assumptions", "") => crate::properties::assumptions(),
+        ("facts", _) => crate::tables::facts(),
+        ("lab-rules", _) => crate::tables::lab_rules(),
+        ("patches", _) => crate::tables::patches(),
         _ => panic!("nothing generates the part \"{name}\""),
     }
 }

@@ -10,4 +10,5 @@ mod machine;
 mod outline;
 mod properties;
 mod source;
+mod tables;
 mod tidy;

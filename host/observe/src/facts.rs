@@ -1,6 +1,6 @@
 //! The facts that a Raft node inside a program reports: through a tap in its library, or as printed lines.
 //!
-//! A fact is a line, `@raft GROUP ID KIND key=value ...`. The machine records the text after `@raft` as a note. `docs/taps.md` describes each kind.
+//! A fact is a line, `@raft GROUP ID KIND key=value ...`. The machine records the text after `@raft` as a note. [`Change`] describes each kind.
 
 use raftbox_abi::note::{EntryKind, Role};
 use raftbox_event::{Effect, Event, NodeId};
@@ -55,36 +55,44 @@ pub struct Start<'a> {
 }
 
 /// A change of a node. A list of nodes has their IDs, with commas between them.
+///
+/// The manual shows the first paragraph of each variant: the line, and when a server prints it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[allow(missing_docs, reason = "the manual has the fields")]
+#[allow(missing_docs, reason = "each variant describes its fields")]
 pub enum Change<'a> {
-    /// It starts.
+    /// `start term= index= log-term= [vote=] [snapshot=] [voters=] [replies=queued]`: first, when the node has read its disk. `index` and
+    /// `log-term` describe the last entry, and `snapshot` is an index. Give `voters` if the only entry is a change of members. With
+    /// `replies=queued`, print `vote` and `ack` when the node queues a reply, and `heard` for both.
     Start(Start<'a>),
-    /// It is about to save a term and a vote. An empty vote is none.
+    /// `term term= [vote=]`: before the node saves a term or a vote. An empty vote is none.
     Term { term: u64, vote: &'a str },
-    /// It has a role. Votes name a candidate with an `alias` by that.
+    /// `ROLE term= [leader=] [alias=]`: when the role or the term changes. `ROLE` is `follower`, `pre-candidate`, `candidate`, `leader` or
+    /// `learner`. If votes name a candidate by its address, give that as `alias`.
     Role { role: Role, term: u64, leader: Option<&'a str>, alias: Option<&'a str> },
-    /// It is about to save an entry. A change of the members has `voters` if it counts from now on.
+    /// `append index= term= [hash=] [kind=] [voters=]`: before the node saves an entry. `hash` is any word that is equal for equal commands,
+    /// and `kind` is `command`, `no-op` or `members`. Give the new `voters` if they count as soon as the entry is in the log.
     Append { index: u64, term: u64, kind: EntryKind, hash: Option<u64>, voters: Option<&'a str> },
-    /// It has removed the entries from an index on.
+    /// `truncate from=`: when the node removes the entries from that index on.
     Truncate { from: u64 },
-    /// It has taken a snapshot.
+    /// `snapshot index= term=`: when the node has taken a snapshot.
     Snapshot { index: u64, term: u64 },
-    /// It takes the snapshot of a leader.
+    /// `install index= term= [saved=true]`: when the node takes a leader's snapshot. `saved` says that it is on the disk already.
     Install { index: u64, term: u64, is_saved: bool },
-    /// It uses these voters.
+    /// `members voters= [outgoing=]`: after `start`, and when the node uses other voters. A joint configuration has `outgoing`.
     Members { voters: &'a str, outgoing: &'a str },
-    /// It grants a vote.
+    /// `vote term= for=`: just before the reply that grants a vote leaves.
     Vote { term: u64, candidate: &'a str },
-    /// It acknowledges entries or a snapshot.
+    /// `ack term= index=`: just before the reply that accepts entries or a snapshot leaves.
     Ack { term: u64, index: u64 },
-    /// It receives an acknowledgement, or without an index a vote.
+    /// `heard from= term= [index=]`: when the node receives an acknowledgement, or without `index` a vote.
     Heard { from: &'a str, term: u64, index: Option<u64> },
-    /// It has a new commit index.
+    /// `commit index=`: when the commit index changes.
     Commit { index: u64 },
-    /// It passes an entry to its state machine.
+    /// `apply index= [hash=]`: when the node passes an entry to its state machine.
     Apply { index: u64, hash: Option<u64> },
-    /// The user replaces its state, against the rules of Raft. Or else its ID does not fit into the terms of its tap.
+    /// `override`: before a user replaces the node's state, against the rules of Raft.
+    ///
+    /// The tap of openraft adds `cause=ids` if the node's ID does not fit into its terms.
     Override { is_for_id: bool },
 }
 

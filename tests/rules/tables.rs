@@ -1,0 +1,41 @@
+//! Generates the tables of the guides, and of the pages on taps and on the machine.
+
+use crate::docs::read;
+use crate::generated::table;
+use crate::source::members;
+
+/// Returns the strings in the code of a member, each on one line.
+fn strings(code: &str) -> Vec<String> {
+    let one_line = |text: &str| Vec::from_iter(text.split_whitespace().filter(|word| *word != "\\")).join(" ");
+    code.split('"').skip(1).step_by(2).map(one_line).collect()
+}
+
+/// The facts that a server can print.
+pub(crate) fn facts() -> String {
+    let variants = members(&read("host/observe/src/facts.rs"), "pub enum Change<'a> {");
+    let rows = variants.iter().map(|variant| {
+        let (line, when) = variant.doc.split_once(": ").expect("the doc comment of a fact begins with its line");
+        [line.to_owned(), when.to_owned()]
+    });
+    table(["kind and keys", "print it"], rows)
+}
+
+/// The rules that raftbox checks in a lab.
+pub(crate) fn lab_rules() -> String {
+    let rules = members(&read("host/course/src/rules.rs"), "rules! {");
+    let rows = rules.iter().map(|rule| {
+        let [name, _lesson, text] = strings(&rule.code).try_into().expect("a name, a lesson and a text");
+        [format!("`{name}`"), text]
+    });
+    table(["rule", "meaning"], rows)
+}
+
+/// The Rust crates that raftbox patches.
+pub(crate) fn patches() -> String {
+    let patches = members(&read("host/toolchain/src/patches.rs"), "const PATCHES:");
+    let rows = patches.iter().map(|patch| {
+        let [name, oldest, newest, _edits] = strings(&patch.code).try_into().expect("a name, two versions and a file");
+        [name, format!("{oldest} to {newest}")]
+    });
+    table(["crate", "versions"], rows)
+}
