@@ -164,25 +164,17 @@ fn the_readme_lists_every_page() {
 #[test]
 fn the_manual_names_no_commit_of_raftbox() {
     // A commit is the only version that some software of others has.
-    let is_about_others = |page: &str, heading: &str| {
-        page == "docs/reports/findings.md" || (page, heading) == ("docs/reports/figures.md", "Public projects")
-    };
+    let pages = docs().into_iter().filter(|page| page != "docs/reports/findings.md");
     // Digests are longer than a short hash, and shorter than a whole one.
     let is_hash = |word: &&str| {
         let has_both = word.contains(|c: char| c.is_ascii_digit()) && word.contains(char::is_alphabetic);
         matches!(word.len(), 7..=12 | 40) && has_both && word.chars().all(|c| c.is_ascii_hexdigit())
     };
     let mut found = Vec::new();
-    for page in docs().iter().map(String::as_str).chain(["README.md"]) {
-        let text = read(page);
-        let mut heading = "";
-        for line in text.lines() {
-            heading = line.strip_prefix("## ").unwrap_or(heading);
-            if !is_about_others(page, heading) {
-                let hashes = line.split(|c: char| !c.is_alphanumeric()).filter(is_hash);
-                found.extend(hashes.map(|hash| format!("{page}: {hash}")));
-            }
-        }
+    for page in pages.chain(["README.md".to_owned()]) {
+        let text = read(&page);
+        let hashes = text.split(|c: char| !c.is_alphanumeric()).filter(is_hash);
+        found.extend(hashes.map(|hash| format!("{page}: {hash}")));
     }
     assert!(found.is_empty(), "name a release instead of these commits:\n{}", found.join("\n"));
 }
