@@ -2,7 +2,7 @@
 //! its commits.
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Clue, Status};
 
 pub(super) const NAME: &str = "ack-matches-leader";
@@ -16,12 +16,12 @@ pub(super) struct AckMatchesLeader {
 
 impl AckMatchesLeader {
     #[inline]
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let (Transition::Acknowledges { term, index } | Transition::Accepts { term, index }) = seen.transition else {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let (Transition::Acknowledges { term, index } | Transition::Accepts { term, index }) = step.transition else {
             return;
         };
         let Some(led) = model.leadership(term) else { return };
-        let (node, leader) = (model.node(seen.node), model.node(led.node));
+        let (node, leader) = (model.node(step.node), model.node(led.node));
         // In a later term, either log can have changed since the follower decided on its reply.
         let are_in_term = node.term == term && leader.leads() == Some(term);
         if !are_in_term || !node.known || !leader.known || index <= model.tree.base() {
@@ -33,11 +33,11 @@ impl AckMatchesLeader {
         }
         self.finding.violated(|| {
             let [own, right] = [own, right].map(|entry| entry.map_or("no entry".into(), |id| model.tree.name(id)));
-            let (id, leader) = (seen.node, led.node);
+            let (id, leader) = (step.node, led.node);
             let what =
                 format!("S{id} acknowledged index {index}, where it has {own}, and its leader S{leader} has {right}");
             let clues = [Clue::Entry(id, index), Clue::Entry(leader, index)];
-            seen.breach(NAME, what).with([leader]).entry(index).clues(&clues).section("5.3")
+            step.breach(NAME, what).with([leader]).entry(index).clues(&clues).section("5.3")
         });
     }
 

@@ -35,7 +35,7 @@ type KeyId = usize;
 pub(super) struct AcknowledgedWrites {
     auditor: ClientId,
     /// Each client's operations, by number.
-    clients: Vec<Vec<(u64, Asked)>>,
+    clients: Vec<Vec<(u64, TrackedRequest)>>,
     /// How many operations each client had requested when the auditor began.
     before_audit: Vec<usize>,
     names: Map<Vec<u8>, KeyId>,
@@ -64,7 +64,7 @@ struct Read {
 
 /// The request of an operation.
 #[derive(Clone, Copy, Debug)]
-enum Asked {
+enum TrackedRequest {
     Append(KeyId, usize),
     Increment(KeyId, usize),
     /// A read by the auditor, requested in that event.
@@ -117,7 +117,7 @@ impl AcknowledgedWrites {
             Some(Operation::Append(key, value)) if family(key) == Some(b'a') => self.append(key, value),
             Some(Operation::Increment(key, by)) if family(key) == Some(b'c') => self.increment(key, by),
             Some(Operation::Get(key)) if client == self.auditor && family(key).is_some() => {
-                Asked::Read(self.key(key), event)
+                TrackedRequest::Read(self.key(key), event)
             }
             Some(
                 Operation::Put(key, _)
@@ -128,37 +128,37 @@ impl AcknowledgedWrites {
             ) if family(key).is_some() => {
                 let key = self.key(key);
                 self.keys[key].foreign = Some("was also written by other operations");
-                Asked::Other
+                TrackedRequest::Other
             }
-            _ => Asked::Other,
+            _ => TrackedRequest::Other,
         };
         self.clients[place].insert(slot, (operation, asked));
     }
 
-    fn append(&mut self, name: &[u8], value: &[u8]) -> Asked {
+    fn append(&mut self, name: &[u8], value: &[u8]) -> TrackedRequest {
         let key = self.key(name);
         match value.split_last() {
             Some((b';', token)) if !token.contains(&b';') => {
                 let start = self.tokens.len();
                 self.tokens.extend_from_slice(token);
                 self.keys[key].appends.push((start..self.tokens.len(), None));
-                Asked::Append(key, self.keys[key].appends.len() - 1)
+                TrackedRequest::Append(key, self.keys[key].appends.len() - 1)
             }
             _ => {
                 self.keys[key].foreign = Some("received an append that is not one value and one `;`");
-                Asked::Other
+                TrackedRequest::Other
             }
         }
     }
 
-    fn increment(&mut self, name: &[u8], by: i64) -> Asked {
+    fn increment(&mut self, name: &[u8], by: i64) -> TrackedRequest {
         let key = self.key(name);
         if by <= 0 {
             self.keys[key].foreign = Some("received an increment that is not positive");
-            return Asked::Other;
+            return TrackedRequest::Other;
         }
         self.keys[key].increments.push((by, None));
-        Asked::Increment(key, self.keys[key].increments.len() - 1)
+        TrackedRequest::Increment(key, self.keys[key].increments.len() - 1)
     }
 
     fn key(&mut self, name: &[u8]) -> KeyId {
@@ -179,15 +179,15 @@ impl AcknowledgedWrites {
         let given_up = self.before_audit.get(place).is_some_and(|count| slot < *count);
         let event = (outcome != Outcome::Undefined && !given_up).then_some(observed.index);
         match self.clients[place][slot].1 {
-            Asked::Append(key, place) => {
+            TrackedRequest::Append(key, place) => {
                 let acknowledged = &mut self.keys[key].appends[place].1;
                 *acknowledged = acknowledged.or(event);
             }
-            Asked::Increment(key, place) => {
+            TrackedRequest::Increment(key, place) => {
                 let acknowledged = &mut self.keys[key].increments[place].1;
                 *acknowledged = acknowledged.or(event);
             }
-            Asked::Read(key, asked) => {
+            TrackedRequest::Read(key, asked) => {
                 if let Outcome::Value(value) = outcome {
                     let read = self.keys[key].read.get_or_insert_default();
                     (read.asked, read.answered) = (asked, observed.moment());
@@ -195,7 +195,7 @@ impl AcknowledgedWrites {
                     read.value.extend_from_slice(value.unwrap_or_default());
                 }
             }
-            Asked::Other => {}
+            TrackedRequest::Other => {}
         }
     }
 

@@ -6,7 +6,7 @@
 
 mod numbers;
 
-use super::model::{Model, Seen};
+use super::model::{Model, NodeStep};
 use super::{Breach, Caveat};
 use numbers::Numbers;
 use raftbox_event::units::seconds;
@@ -137,8 +137,8 @@ impl Assumptions {
 
     /// Processes a change of the model. `model` is the one after it.
     #[inline]
-    pub(super) fn observe_change(&mut self, seen: &Seen, model: &Model) {
-        self.numbers.observe(seen, model);
+    pub(super) fn observe_change(&mut self, step: &NodeStep, model: &Model) {
+        self.numbers.observe(step, model);
     }
 
     /// Follows the disks, after `observe` has seen the event.

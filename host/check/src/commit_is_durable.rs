@@ -7,7 +7,7 @@
 //! - Inconclusive without: a commit, a durable entry
 
 use super::finding::Finding;
-use super::model::{Clash, Model, Seen, Transition};
+use super::model::{Clash, Model, NodeStep, Transition};
 use super::tree::Id;
 use super::{Missing, Sight, Status};
 use crate::Clue;
@@ -20,48 +20,48 @@ pub(super) const CLAIM: &str = "A committed entry is on the disks of a majority"
 pub(super) struct CommitIsDurable {
     pub(super) finding: Finding,
     /// Whether any node has noted a durable entry.
-    told: bool,
+    has_durable_notes: bool,
     committed: bool,
     /// The first commit whose voters are unknown.
     without_configuration: Option<Missing>,
 }
 
 impl CommitIsDurable {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
-            Transition::Durable if !self.told => {
-                self.told = true;
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
+            Transition::Durable if !self.has_durable_notes => {
+                self.has_durable_notes = true;
                 self.finding.confirm();
             }
-            Transition::Committed { clash: Some(clash), .. } => self.disagree(seen, model, clash),
+            Transition::Committed { clash: Some(clash), .. } => self.disagree(step, model, clash),
             Transition::Committed { index, id, new: true, .. } => {
                 self.committed = true;
-                self.committed(seen, model, index, id);
+                self.committed(step, model, index, id);
             }
             _ => {}
         }
     }
 
-    fn disagree(&mut self, seen: &Seen, model: &Model, Clash { mine, theirs, by }: Clash) {
+    fn disagree(&mut self, step: &NodeStep, model: &Model, Clash { mine, theirs, by }: Clash) {
         self.finding.violated(|| {
             let index = model.tree.index(mine);
             let (mine, theirs) = (model.tree.name(mine), model.tree.name(theirs));
             let what = format!(
                 "S{} committed {mine}, but S{by} had committed {theirs}{} at that index",
-                seen.node,
+                step.node,
                 if mine == theirs { " with different content" } else { "" }
             );
-            seen.breach(NAME, what)
+            step.breach(NAME, what)
                 .with([by])
                 .entry(index)
-                .clues(&[Clue::Entry(seen.node, index), Clue::Entry(by, index), Clue::Commit(by, index)])
-                .clues(&model.other_members(seen.node, by))
+                .clues(&[Clue::Entry(step.node, index), Clue::Entry(by, index), Clue::Commit(by, index)])
+                .clues(&model.other_members(step.node, by))
                 .section("5.4")
         });
     }
 
-    fn committed(&mut self, seen: &Seen, model: &Model, index: u64, id: Id) {
-        let committer = seen.node;
+    fn committed(&mut self, step: &NodeStep, model: &Model, index: u64, id: Id) {
+        let committer = step.node;
         let voters = &model.node(committer).configuration;
         if !voters.is_known() {
             let missing = || Missing::The(format!("configuration in which S{committer} committed index {index}"));
@@ -78,14 +78,14 @@ impl CommitIsDurable {
             let copies = model.tree.wording.choose("durable copies", "copies");
             let what = format!("S{committer} committed {name} with {copies} on {those}, not a quorum of {voters}");
             // Without the rules on replies, a follower can have acknowledged an entry that it lacks.
-            seen.breach(NAME, what)
+            step.breach(NAME, what)
                 .wrong_step(model.sight.covers(Sight::SENDS))
                 .with(voters.voters())
                 .entry(index)
                 .clues(&[Clue::Copies(index, model.tree.entry(id).term), Clue::Commit(committer, index)])
                 .section("5.3")
         };
-        if self.told {
+        if self.has_durable_notes {
             self.finding.violated(breach);
         } else {
             self.finding.doubted(breach);
@@ -95,7 +95,7 @@ impl CommitIsDurable {
     pub(super) fn status(&self, model: &Model) -> Status {
         let missing = if !self.committed {
             Some(Missing::any("commit"))
-        } else if !self.told {
+        } else if !self.has_durable_notes {
             Some(Missing::any("durable entry"))
         } else {
             self.without_configuration.clone().or(model.gap.clone())

@@ -4,7 +4,7 @@
 //! - Inconclusive without: a commit
 
 use super::finding::Finding;
-use super::model::{Model, Removed, Seen, Transition};
+use super::model::{Model, NodeStep, Removed, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 
@@ -19,15 +19,15 @@ pub(super) struct CommitMonotonic {
 }
 
 impl CommitMonotonic {
-    pub(super) fn observe(&mut self, seen: &Seen, _model: &Model) {
-        let node = seen.node;
-        match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, _model: &Model) {
+        let node = step.node;
+        match step.transition {
             Transition::Committed { index, before, .. } => {
                 self.committed = true;
                 if index < before {
                     self.finding.violated(|| {
                         let what = format!("S{node} lowered its commit index from {before} to {index} within a boot");
-                        seen.breach(NAME, what)
+                        step.breach(NAME, what)
                             .wrong_step(true)
                             .clues(&[Clue::Commit(node, before)])
                             .section("figure 2")
@@ -44,7 +44,7 @@ impl CommitMonotonic {
                             "S{node} removed the entries from index {from} on, but its commit index \
                              was {commit}"
                         );
-                        seen.breach(NAME, what)
+                        step.breach(NAME, what)
                             .entry(from)
                             .clues(&[Clue::Entry(node, from), Clue::Commit(node, from)])
                             .section("figure 2")

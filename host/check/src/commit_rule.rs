@@ -7,7 +7,7 @@
 //! - Inconclusive without: a commit
 
 use super::finding::{Finding, missing_commit};
-use super::model::{Leadership, Model, Seen, Transition};
+use super::model::{Leadership, Model, NodeStep, Transition};
 use super::quorum::Configuration;
 use super::tree::Id;
 use super::{Clue, Status};
@@ -51,14 +51,14 @@ fn may_commit(model: &Model, led: &Leadership, voters: &Configuration, entry: Id
 
 impl CommitRule {
     #[inline]
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let Transition::Committed { id: entry, new: true, .. } = seen.transition else { return };
-        let (node, term) = (model.node(seen.node), model.tree.entry(entry).term);
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let Transition::Committed { id: entry, new: true, .. } = step.transition else { return };
+        let (node, term) = (model.node(step.node), model.tree.entry(entry).term);
         let voters = &node.configuration;
         if !voters.is_known() || model.gap.is_some() {
             return;
         }
-        let own = node.leads().and_then(|term| model.leadership(term)).filter(|led| led.node == seen.node);
+        let own = node.leads().and_then(|term| model.leadership(term)).filter(|led| led.node == step.node);
         let leaders = model.leaderships.iter().rev().take_while(|led| led.term >= term);
         let is_right = match own {
             Some(led) if led.acknowledged.is_none() => led.term == term || may_commit(model, led, voters, entry),
@@ -73,16 +73,16 @@ impl CommitRule {
             }
         };
         if !is_right {
-            self.report(seen, model, own, entry);
+            self.report(step, model, own, entry);
         }
     }
 
     #[cold]
-    fn report(&mut self, seen: &Seen, model: &Model, own: Option<&Leadership>, entry: Id) {
+    fn report(&mut self, step: &NodeStep, model: &Model, own: Option<&Leadership>, entry: Id) {
         self.finding.violated(|| {
-            let (id, name, (index, term)) = (seen.node, model.tree.name(entry), model.tree.end(entry));
+            let (id, name, (index, term)) = (step.node, model.tree.name(entry), model.tree.end(entry));
             let voters = &model.node(id).configuration;
-            let breach = |why: String| seen.breach(NAME, format!("S{id} committed {name}{why}"));
+            let breach = |why: String| step.breach(NAME, format!("S{id} committed {name}{why}"));
             let breach = match own {
                 Some(led) if led.term > term => {
                     let why = format!(" in term {}, but no quorum had acknowledged an entry of that term", led.term);

@@ -8,7 +8,7 @@
 //! - Inconclusive without: a commit
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::quorum::Configuration;
 use super::{Missing, Status};
 use crate::Clue;
@@ -29,20 +29,20 @@ pub(super) struct ConfigurationSafety {
 }
 
 impl ConfigurationSafety {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let Transition::Committed { index, new: true, .. } = seen.transition else { return };
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let Transition::Committed { index, new: true, .. } = step.transition else { return };
         self.committed = true;
-        let configuration = &model.node(seen.node).configuration;
+        let configuration = &model.node(step.node).configuration;
         if !configuration.is_known() {
-            let missing = || Missing::The(format!("configuration in which S{} committed index {index}", seen.node));
+            let missing = || Missing::The(format!("configuration in which S{} committed index {index}", step.node));
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
-        self.decide(seen, index, configuration);
+        self.decide(step, index, configuration);
     }
 
     /// Records that a configuration decides from an index on, and compares it with its neighbours.
-    pub(super) fn decide(&mut self, seen: &Seen, index: u64, configuration: &Configuration) {
+    pub(super) fn decide(&mut self, step: &NodeStep, index: u64, configuration: &Configuration) {
         let place = self.decided.partition_point(|(from, _)| *from <= index);
         let (before, after) = self.decided.split_at(place);
         if before.last().is_some_and(|(_, other)| other == configuration) {
@@ -54,13 +54,13 @@ impl ConfigurationSafety {
                     let what = format!(
                         "S{} committed index {index} in the configuration {configuration}, and index {from} was \
                          committed in {other}: their quorums {others}, and {some}, share no node",
-                        seen.node
+                        step.node
                     );
-                    seen.breach(NAME, what)
+                    step.breach(NAME, what)
                         .with(configuration.voters())
                         .with(other.voters())
                         .entry(index)
-                        .clues(&[Clue::Members(seen.node)])
+                        .clues(&[Clue::Members(step.node)])
                         .section("thesis, 4.1")
                 });
             }

@@ -10,7 +10,7 @@
 //! - Inconclusive without: disk operations, a note of durable state
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::tree::{Id, ROOT};
 use super::{Missing, Status};
 use crate::Clue;
@@ -128,9 +128,9 @@ impl DurableIsSynced {
         }
     }
 
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let node = seen.node;
-        match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let node = step.node;
+        match step.transition {
             Transition::Booted | Transition::Down => self.node(node).pending.clear(),
             Transition::Recovered { .. } => {
                 let (log, term, turn) = (model.node(node).end(), model.node(node).term, self.turn);
@@ -145,8 +145,8 @@ impl DurableIsSynced {
                     sync.log = model.node(node).end();
                 }
             }
-            Transition::Durable | Transition::Snapshot { .. } => self.log(seen, model),
-            Transition::HardState { change } if change.now != change.before => self.hard_state(seen, change.now.term),
+            Transition::Durable | Transition::Snapshot { .. } => self.log(step, model),
+            Transition::HardState { change } if change.now != change.before => self.hard_state(step, change.now.term),
             _ => {}
         }
         let (term, turn) = (model.node(node).term, self.turn);
@@ -157,10 +157,10 @@ impl DurableIsSynced {
     }
 
     /// A node notes that a prefix of its log is durable.
-    fn log(&mut self, seen: &Seen, model: &Model) {
+    fn log(&mut self, step: &NodeStep, model: &Model) {
         self.noted = true;
-        let node = model.node(seen.node);
-        let covered = self.node(seen.node).log;
+        let node = model.node(step.node);
+        let covered = self.node(step.node).log;
         let Some(claimed) = node.at(node.durable).filter(|_| node.known) else { return };
         if model.tree.holds(covered, claimed) {
             return;
@@ -168,21 +168,21 @@ impl DurableIsSynced {
         let breach = || {
             let (claimed, covered) = (model.tree.name(claimed), model.tree.log_name(covered));
             let what =
-                format!("S{} noted {claimed} as durable, but its last successful sync covered {covered}", seen.node);
-            seen.breach(NAME, what)
+                format!("S{} noted {claimed} as durable, but its last successful sync covered {covered}", step.node);
+            step.breach(NAME, what)
                 .wrong_step(true)
                 .entry(node.durable)
-                .clues(&[Clue::Sync(seen.node), Clue::Entry(seen.node, node.durable)])
+                .clues(&[Clue::Sync(step.node), Clue::Entry(step.node, node.durable)])
                 .section("figure 2")
         };
         if self.disks { self.finding.violated(breach) } else { self.finding.doubted(breach) }
     }
 
     /// A node notes that a new term or vote is durable.
-    fn hard_state(&mut self, seen: &Seen, term: u64) {
+    fn hard_state(&mut self, step: &NodeStep, term: u64) {
         self.noted = true;
         let turn = self.turn;
-        let disk = self.node(seen.node);
+        let disk = self.node(step.node);
         // One sync may cover several states, which are noted in one turn then.
         let synced = disk.fresh && disk.used.is_none_or(|used| used == turn);
         let late = disk.term == term && disk.term_noted < turn && disk.requested < disk.term_noted;
@@ -193,12 +193,12 @@ impl DurableIsSynced {
         let breach = || {
             let what = format!(
                 "S{} noted term {term} and its vote as durable, but no sync has succeeded since it set them",
-                seen.node
+                step.node
             );
-            seen.breach(NAME, what)
+            step.breach(NAME, what)
                 .wrong_step(true)
                 .term(term)
-                .clues(&[Clue::Sync(seen.node), Clue::Vote(seen.node)])
+                .clues(&[Clue::Sync(step.node), Clue::Vote(step.node)])
                 .section("figure 2")
         };
         if self.disks { self.finding.violated(breach) } else { self.finding.doubted(breach) }

@@ -5,7 +5,7 @@
 //! - Inconclusive without: a durable term
 
 use super::finding::Finding;
-use super::model::{HardState, Model, Seen, Transition};
+use super::model::{HardState, Model, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 
@@ -16,25 +16,25 @@ pub(super) const CLAIM: &str = "Saved terms, votes and entries survive a restart
 #[derive(Clone, Debug, Default)]
 pub(super) struct DurableStateMonotonic {
     pub(super) finding: Finding,
-    told: bool,
+    has_durable_terms: bool,
 }
 
 impl DurableStateMonotonic {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let (verb, change, lost) = match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let (verb, change, lost) = match step.transition {
             Transition::HardState { change } => ("stored", change, None),
             Transition::Recovered { change, lost, .. } => ("recovered", change, lost),
             _ => return,
         };
-        self.told = true;
-        let (node, before, now) = (seen.node, change.before, change.now);
+        self.has_durable_terms = true;
+        let (node, before, now) = (step.node, change.before, change.now);
         let changed = now.term == before.term && before.vote != 0 && now.vote != before.vote && !change.follows;
         if now.term < before.term || changed {
             self.finding.violated(|| {
                 let candidates = [now.vote, before.vote].into_iter().filter(|vote| *vote != 0);
                 let (now, before) = (describe(now), describe(before));
                 let what = format!("S{node} {verb} {now}, but {before} was durable");
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .with(candidates)
                     .term(change.now.term)
                     .clues(&[Clue::Vote(node)])
@@ -46,7 +46,7 @@ impl DurableStateMonotonic {
                 let log = model.tree.log_name(model.node(node).end());
                 let name = model.tree.name(lost);
                 let what = format!("S{node} recovered {log}, without {name}, which was durable");
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .entry(model.tree.index(lost))
                     .clues(&[Clue::Entry(node, model.tree.index(lost))])
                     .section("figure 2")
@@ -55,7 +55,7 @@ impl DurableStateMonotonic {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = (!self.told).then(|| Missing::any("durable term"));
+        let missing = (!self.has_durable_terms).then(|| Missing::any("durable term"));
         self.finding.status(missing.or(model.gap.clone()))
     }
 }

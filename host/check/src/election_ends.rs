@@ -42,12 +42,19 @@ pub(super) struct ElectionEnds {
     timeout: Micros,
     elected: bool,
     /// Whether any node noted its role. Without such notes, a leader would be unknown.
-    told: bool,
+    has_roles: bool,
 }
 
 impl Default for ElectionEnds {
     fn default() -> Self {
-        Self { finding: Finding::default(), leaderless: Some(0), alarm: 0, timeout: 0, elected: false, told: false }
+        Self {
+            finding: Finding::default(),
+            leaderless: Some(0),
+            alarm: 0,
+            timeout: 0,
+            elected: false,
+            has_roles: false,
+        }
     }
 }
 
@@ -58,7 +65,7 @@ impl ElectionEnds {
         match observed.event {
             Event::Effect(Effect::Note { .. }) => {
                 if let Some(Body::Role { role, .. }) = observed.note.map(|note| &note.body) {
-                    self.told = true;
+                    self.has_roles = true;
                     self.elected |= *role == Role::Leader;
                     self.look(at, model);
                 }
@@ -86,7 +93,7 @@ impl ElectionEnds {
     pub(super) fn check(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let Some(since) = self.leaderless else { return };
         let (at, since) = (observed.at, since.max(calm.since()));
-        if self.told && at >= since + LEAST && at >= since + TIMEOUTS * self.alarm && !self.finding.is_violated() {
+        if self.has_roles && at >= since + LEAST && at >= since + TIMEOUTS * self.alarm && !self.finding.is_violated() {
             self.judge(observed, since, model, calm);
         }
     }

@@ -6,7 +6,7 @@
 //! term or a later one gets a leader. The votes after such a leader elect nobody who could commit.
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Ballot, Clue, Sight, Status};
 use raftbox_abi::note::Role;
 use raftbox_event::NodeId;
@@ -25,62 +25,62 @@ pub(super) struct ElectionRestriction {
 }
 
 impl ElectionRestriction {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let node = model.node(seen.node);
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let node = model.node(step.node);
         let has_log = node.known && model.sight.covers(Sight::EXACT_LOGS);
-        match seen.transition {
-            Transition::Ballot(ballot) => self.compare(seen, model, ballot),
+        match step.transition {
+            Transition::Ballot(ballot) => self.compare(step, model, ballot),
             Transition::Campaigns | Transition::TurnEnded
                 if let (true, Some((Role::Candidate, term))) = (has_log, node.role) =>
             {
                 let (index, of) = model.tree.end(node.end());
-                let last = self.candidates.or_default((term, seen.node));
+                let last = self.candidates.or_default((term, step.node));
                 *last = (of, index).max(*last);
             }
             Transition::AsksForVotes { term, last } if has_log && node.role == Some((Role::Candidate, term)) => {
-                self.check_request(seen, model, term, last);
+                self.check_request(step, model, term, last);
             }
             // With an entry of that term, it only repeats its vote.
             Transition::Chooses { candidate, term } if has_log && model.tree.end(node.end()).1 < term => {
-                self.check_vote(seen, model, term, candidate);
+                self.check_vote(step, model, term, candidate);
             }
             Transition::HardState { change } if has_log && change.now != change.before => {
                 let has_leader = model.leaderships.last().is_some_and(|led| led.term >= change.now.term);
                 if !has_leader {
-                    self.check_vote(seen, model, change.now.term, change.now.vote);
+                    self.check_vote(step, model, change.now.term, change.now.vote);
                 }
             }
             _ => {}
         }
     }
 
-    fn check_vote(&mut self, seen: &Seen, model: &Model, term: u64, candidate: NodeId) {
+    fn check_vote(&mut self, step: &NodeStep, model: &Model, term: u64, candidate: NodeId) {
         if let Some(&(of, index)) = self.candidates.get(&(term, candidate)) {
-            let own = model.tree.end(model.node(seen.node).end());
-            self.compare(seen, model, Ballot { term, candidate, theirs: (index, of), own });
+            let own = model.tree.end(model.node(step.node).end());
+            self.compare(step, model, Ballot { term, candidate, theirs: (index, of), own });
         }
     }
 
     /// A candidate can name less than it has, for example only its durable entries.
-    fn check_request(&mut self, seen: &Seen, model: &Model, term: u64, claimed: (u64, u64)) {
-        let (id, log) = (seen.node, model.node(seen.node).end());
+    fn check_request(&mut self, step: &NodeStep, model: &Model, term: u64, claimed: (u64, u64)) {
+        let (id, log) = (step.node, model.node(step.node).end());
         let real = model.tree.end(log);
         if (claimed.1, claimed.0) > (real.1, real.0) {
             self.finding.violated(|| {
                 let (claimed, log) = (model.tree.wording.entry(claimed.0, claimed.1), model.tree.log_name(log));
                 let what =
                     format!("S{id} asked for votes in term {term} with the last entry {claimed}, but it has {log}");
-                seen.breach(NAME, what).term(term).section(SECTION)
+                step.breach(NAME, what).term(term).section(SECTION)
             });
         }
     }
 
-    fn compare(&mut self, seen: &Seen, model: &Model, Ballot { term, candidate, theirs, own }: Ballot) {
+    fn compare(&mut self, step: &NodeStep, model: &Model, Ballot { term, candidate, theirs, own }: Ballot) {
         if (theirs.1, theirs.0) >= (own.1, own.0) {
             return;
         }
         self.finding.violated(|| {
-            let (voter, wording) = (seen.node, model.tree.wording);
+            let (voter, wording) = (step.node, model.tree.wording);
             let log = match theirs {
                 (0, _) => "is empty".to_owned(),
                 (index, term) => format!("ends with {}", wording.entry(index, term)),
@@ -89,7 +89,7 @@ impl ElectionRestriction {
             let what =
                 format!("S{voter} voted in term {term} for S{candidate}, whose log {log}, but S{voter} {has} {entry}");
             let clues = [Clue::Entry(voter, own.0), Clue::Campaign(candidate, term)];
-            seen.breach(NAME, what).with([candidate]).term(term).clues(&clues).section(SECTION)
+            step.breach(NAME, what).with([candidate]).term(term).clues(&clues).section(SECTION)
         });
     }
 

@@ -5,7 +5,7 @@
 //! - Servers need: logs that name leaders and terms
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 
@@ -19,13 +19,13 @@ pub(super) struct ElectionSafety {
 }
 
 impl ElectionSafety {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let Transition::Elected { term, .. } = seen.transition else { return };
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let Transition::Elected { term, .. } = step.transition else { return };
         let (node, first) =
-            (seen.node, model.leaderships[model.leaderships.partition_point(|led| led.term < term)].node);
+            (step.node, model.leaderships[model.leaderships.partition_point(|led| led.term < term)].node);
         if first != node {
             self.finding.violated(|| {
-                seen.breach(NAME, format!("S{first} and S{node} both led term {term}"))
+                step.breach(NAME, format!("S{first} and S{node} both led term {term}"))
                     .with([first])
                     .term(term)
                     .clues(&[Clue::Election(first, term), Clue::Election(node, term)])

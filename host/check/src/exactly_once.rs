@@ -17,7 +17,7 @@
 //! - Inconclusive without: an executed command
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Breach, Missing, Status};
 use crate::Clue;
 use hashbrown::HashTable;
@@ -123,17 +123,17 @@ pub(super) struct ExactlyOnce {
     /// Hashes that stand for no result, for example those of refusals.
     others: BTreeSet<u64>,
     /// The last index that was checked.
-    seen: u64,
+    highest: u64,
     executed: bool,
 }
 
 impl ExactlyOnce {
-    pub(super) fn observe(&mut self, seen: &Seen, _: &Model) {
-        let Transition::Applied { index, command, result, .. } = seen.transition else { return };
-        if index <= self.seen {
+    pub(super) fn observe(&mut self, step: &NodeStep, _: &Model) {
+        let Transition::Applied { index, command, result, .. } = step.transition else { return };
+        if index <= self.highest {
             return;
         }
-        self.seen = index;
+        self.highest = index;
         let Some(&(_, place)) = self.by_hash.find(command, |(hash, _)| *hash == command) else { return };
         self.executed = true;
         let Command { kind, applied, .. } = self.commands[place];
@@ -153,8 +153,8 @@ impl ExactlyOnce {
                     let what = format!(
                         "{command} was executed twice: it returned {first} at index {before}, and {again} at index {index}"
                     );
-                    let breach = Breach::new(NAME, seen.moment(), what).with_machine(Endpoint::Client(command.client));
-                    let clues = [Clue::Applied(seen.node, before), Clue::State(seen.node, index)];
+                    let breach = Breach::new(NAME, step.moment(), what).with_machine(Endpoint::Client(command.client));
+                    let clues = [Clue::Applied(step.node, before), Clue::State(step.node, index)];
                     breach.entry(before).clues(&clues).section("thesis, 6.3")
                 });
             }

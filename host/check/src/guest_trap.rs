@@ -4,7 +4,7 @@
 //! - Inconclusive without: a node that booted
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Breach, BreachKind, Missing, Status};
 use crate::excuse::{Excuses, Ground};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId};
@@ -25,14 +25,14 @@ pub(super) struct GuestTrap {
 }
 
 impl GuestTrap {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
             Transition::Booted => self.booted = true,
             Transition::Trapped => self.finding.violated(|| {
-                let (node, boots) = (seen.node, model.node(seen.node).boots);
+                let (node, boots) = (step.node, model.node(step.node).boots);
                 let build = self.builds.beside(node, boots);
                 let what = format!("S{node}{build} trapped in boot {boots}");
-                seen.breach(NAME, what).kind(BreachKind::Trap)
+                step.breach(NAME, what).kind(BreachKind::Trap)
             }),
             _ => {}
         }

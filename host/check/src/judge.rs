@@ -6,7 +6,7 @@
 //! The notes of one turn can come in any order. So the rules that compare several of them wait for the end of the turn.
 
 use crate::finding::Finding;
-use crate::model::{Model, Seen, Transition};
+use crate::model::{Model, NodeStep, Transition};
 use crate::released::violation::Kept;
 use crate::{Breach, Missing, Ruling, Sight, Status, Wording};
 use raftbox_event::NodeId;
@@ -23,8 +23,8 @@ macro_rules! rules {
             const NEEDS: &[Sight] = &[$(Sight::of(&[$(Sight::$kind),*]),)+];
 
             #[inline(never)]
-            fn observe_all(&mut self, seen: &Seen, model: &Model) {
-                $(self.$field.observe(seen, model);)+
+            fn observe_all(&mut self, step: &NodeStep, model: &Model) {
+                $(self.$field.observe(step, model);)+
             }
 
             fn findings(&self) -> [&Finding; Self::CLAIMS.len()] {
@@ -90,15 +90,15 @@ impl Rules {
     /// Passes a transition to the rules that need it, which are few for the most frequent transitions. `tests/sim/check.rs` compares the
     /// verdicts with those of [`observe_all`](Self::observe_all).
     #[inline]
-    fn observe(&mut self, seen: &Seen, model: &Model) {
+    fn observe(&mut self, step: &NodeStep, model: &Model) {
         macro_rules! ask {
-            ($($field:ident)+) => {{ $(self.$field.observe(seen, model);)+ }};
+            ($($field:ident)+) => {{ $(self.$field.observe(step, model);)+ }};
         }
-        if seen.odd.is_some() || self.leader_append_only.has_suspect() {
-            return self.observe_all(seen, model);
+        if step.error.is_some() || self.leader_append_only.has_suspect() {
+            return self.observe_all(step, model);
         }
-        match seen.transition {
-            Transition::Told => ask!(notes durable_is_synced),
+        match step.transition {
+            Transition::Other => ask!(notes durable_is_synced),
             Transition::Durable => ask!(notes durable_is_synced commit_is_durable),
             Transition::Appended { clash: None, replaced: None, .. } => {
                 ask!(notes durable_is_synced log_matching one_change_at_a_time);
@@ -108,7 +108,7 @@ impl Rules {
             Transition::Committed { clash: None, .. } => ask!(
                 notes leader_completeness state_machine_safety commit_is_durable configuration_safety commit_monotonic commit_rule
             ),
-            _ => self.observe_all(seen, model),
+            _ => self.observe_all(step, model),
         }
     }
 }
@@ -182,25 +182,25 @@ impl RaftJudge {
 
     /// Does the same, and returns the change.
     #[inline]
-    pub(crate) fn follow(&mut self, observed: &Observed<'_>) -> Option<Seen> {
+    pub(crate) fn follow(&mut self, observed: &Observed<'_>) -> Option<NodeStep> {
         if self.model.has_open_turn() {
             self.end_turn_before(observed);
         }
-        let seen = self.model.observe(observed)?;
-        self.judge(&seen);
-        Some(seen)
+        let step = self.model.observe(observed)?;
+        self.judge(&step);
+        Some(step)
     }
 
     /// Processes a fact about a node.
     pub fn sighted(&mut self, now: EventRef, node: NodeId, sighting: Sighting) {
-        if let Some(seen) = self.model.sighted(now, node, sighting) {
-            self.judge(&seen);
+        if let Some(step) = self.model.sighted(now, node, sighting) {
+            self.judge(&step);
         }
     }
 
     /// Judges a change that the source has made to the model itself.
     pub(crate) fn judge_step(&mut self, EventRef { event, at }: EventRef, node: NodeId, transition: Transition) {
-        self.judge(&Seen { event, at, node, transition, odd: None });
+        self.judge(&NodeStep { event, at, node, transition, error: None });
     }
 
     /// Forgets the volatile state of a node, for a source that sees only its starts.
@@ -219,15 +219,15 @@ impl RaftJudge {
     #[inline]
     pub(crate) fn end_turn(&mut self) {
         if self.model.has_open_turn()
-            && let Some(seen) = self.model.end_turn()
+            && let Some(step) = self.model.end_turn()
         {
-            self.rules.observe_all(&seen, &self.model);
+            self.rules.observe_all(&step, &self.model);
         }
     }
 
     #[inline]
-    fn judge(&mut self, seen: &Seen) {
-        if self.asks_all { self.rules.observe_all(seen, &self.model) } else { self.rules.observe(seen, &self.model) }
+    fn judge(&mut self, step: &NodeStep) {
+        if self.asks_all { self.rules.observe_all(step, &self.model) } else { self.rules.observe(step, &self.model) }
     }
 
     /// Returns the name and the finding of each rule that has the notes that it needs.

@@ -4,7 +4,7 @@
 //! A node can remove entries and append them again in one turn, so the log at the end of the turn counts.
 
 use super::finding::Finding;
-use super::model::{Model, Removed, Seen, Transition};
+use super::model::{Model, NodeStep, Removed, Transition};
 use super::tree::Id;
 use super::{Clue, Status};
 
@@ -16,15 +16,15 @@ pub(super) const CLAIM: &str = "A server removes only entries that conflict with
 pub(super) struct KeepsMatchingEntries {
     pub(super) finding: Finding,
     /// The first removal of durable entries in this turn, and the durable log before it.
-    removal: Option<(Seen, Id)>,
+    removal: Option<(NodeStep, Id)>,
 }
 
 impl KeepsMatchingEntries {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
             Transition::Truncated(Removed { durable: Some(log), .. })
             | Transition::Installed { removed: Some(Removed { durable: Some(log), .. }), .. } => {
-                self.removal.get_or_insert((*seen, log));
+                self.removal.get_or_insert((*step, log));
             }
             Transition::Down | Transition::Trapped => self.removal = None,
             Transition::TurnEnded if let Some((removal, log)) = self.removal.take() => self.judge(&removal, log, model),
@@ -32,8 +32,8 @@ impl KeepsMatchingEntries {
         }
     }
 
-    fn judge(&mut self, seen: &Seen, before: Id, model: &Model) {
-        let (id, node, tree) = (seen.node, model.node(seen.node), &model.tree);
+    fn judge(&mut self, step: &NodeStep, before: Id, model: &Model) {
+        let (id, node, tree) = (step.node, model.node(step.node), &model.tree);
         // Otherwise it has all entries again, or a conflicting one in the place of the first that it has lost.
         let is_shorter = node.end() != before && tree.holds(before, node.end());
         if !is_shorter || model.gap.is_some() {
@@ -45,13 +45,13 @@ impl KeepsMatchingEntries {
             return;
         }
         self.finding.violated(|| {
-            let (how, section) = match seen.transition {
+            let (how, section) = match step.transition {
                 Transition::Installed { .. } => ("installed a snapshot", "figure 13, step 6"),
                 _ => ("truncated its log", "figure 2, AppendEntries, step 3"),
             };
             let (name, (index, term)) = (tree.name(lost), tree.end(lost));
             let what = format!("S{id} {how} and lost the durable entry {name}, which conflicts with no leader's log");
-            seen.breach(NAME, what).entry(index).clues(&[Clue::Origin(index, term)]).section(section)
+            step.breach(NAME, what).entry(index).clues(&[Clue::Origin(index, term)]).section(section)
         });
     }
 

@@ -6,7 +6,7 @@
 //! - Inconclusive without: a leader
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 use raftbox_event::NodeId;
@@ -28,35 +28,35 @@ impl LeaderAppendOnly {
         self.suspect.is_some()
     }
 
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let leads = model.node(seen.node).leads();
-        if let Some((_, term)) = self.suspect.filter(|(node, _)| *node == seen.node) {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let leads = model.node(step.node).leads();
+        if let Some((_, term)) = self.suspect.filter(|(node, _)| *node == step.node) {
             if leads != Some(term) {
                 self.suspect = None;
                 self.finding.dismiss();
-            } else if matches!(seen.transition, Transition::Appended { .. } | Transition::Committed { .. }) {
+            } else if matches!(step.transition, Transition::Appended { .. } | Transition::Committed { .. }) {
                 self.suspect = None;
                 self.finding.confirm();
             }
         }
-        let (how, removed) = match seen.transition {
+        let (how, removed) = match step.transition {
             Transition::Truncated(removed) => ("deleted", removed),
             Transition::Appended { replaced: Some(removed), .. } => ("overwrote", removed),
             Transition::Installed { removed: Some(removed), .. } => ("installed a snapshot over", removed),
             _ => return,
         };
         let (Some(term), None) = (leads, self.suspect) else { return };
-        let id = seen.node;
+        let id = step.node;
         let breach = || {
             let what = format!("S{id} {how} {removed} of its log while it led term {term}");
-            seen.breach(NAME, what)
+            step.breach(NAME, what)
                 .wrong_step(true)
                 .entry((removed.from == removed.last).then_some(removed.from))
                 .term(term)
                 .clues(&[Clue::Election(id, term), Clue::Entry(id, removed.from)])
                 .section("Leader Append-Only, 5.3")
         };
-        if matches!(seen.transition, Transition::Appended { .. }) {
+        if matches!(step.transition, Transition::Appended { .. }) {
             self.finding.violated(breach);
         } else {
             self.suspect = Some((id, term));

@@ -10,7 +10,7 @@
 //! - Inconclusive without: a leader, a commit
 
 use super::finding::Finding;
-use super::model::{Leadership, Model, Node, Seen, Transition};
+use super::model::{Leadership, Model, Node, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 
@@ -26,21 +26,21 @@ pub(super) struct LeaderCompleteness {
 }
 
 impl LeaderCompleteness {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
-            Transition::Elected { term, again, .. } => self.elected(seen, model, term, again),
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
+            Transition::Elected { term, again, .. } => self.elected(step, model, term, again),
             Transition::Committed { index, before, clash: None, term, .. } if index > before => {
-                self.committed(seen, model, index, term);
+                self.committed(step, model, index, term);
             }
             _ => {}
         }
     }
 
-    fn elected(&mut self, seen: &Seen, model: &Model, term: u64, again: bool) {
+    fn elected(&mut self, step: &NodeStep, model: &Model, term: u64, again: bool) {
         // A node that leads its term again after a restart must also have kept its commits of that term.
         let until = if again { term } else { term.saturating_sub(1) };
         let required = self.until(until);
-        let node = model.node(seen.node);
+        let node = model.node(step.node);
         if !node.known || node.at(required) == model.committed_at(required) {
             return;
         }
@@ -51,19 +51,19 @@ impl LeaderCompleteness {
             let what = format!(
                 "S{} was elected leader of term {term} with {log}, without {name}, which S{by} had \
                  committed",
-                seen.node
+                step.node
             );
-            seen.breach(NAME, what)
+            step.breach(NAME, what)
                 .with([by])
                 .entry(index)
-                .clues(&[Clue::Copies(index, of), Clue::Commit(by, index), Clue::Election(seen.node, term)])
-                .clues(&model.other_members(seen.node, by))
+                .clues(&[Clue::Copies(index, of), Clue::Commit(by, index), Clue::Election(step.node, term)])
+                .clues(&model.other_members(step.node, by))
                 .term(term)
                 .section("Leader Completeness, 5.4")
         });
     }
 
-    fn committed(&mut self, seen: &Seen, model: &Model, index: u64, term: u64) {
+    fn committed(&mut self, step: &NodeStep, model: &Model, index: u64, term: u64) {
         if index <= self.until(term) {
             return;
         }
@@ -79,18 +79,18 @@ impl LeaderCompleteness {
                 let what = format!(
                     "S{} committed {name} in term {term}, but{when} S{node} was elected leader of \
                      term {led} with {log}, without {name}",
-                    seen.node
+                    step.node
                 );
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .with([*node])
                     .entry(index)
                     .term(term)
                     .clues(&[
                         Clue::Copies(index, model.tree.entry(id).term),
-                        Clue::Commit(seen.node, index),
+                        Clue::Commit(step.node, index),
                         Clue::Election(*node, *led),
                     ])
-                    .clues(&model.other_members(seen.node, *node))
+                    .clues(&model.other_members(step.node, *node))
                     .section("Leader Completeness, 5.4")
             });
         }

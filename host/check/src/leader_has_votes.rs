@@ -3,7 +3,7 @@
 //! - Inconclusive without: a leader, a durable vote
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Missing, Sight, Status};
 use crate::Clue;
 
@@ -19,10 +19,10 @@ pub(super) struct LeaderHasVotes {
 }
 
 impl LeaderHasVotes {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         // A leader of openraft resumes its term after a restart, perhaps with other members. Its election was judged before.
-        let Transition::Elected { term, resumes: false, .. } = seen.transition else { return };
-        let leader = seen.node;
+        let Transition::Elected { term, resumes: false, .. } = step.transition else { return };
+        let leader = step.node;
         let voters = &model.node(leader).configuration;
         if !voters.is_known() {
             let missing = || Missing::The(format!("configuration in which S{leader} led term {term}"));
@@ -42,7 +42,7 @@ impl LeaderHasVotes {
             };
             let what = format!("S{leader} led term {term} with {votes} from {those}, not a quorum of {voters}");
             // Without a rule on replies, a voter can have sent a vote that it had not saved.
-            seen.breach(NAME, what)
+            step.breach(NAME, what)
                 .wrong_step(model.sight.covers(Sight::SENDS))
                 .with(voters.voters())
                 .term(term)

@@ -8,7 +8,7 @@
 
 use super::Status;
 use super::finding::{Finding, missing_commit};
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use crate::Clue;
 use raftbox_abi::note::ReadMode;
 
@@ -20,26 +20,26 @@ pub(super) const CLAIM: &str = "No new leader is elected during a lease";
 pub(super) struct LeaseSafety {
     pub(super) finding: Finding,
     /// Whether any node noted a lease.
-    told: bool,
+    has_lease_notes: bool,
 }
 
 impl LeaseSafety {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
-            Transition::Elected { term, .. } => self.elected(seen, model, term),
-            Transition::Lease { .. } if !self.told => {
-                self.told = true;
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
+            Transition::Elected { term, .. } => self.elected(step, model, term),
+            Transition::Lease { .. } if !self.has_lease_notes => {
+                self.has_lease_notes = true;
                 self.finding.confirm();
             }
-            Transition::Read { mode: ReadMode::Lease, .. } => self.read(seen, model),
+            Transition::Read { mode: ReadMode::Lease, .. } => self.read(step, model),
             _ => {}
         }
     }
 
-    fn elected(&mut self, seen: &Seen, model: &Model, term: u64) {
-        let node = seen.node;
+    fn elected(&mut self, step: &NodeStep, model: &Model, term: u64) {
+        let node = step.node;
         for (holder, lease) in model.leases.by_node.iter() {
-            let local = model.node(*holder).clock.local(seen.at);
+            let local = model.node(*holder).clock.local(step.at);
             // A leader of an older term that is elected late has no quorum to commit or to read. And a node that leads no more does
             // not use its lease.
             let leads = model.node(*holder).leads() == Some(lease.term);
@@ -50,7 +50,7 @@ impl LeaseSafety {
                         "S{node} was elected in term {term}, but S{holder}, leader of term {held}, has a lease for \
                          another {left} us by its own clock"
                     );
-                    seen.breach(NAME, what)
+                    step.breach(NAME, what)
                         .with([*holder])
                         .term(term)
                         .clues(&[Clue::Lease(*holder), Clue::Election(node, term)])
@@ -60,9 +60,9 @@ impl LeaseSafety {
         }
     }
 
-    fn read(&mut self, seen: &Seen, model: &Model) {
-        let node = seen.node;
-        let local = model.node(node).clock.local(seen.at);
+    fn read(&mut self, step: &NodeStep, model: &Model) {
+        let node = step.node;
+        let local = model.node(node).clock.local(step.at);
         match model.leases.by_node.get(&node).map(|lease| lease.until) {
             Some(until) if local < until => {}
             Some(until) => self.finding.violated(|| {
@@ -70,14 +70,14 @@ impl LeaseSafety {
                     "S{node} answered a read by a lease that expired {} us ago by its own clock",
                     local - until
                 );
-                seen.breach(NAME, what).clues(&[Clue::Lease(node)]).section("thesis, 6.4.1")
+                step.breach(NAME, what).clues(&[Clue::Lease(node)]).section("thesis, 6.4.1")
             }),
             None => {
                 let breach = || {
                     let what = format!("S{node} answered a read by lease, but noted no lease");
-                    seen.breach(NAME, what).section("thesis, 6.4.1")
+                    step.breach(NAME, what).section("thesis, 6.4.1")
                 };
-                if self.told { self.finding.violated(breach) } else { self.finding.doubted(breach) }
+                if self.has_lease_notes { self.finding.violated(breach) } else { self.finding.doubted(breach) }
             }
         }
     }

@@ -6,7 +6,7 @@
 //! - Inconclusive without: an appended entry
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::tree::Id;
 use super::{Missing, Status};
 use crate::Clue;
@@ -22,8 +22,8 @@ pub(super) struct LogMatching {
 }
 
 impl LogMatching {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let (how, clash) = match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let (how, clash) = match step.transition {
             Transition::Appended { clash, .. } => {
                 self.appended = true;
                 ("appended", clash)
@@ -33,17 +33,17 @@ impl LogMatching {
             _ => return,
         };
         if let Some(clash) = clash {
-            let mine = match seen.transition {
+            let mine = match step.transition {
                 Transition::Appended { id, .. } => Some(id),
                 _ => None,
             };
             self.finding.violated(|| {
                 let (name, (index, term)) = (model.tree.name(clash), model.tree.end(clash));
                 let why = describe(model, mine, clash);
-                let what = format!("S{} {how} {name} with {why}", seen.node);
-                seen.breach(NAME, what)
+                let what = format!("S{} {how} {name} with {why}", step.node);
+                step.breach(NAME, what)
                     .entry(index)
-                    .clues(&[Clue::Origin(index, term), Clue::Entry(seen.node, index.saturating_sub(1))])
+                    .clues(&[Clue::Origin(index, term), Clue::Entry(step.node, index.saturating_sub(1))])
                     .section("Log Matching, 5.3")
             });
         }

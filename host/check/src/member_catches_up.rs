@@ -33,7 +33,7 @@ const MUCH: u64 = 16 << 10;
 #[derive(Clone, Debug, Default)]
 pub(super) struct MemberCatchesUp {
     pub(super) finding: Finding,
-    watch: Option<Watch>,
+    watch: Option<CatchUpWindow>,
     /// The bytes that other nodes sent to each node in the watch, from S1 on.
     sent: Vec<u64>,
     /// The members that only these bytes have excused in the last watch, each with the time since which that is so.
@@ -44,7 +44,7 @@ pub(super) struct MemberCatchesUp {
 
 /// A time in which the checker watches members.
 #[derive(Clone, Debug)]
-struct Watch {
+struct CatchUpWindow {
     since: Micros,
     /// The numbers of leaders and of configurations so far. A new one restarts the watch.
     leaders: usize,
@@ -67,15 +67,15 @@ impl MemberCatchesUp {
 
     /// Whether a member gets much data, and has not learned of a commit since that began.
     pub(super) fn is_waiting(&self, model: &Model) -> bool {
-        let is_still = |watch: &Watch, node| watch.commits[place_of(node)] == model.commit_of(node);
-        let waits = |watch: &Watch| self.excused.iter().any(|(node, _)| is_still(watch, *node));
+        let is_still = |watch: &CatchUpWindow, node| watch.commits[place_of(node)] == model.commit_of(node);
+        let waits = |watch: &CatchUpWindow| self.excused.iter().any(|(node, _)| is_still(watch, *node));
         !self.finding.is_violated() && self.watch.as_ref().is_some_and(waits)
     }
 
     /// Checks the time limit after an event of any kind.
     #[inline]
     pub(super) fn check(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
-        let is_over = |watch: &Watch| {
+        let is_over = |watch: &CatchUpWindow| {
             watch.since < calm.since()
                 || watch.leaders != model.leaderships.len()
                 || watch.configurations != model.configurations()
@@ -95,7 +95,7 @@ impl MemberCatchesUp {
         commits.extend(model.commits());
         self.sent.clear();
         self.sent.resize(commits.len(), 0);
-        self.watch = Some(Watch {
+        self.watch = Some(CatchUpWindow {
             since: observed.at,
             leaders: model.leaderships.len(),
             configurations: model.configurations(),
@@ -104,7 +104,7 @@ impl MemberCatchesUp {
         });
     }
 
-    fn judge(&mut self, before: &Watch, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+    fn judge(&mut self, before: &CatchUpWindow, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let excused = std::mem::take(&mut self.excused);
         let whole = observed.at >= before.since + STILL
             && before.since >= calm.since()

@@ -7,7 +7,7 @@
 //! entry, so a node that may have it in force is not judged.
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::quorum::Configuration;
 use super::tree::{Id, ROOT};
 use super::{Clue, Status};
@@ -26,10 +26,10 @@ pub(super) struct MembersFollowLog {
 }
 
 impl MembersFollowLog {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let (node, tree) = (model.node(seen.node), &model.tree);
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let (node, tree) = (model.node(step.node), &model.tree);
         let own = &node.configuration;
-        if !matches!(seen.transition, Transition::TurnEnded) || !node.known || !own.is_known() {
+        if !matches!(step.transition, Transition::TurnEnded) || !node.known || !own.is_known() {
             return;
         }
         if node.end() == ROOT && !self.initial.contains(own) {
@@ -43,7 +43,7 @@ impl MembersFollowLog {
             match model.configuration_of(entry) {
                 Some(members) if members == own => return,
                 Some(members) if self.counts_appended || index <= node.applied => {
-                    return self.report(seen, model, entry, members);
+                    return self.report(step, model, entry, members);
                 }
                 None if self.counts_appended || index <= node.commit.max(node.applied) => return,
                 _ => entry = tree.change_before(entry),
@@ -54,20 +54,20 @@ impl MembersFollowLog {
             && !self.initial.contains(own)
             && let Some(first) = self.initial.first().cloned()
         {
-            self.report(seen, model, ROOT, &first);
+            self.report(step, model, ROOT, &first);
         }
     }
 
-    fn report(&mut self, seen: &Seen, model: &Model, entry: Id, right: &Configuration) {
+    fn report(&mut self, step: &NodeStep, model: &Model, entry: Id, right: &Configuration) {
         self.finding.violated(|| {
-            let (id, index) = (seen.node, model.tree.index(entry));
+            let (id, index) = (step.node, model.tree.index(entry));
             let [own, right] = [&model.node(id).configuration, right].map(Configuration::with_learners);
             let source = match entry {
                 ROOT => String::new(),
                 _ => format!(", from {}", model.tree.name(entry)),
             };
             let what = format!("S{id} uses the members {own}, but its log or snapshot has {right}{source}");
-            let breach = seen.breach(NAME, what).with(model.node(id).configuration.voters()).quoting(&right);
+            let breach = step.breach(NAME, what).with(model.node(id).configuration.voters()).quoting(&right);
             breach.entry((entry != ROOT).then_some(index)).clues(&[Clue::Members(id)]).section("thesis, 4.1")
         });
     }

@@ -1,7 +1,7 @@
 //! The state of the cluster according to the notes: each node's log, durable state and role, and the committed log.
 //!
 //! The model trusts the nodes; only the checkers judge. It processes each event once, and turns it into a [`Transition`]: the
-//! change, with the old state that a checker needs. If a note contradicts earlier notes, an [`Odd`] remark says how.
+//! change, with the old state that a checker needs. If a note contradicts earlier notes, an [`NoteError`] remark says how.
 //!
 //! A node has one log here, the one in memory. The part up to [`Node::durable`] is also on its disk. A crash changes
 //! neither: while a node is down, only its durable part counts. After the restart, the note `Recovered` has the log
@@ -20,7 +20,7 @@ mod messages;
 mod promises;
 mod transition;
 
-pub(super) use transition::{Clash, HardChange, Image, Odd, Removed, Seen, Transition};
+pub(super) use transition::{Clash, HardChange, Image, NodeStep, NoteError, Removed, Transition};
 
 use super::quorum::Configuration;
 use super::tree::{Id, ROOT, Tree};
@@ -226,10 +226,10 @@ pub(super) struct Model {
     pub(super) followers_commit: bool,
 }
 
-type Change = (Transition, Option<Odd>);
+type Change = (Transition, Option<NoteError>);
 
-/// Nothing to judge, and nothing odd.
-const TOLD: Change = (Transition::Told, None);
+/// The result of a valid note that no rule needs.
+const NO_CHANGE: Change = (Transition::Other, None);
 
 impl Model {
     pub(super) fn new(nodes: u32) -> Self {
@@ -267,7 +267,7 @@ impl Model {
     /// The state of a node.
     ///
     /// # Panics
-    /// If there is no such node; but no [`Seen`] is about one.
+    /// If there is no such node; but no [`NodeStep`] is about one.
     #[inline]
     pub(super) fn node(&self, node: NodeId) -> &Node {
         self.find(node).expect("a transition is about an existing node")
@@ -322,7 +322,7 @@ impl Model {
 
     /// Processes an event; `None` if it does not change the model.
     #[inline]
-    pub(super) fn observe(&mut self, observed: &Observed<'_>) -> Option<Seen> {
+    pub(super) fn observe(&mut self, observed: &Observed<'_>) -> Option<NodeStep> {
         if let Event::Cause(Cause::Clock { node, jump, ppm }) = observed.event {
             if self.find(*node).is_some() {
                 self.node_mut(*node).clock.set(observed.at, *jump, *ppm);
@@ -345,7 +345,7 @@ impl Model {
         };
         // A cause may name a node that does not exist. It is ignored then.
         self.find(node)?;
-        let (transition, odd) = match observed.event {
+        let (transition, error) = match observed.event {
             Event::Effect(Effect::Note { kind, body, .. }) => self.read_note(observed, node, *kind, body)?,
             Event::Cause(Cause::Boot { .. }) => (self.boot(node)?, None),
             Event::Effect(Effect::Trapped { .. }) => {
@@ -357,7 +357,7 @@ impl Model {
         let Node { term, clock, .. } = &self.nodes[node as usize - 1];
         let state = || (*term, clock.local(observed.at));
         self.leases.observe(observed.at, node, &transition, state);
-        Some(Seen { event: observed.index, at: observed.at, node, transition, odd })
+        Some(NodeStep { event: observed.index, at: observed.at, node, transition, error })
     }
 
     /// Returns `None` for a note of the guest's own, or about another group.
@@ -365,13 +365,13 @@ impl Model {
     fn read_note(&mut self, observed: &Observed<'_>, node: NodeId, kind: u32, bytes: &[u8]) -> Option<Change> {
         let change = match observed.note {
             Some(note) if note.group != self.group => return None,
-            Some(_) if !self.node(node).up => (Transition::Told, Some(Odd::WhileDown)),
+            Some(_) if !self.node(node).up => (Transition::Other, Some(NoteError::WhileDown)),
             Some(note) => self.noted(observed.index, node, &note.body),
             None if kind >= OWN_KINDS => return None,
             None => match RpcNote::decode(kind, bytes) {
                 Some(note) if note.group != self.group => return None,
                 Some(note) => (self.exchanged(node, note), None),
-                None => return Some((Transition::Told, Some(Odd::Undecoded { kind }))),
+                None => return Some((Transition::Other, Some(NoteError::Undecoded { kind }))),
             },
         };
         if self.learns_sight {
@@ -417,30 +417,38 @@ impl Model {
     }
 
     /// Ends the open turn.
-    pub(super) fn end_turn(&mut self) -> Option<Seen> {
+    pub(super) fn end_turn(&mut self) -> Option<NodeStep> {
         let (EventRef { event, at }, node) = self.open_turn.take()?;
-        Some(Seen { event, at, node, transition: Transition::TurnEnded, odd: None })
+        Some(NodeStep { event, at, node, transition: Transition::TurnEnded, error: None })
     }
 
     /// Processes a fact that is in no event.
-    pub(super) fn sighted(&mut self, EventRef { event, at }: EventRef, id: NodeId, sighting: Sighting) -> Option<Seen> {
+    pub(super) fn sighted(
+        &mut self,
+        EventRef { event, at }: EventRef,
+        id: NodeId,
+        sighting: Sighting,
+    ) -> Option<NodeStep> {
         self.find(id)?;
-        let (transition, odd) = match sighting {
+        let (transition, error) = match sighting {
             Sighting::Term(term) => {
                 let node = self.node_mut(id);
-                let fell =
-                    (term < node.term).then_some(Odd::TermFell { from: node.term, to: term, since: node.term_event });
+                let fell = (term < node.term).then_some(NoteError::TermFell {
+                    from: node.term,
+                    to: term,
+                    since: node.term_event,
+                });
                 (node.term, node.term_event) = (term, event);
-                (Transition::Told, fell)
+                (Transition::Other, fell)
             }
             Sighting::Leads(term) => (self.elect(event, id, term, true), None),
             Sighting::Acknowledged { follower, term, index } => {
                 self.acknowledged(id, follower, term, index);
-                TOLD
+                NO_CHANGE
             }
             Sighting::Votes(ballot) => (Transition::Ballot(ballot), None),
         };
-        Some(Seen { event, at, node: id, transition, odd })
+        Some(NodeStep { event, at, node: id, transition, error })
     }
 
     /// Stops a node if it is up, and starts it.
@@ -499,16 +507,16 @@ impl Model {
                 return (Transition::Configured, None);
             }
             // The requests of clients and the faults of clocks are known only for group 0.
-            Body::Read { .. } | Body::Lease { .. } if self.group != 0 => return TOLD,
+            Body::Read { .. } | Body::Lease { .. } if self.group != 0 => return NO_CHANGE,
             Body::Read { client, operation, mode, index } => {
                 return (Transition::Read { client, attempt: Attempt::unpack(operation), mode, index }, None);
             }
             Body::Lease { until } => return (Transition::Lease { until }, None),
-            Body::Refused { .. } | Body::Property { .. } => return TOLD,
+            Body::Refused { .. } | Body::Property { .. } => return NO_CHANGE,
             _ => {}
         }
         // All others are about the log.
-        let odd = self.without_recovered(node);
+        let error = self.without_recovered(node);
         self.appends |= matches!(body, Body::Append { .. });
         let last = match *body {
             Body::Durable { last } => last,
@@ -519,7 +527,7 @@ impl Model {
             self.lose(node, || Missing::any("appended entry"));
         }
         if !self.node(node).known || (1..=self.tree.base()).contains(&last) {
-            return (Transition::Told, odd);
+            return (Transition::Other, error);
         }
         match *body {
             Body::Append { index, term, kind, hash } => self.append(node, index, term, kind, hash),
@@ -535,7 +543,7 @@ impl Model {
             }
             Body::Snapshot { index, term, prefix, state } => self.snapshot(node, index, term, prefix, state),
             Body::Install { index, term, prefix, state } => self.install(node, index, term, prefix, state),
-            _ => TOLD,
+            _ => NO_CHANGE,
         }
     }
 
@@ -544,16 +552,19 @@ impl Model {
         let node = self.node_mut(id);
         let (before, current) = (node.role.replace((role, term)), node.term);
         node.term = current.max(term);
-        let odd =
-            (before.is_some() && term < current).then_some(Odd::TermFell { from: current, to: term, since: event });
+        let error = (before.is_some() && term < current).then_some(NoteError::TermFell {
+            from: current,
+            to: term,
+            since: event,
+        });
         match role {
-            _ if before == node.role => (Transition::Told, odd),
-            Role::Candidate => (Transition::Campaigns, odd),
+            _ if before == node.role => (Transition::Other, error),
+            Role::Candidate => (Transition::Campaigns, error),
             Role::Leader => {
-                let odd = odd.or(self.without_recovered(id));
-                (self.elect(event, id, term, before == Some((Role::Candidate, term))), odd)
+                let error = error.or(self.without_recovered(id));
+                (self.elect(event, id, term, before == Some((Role::Candidate, term))), error)
             }
-            _ => (Transition::Told, odd),
+            _ => (Transition::Other, error),
         }
     }
 

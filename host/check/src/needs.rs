@@ -1,5 +1,6 @@
 //! The notes that properties need, in the order in which the author of a node should write them.
 
+use crate::sight;
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::kind;
 use raftbox_event::{Effect, Event};
@@ -15,43 +16,41 @@ pub struct Need {
     pub properties: &'static [&'static str],
 }
 
-/// All needs.
+const fn need(kind: u32, properties: &'static [&'static str]) -> Need {
+    Need { kind, note: sight::name_of(kind), properties }
+}
+
+/// The order in which the author of a node should add notes, and the properties that each note makes useful.
+// The table in `judge.rs` is weaker: it has only the notes without which a rule could report a false violation.
 pub const NEEDS: [Need; 8] = [
-    Need { kind: kind::ROLE, note: "Role", properties: &["election-safety", "election-ends", "term-monotonic"] },
-    Need { kind: kind::HARD_STATE, note: "HardState", properties: &["one-durable-vote"] },
-    Need { kind: kind::CONFIG, note: "Config", properties: &["leader-has-votes"] },
-    Need {
-        kind: kind::RECOVERED,
-        note: "Recovered",
-        properties: &["durable-state-monotonic", "durable-is-synced", "notes"],
-    },
-    Need {
-        kind: kind::APPEND,
-        note: "Append",
-        properties: &["log-matching", "leader-append-only", "election-restriction"],
-    },
-    Need {
-        kind: kind::COMMIT,
-        note: "Commit",
-        properties: &[
-            "leader-completeness",
-            "commit-monotonic",
-            "configuration-safety",
-            "member-catches-up",
-            "snapshot-safety",
-            "read-safety",
-            "lease-safety",
-            "members-follow-log",
-            "one-change-at-a-time",
-            "read-is-confirmed",
+    need(kind::ROLE, &[crate::election_safety::NAME, crate::election_ends::NAME, crate::term_monotonic::NAME]),
+    need(kind::HARD_STATE, &[crate::one_durable_vote::NAME]),
+    need(kind::CONFIG, &[crate::leader_has_votes::NAME]),
+    need(kind::RECOVERED, &[crate::durable_state_monotonic::NAME, crate::durable_is_synced::NAME, crate::notes::NAME]),
+    need(
+        kind::APPEND,
+        &[crate::log_matching::NAME, crate::leader_append_only::NAME, crate::election_restriction::NAME],
+    ),
+    need(
+        kind::COMMIT,
+        &[
+            crate::leader_completeness::NAME,
+            crate::commit_monotonic::NAME,
+            crate::configuration_safety::NAME,
+            crate::member_catches_up::NAME,
+            crate::snapshot_safety::NAME,
+            crate::read_safety::NAME,
+            crate::lease_safety::NAME,
+            crate::members_follow_log::NAME,
+            crate::one_change_at_a_time::NAME,
+            crate::read_is_confirmed::NAME,
         ],
-    },
-    Need {
-        kind: kind::DURABLE,
-        note: "Durable",
-        properties: &["commit-is-durable", "commit-rule", "keeps-matching-entries"],
-    },
-    Need { kind: kind::APPLY, note: "Apply", properties: &["state-machine-safety"] },
+    ),
+    need(
+        kind::DURABLE,
+        &[crate::commit_is_durable::NAME, crate::commit_rule::NAME, crate::keeps_matching_entries::NAME],
+    ),
+    need(kind::APPLY, &[crate::state_machine_safety::NAME]),
 ];
 
 /// The kinds of notes in a run.
@@ -101,6 +100,16 @@ impl NoteKinds {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_judge_demands_no_later_note_for_a_property() {
+        let mut judge = crate::RaftJudge::of_guests(crate::model::Model::new(3));
+        for need in NEEDS {
+            judge.model.sight.learn(need.kind);
+            let off = Vec::from_iter(judge.off().filter(|(rule, _)| need.properties.contains(rule)));
+            assert_eq!(off, [], "after {}", need.note);
+        }
+    }
 
     #[test]
     fn the_next_note_is_the_first_that_is_missing() {

@@ -5,7 +5,7 @@
 //! - Inconclusive without: a note
 
 use super::finding::Finding;
-use super::model::{Model, Odd, Seen, Transition};
+use super::model::{Model, NodeStep, NoteError, Transition};
 use super::{Missing, Status};
 
 pub(super) const NAME: &str = "notes";
@@ -15,64 +15,64 @@ pub(super) const CLAIM: &str = "Each node's notes are consistent";
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notes {
     pub(super) finding: Finding,
-    told: bool,
+    has_notes: bool,
 }
 
 impl Notes {
-    pub(super) fn observe(&mut self, seen: &Seen, _model: &Model) {
-        self.told |= !matches!(seen.transition, Transition::Booted | Transition::Down | Transition::Trapped);
-        let node = seen.node;
-        match seen.odd {
+    pub(super) fn observe(&mut self, step: &NodeStep, _model: &Model) {
+        self.has_notes |= !matches!(step.transition, Transition::Booted | Transition::Down | Transition::Trapped);
+        let node = step.node;
+        match step.error {
             // `term-monotonic` reports a term that falls.
-            None | Some(Odd::NoRecovered | Odd::TermFell { .. }) => {}
-            Some(odd) => {
-                self.finding.violated(|| seen.breach(NAME, format!("S{node} {}", describe(odd))).entry(entry(odd)));
+            None | Some(NoteError::NoRecovered | NoteError::TermFell { .. }) => {}
+            Some(error) => {
+                self.finding.violated(|| step.breach(NAME, format!("S{node} {}", describe(error))).entry(entry(error)));
             }
         }
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = if self.told { model.gap.clone() } else { Some(Missing::any("note")) };
+        let missing = if self.has_notes { model.gap.clone() } else { Some(Missing::any("note")) };
         self.finding.status(missing)
     }
 }
 
 /// Describes the mistake in a note, as the rest of a sentence that begins with the node's name.
-fn describe(odd: Odd) -> String {
-    match odd {
-        Odd::Undecoded { kind } => format!("wrote an invalid note of kind {kind}"),
-        Odd::WhileDown => "wrote a note while it was down".to_owned(),
-        Odd::NoRecovered => "did not note its recovered state".to_owned(),
-        Odd::RecoveredAgain => "noted two different recovered states in one boot".to_owned(),
-        Odd::RecoveredUnknown { last: (index, term) } => {
+fn describe(error: NoteError) -> String {
+    match error {
+        NoteError::Undecoded { kind } => format!("wrote an invalid note of kind {kind}"),
+        NoteError::WhileDown => "wrote a note while it was down".to_owned(),
+        NoteError::NoRecovered => "did not note its recovered state".to_owned(),
+        NoteError::RecoveredAgain => "noted two different recovered states in one boot".to_owned(),
+        NoteError::RecoveredUnknown { last: (index, term) } => {
             format!("recovered a log that ends with {index}@{term}, an entry that no node appended")
         }
-        Odd::SnapshotUnknown { index, term } => {
+        NoteError::SnapshotUnknown { index, term } => {
             format!("has a snapshot up to {index}@{term}, which is not part of its log")
         }
-        Odd::AppendBeyond { index, last } => {
+        NoteError::AppendBeyond { index, last } => {
             format!("appended an entry at index {index} to a log that ends at {last}")
         }
-        Odd::TruncateBeyond { from, last } => {
+        NoteError::TruncateBeyond { from, last } => {
             format!("truncated its log from index {from} on, but it ends at {last}")
         }
-        Odd::DurableBeyond { durable, last } => {
+        NoteError::DurableBeyond { durable, last } => {
             format!("noted its log as durable up to {durable}, but it ends at {last}")
         }
-        Odd::CommitBeyond { commit, last } => {
+        NoteError::CommitBeyond { commit, last } => {
             format!("noted a commit up to {commit}, but its log ends at {last}")
         }
-        Odd::TermFell { .. } => "lowered its term".to_owned(),
+        NoteError::TermFell { .. } => "lowered its term".to_owned(),
     }
 }
 
 /// Returns the index of the entry that a wrong note is about.
-fn entry(odd: Odd) -> Option<u64> {
-    match odd {
-        Odd::RecoveredUnknown { last: (index, _) }
-        | Odd::SnapshotUnknown { index, .. }
-        | Odd::AppendBeyond { index, .. }
-        | Odd::TruncateBeyond { from: index, .. } => Some(index),
+fn entry(error: NoteError) -> Option<u64> {
+    match error {
+        NoteError::RecoveredUnknown { last: (index, _) }
+        | NoteError::SnapshotUnknown { index, .. }
+        | NoteError::AppendBeyond { index, .. }
+        | NoteError::TruncateBeyond { from: index, .. } => Some(index),
         _ => None,
     }
 }

@@ -5,7 +5,7 @@
 //! A joint configuration does not need that commit, and neither does a change of learners.
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::tree::{Id, ROOT};
 use super::{Clue, Status};
 
@@ -16,16 +16,16 @@ pub(super) const CLAIM: &str = "A leader changes the members one safe step at a 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OneChangeAtATime {
     pub(super) finding: Finding,
-    appended: Option<(Seen, Id)>,
+    appended: Option<(NodeStep, Id)>,
 }
 
 impl OneChangeAtATime {
     #[inline]
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
             // The first append of an entry is that of its leader.
             Transition::Appended { id, .. } if model.tree.last_change(id) == id => {
-                self.appended = self.appended.filter(|(_, known)| *known == id).or(Some((*seen, id)));
+                self.appended = self.appended.filter(|(_, known)| *known == id).or(Some((*step, id)));
             }
             Transition::Down | Transition::Trapped => self.appended = None,
             Transition::TurnEnded if let Some((append, entry)) = self.appended.take() => {
@@ -35,8 +35,8 @@ impl OneChangeAtATime {
         }
     }
 
-    fn judge(&mut self, seen: &Seen, entry: Id, model: &Model) {
-        let (id, node, tree) = (seen.node, model.node(seen.node), &model.tree);
+    fn judge(&mut self, step: &NodeStep, entry: Id, model: &Model) {
+        let (id, node, tree) = (step.node, model.node(step.node), &model.tree);
         let ((index, term), previous) = (tree.end(entry), tree.change_before(entry));
         let [old, new] = [previous, entry].map(|entry| model.configuration_of(entry));
         // Some leaders append the members again in the place of an empty entry.
@@ -47,7 +47,7 @@ impl OneChangeAtATime {
         }
         let mut report = |why: String, section| {
             let breach =
-                seen.breach(NAME, format!("S{id} appended the change {} {why}", tree.name(entry))).quoting(&why);
+                step.breach(NAME, format!("S{id} appended the change {} {why}", tree.name(entry))).quoting(&why);
             self.finding.violated(|| breach.entry(index).clues(&[Clue::Commit(id, node.commit)]).section(section));
         };
         if tree.index(previous) > node.commit {

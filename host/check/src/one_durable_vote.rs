@@ -6,7 +6,7 @@
 //! - Inconclusive without: a durable vote
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 
@@ -21,17 +21,17 @@ pub(super) struct OneDurableVote {
 }
 
 impl OneDurableVote {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let (Transition::HardState { change } | Transition::Recovered { change, .. }) = seen.transition else {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let (Transition::HardState { change } | Transition::Recovered { change, .. }) = step.transition else {
             return;
         };
         self.voted |= change.now.vote != 0;
         if let Some(other) = change.other {
-            let (node, now) = (seen.node, change.now);
+            let (node, now) = (step.node, change.now);
             self.finding.violated(|| {
                 let voted = model.tree.wording.choose("had durable votes", "voted");
                 let what = format!("S{node} {voted} for S{other} and for S{} in term {}", now.vote, now.term);
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .wrong_step(true)
                     .with([other, now.vote])
                     .term(now.term)

@@ -4,7 +4,7 @@
 //! Some node must have received a message from each voter of a quorum, which that voter sent after the request.
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::quorum::Configuration;
 use super::{Clue, Status};
 use raftbox_abi::client::Attempt;
@@ -20,7 +20,7 @@ type Counts = [[u64; SERVERS_MAX as usize]; SERVERS_MAX as usize];
 
 /// The last request of a client for a read.
 #[derive(Clone, Debug)]
-struct Asked {
+struct UnconfirmedRead {
     attempt: Attempt,
     event: u64,
     sent: Counts,
@@ -33,7 +33,7 @@ pub(super) struct ReadIsConfirmed {
     /// The messages that were sent, and those up to the newest one that has arrived.
     sent: Counts,
     arrived: Counts,
-    asked: Map<ClientId, Asked>,
+    asked: Map<ClientId, UnconfirmedRead>,
     /// Each note of members, with its event and its node.
     configurations: Vec<(u64, NodeId, Configuration)>,
 }
@@ -62,21 +62,21 @@ impl ReadIsConfirmed {
     /// A client asks for a read.
     pub(super) fn request(&mut self, event: u64, client: ClientId, attempt: Attempt) {
         if self.asked.get(&client).is_none_or(|asked| asked.attempt != attempt) {
-            self.asked.insert(client, Asked { attempt, event, sent: self.sent });
+            self.asked.insert(client, UnconfirmedRead { attempt, event, sent: self.sent });
         }
     }
 
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
             Transition::Configured => {
-                self.configurations.push((seen.event, seen.node, model.node(seen.node).configuration.clone()));
+                self.configurations.push((step.event, step.node, model.node(step.node).configuration.clone()));
             }
-            Transition::Read { client, attempt, mode: ReadMode::Index, .. } => self.read(seen, client, attempt),
+            Transition::Read { client, attempt, mode: ReadMode::Index, .. } => self.read(step, client, attempt),
             _ => {}
         }
     }
 
-    fn read(&mut self, seen: &Seen, client: ClientId, attempt: Attempt) {
+    fn read(&mut self, step: &NodeStep, client: ClientId, attempt: Attempt) {
         let Some(asked) = self.asked.get(&client).filter(|asked| asked.attempt == attempt) else { return };
         let confirms = |leader: NodeId, voter: NodeId| {
             let of = |counts: &Counts| counts.get(place_of(leader))?.get(place_of(voter)).copied();
@@ -94,11 +94,11 @@ impl ReadIsConfirmed {
             older.extend((*event < asked.event).then_some(*node));
         }
         self.finding.violated(|| {
-            let id = seen.node;
+            let id = step.node;
             let what = format!(
                 "S{id} answered C{client}'s read, but no node had heard from a quorum of voters since the request"
             );
-            let breach = seen.breach(NAME, what).with_machine(Endpoint::Client(client));
+            let breach = step.breach(NAME, what).with_machine(Endpoint::Client(client));
             breach.clues(&[Clue::Request(id, client)]).section("thesis, 6.4")
         });
     }

@@ -7,7 +7,7 @@
 //! - Inconclusive without: a commit, a note about each answer
 
 use super::finding::{Finding, missing_commit};
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 use raftbox_abi::client::{Attempt, Operation, Reply, Request};
@@ -20,7 +20,7 @@ pub(super) const CLAIM: &str = "A linearizable read sees every earlier commit";
 
 /// An attempt to read without the log.
 #[derive(Clone, Copy, Debug)]
-struct Asked {
+struct ReadAttempt {
     mode: ReadMode,
     /// The highest index that any node had noted as committed at the request.
     committed: u64,
@@ -31,14 +31,14 @@ struct Asked {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ReadSafety {
     pub(super) finding: Finding,
-    asked: Map<ClientId, Map<Attempt, Asked>>,
+    asked: Map<ClientId, Map<Attempt, ReadAttempt>>,
     /// The first answer without a note.
     without_note: Option<Missing>,
 }
 
 impl ReadSafety {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let Transition::Read { client, attempt, mode, index } = seen.transition else { return };
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let Transition::Read { client, attempt, mode, index } = step.transition else { return };
         if mode == ReadMode::Log {
             return;
         }
@@ -47,17 +47,17 @@ impl ReadSafety {
                 let Attempt { operation, attempt } = attempt;
                 let what = format!(
                     "S{} answered a read that no client sent: operation {operation} of C{client}, attempt {attempt}",
-                    seen.node
+                    step.node
                 );
-                seen.breach(NAME, what).with_machine(Endpoint::Client(client))
+                step.breach(NAME, what).with_machine(Endpoint::Client(client))
             });
         };
         asked.noted = true;
-        let (node, applied, committed) = (seen.node, model.applied_to(seen.node), asked.committed);
+        let (node, applied, committed) = (step.node, model.applied_to(step.node), asked.committed);
         if model.applies && index > applied {
             return self.finding.violated(|| {
                 let what = format!("S{node} answered a read at index {index}, but has applied only up to {applied}");
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .entry(index)
                     .clues(&[Clue::Request(node, client), Clue::Applied(node, applied)])
                     .section("thesis, 6.4")
@@ -73,7 +73,7 @@ impl ReadSafety {
                     "S{node} answered C{client}'s read ({mode}) at index {index}, but index {committed} was committed \
                      before the request"
                 );
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .with_machine(Endpoint::Client(client))
                     .entry(index)
                     .clues(&[Clue::Request(node, client), Clue::Commit(node, index), Clue::Commit(by, index + 1)])
@@ -90,7 +90,7 @@ impl ReadSafety {
         };
         let asked = self.asked.or_default(client);
         if !asked.contains_key(&attempt) {
-            asked.insert(attempt, Asked { mode, committed: model.committed_to(), noted: false });
+            asked.insert(attempt, ReadAttempt { mode, committed: model.committed_to(), noted: false });
         }
         true
     }

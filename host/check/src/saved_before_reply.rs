@@ -2,7 +2,7 @@
 //! writes them (thesis, 10.2.1).
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Clue, Sight, Status};
 use raftbox_event::NodeId;
 
@@ -18,30 +18,30 @@ pub(super) struct SavedBeforeReply {
 
 impl SavedBeforeReply {
     #[inline]
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
-            Transition::GrantsVote { candidate, term } if candidate == seen.node => self.lead(seen, model, term),
-            Transition::GrantsVote { candidate, term } => self.vote(seen, model, candidate, term),
-            Transition::Acknowledges { term, index } => self.acknowledgement(seen, model, term, index),
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
+            Transition::GrantsVote { candidate, term } if candidate == step.node => self.lead(step, model, term),
+            Transition::GrantsVote { candidate, term } => self.vote(step, model, candidate, term),
+            Transition::Acknowledges { term, index } => self.acknowledgement(step, model, term, index),
             _ => {}
         }
     }
 
     /// The votes of the others can elect a node. After a crash it could win that term again, and create other entries in it.
-    fn lead(&mut self, seen: &Seen, model: &Model, term: u64) {
-        if model.node(seen.node).hard.term < term {
+    fn lead(&mut self, step: &NodeStep, model: &Model, term: u64) {
+        if model.node(step.node).hard.term < term {
             self.finding.violated(|| {
-                let what = format!("S{} led term {term} before it had saved that term", seen.node);
-                seen.breach(NAME, what)
+                let what = format!("S{} led term {term} before it had saved that term", step.node);
+                step.breach(NAME, what)
                     .term(term)
-                    .clues(&[Clue::Vote(seen.node), Clue::Election(seen.node, term)])
+                    .clues(&[Clue::Vote(step.node), Clue::Election(step.node, term)])
                     .section(SECTION)
             });
         }
     }
 
-    fn vote(&mut self, seen: &Seen, model: &Model, candidate: NodeId, term: u64) {
-        let (id, node) = (seen.node, model.node(seen.node));
+    fn vote(&mut self, step: &NodeStep, model: &Model, candidate: NodeId, term: u64) {
+        let (id, node) = (step.node, model.node(step.node));
         // A second vote in a term is saved too, and breaks another rule.
         let is_saved = node.voted(term) == Some(candidate) || (node.hard.term, node.hard.vote) == (term, candidate);
         // A node that has saved a later term never votes in this one again.
@@ -50,13 +50,13 @@ impl SavedBeforeReply {
         }
         self.finding.violated(|| {
             let what = format!("S{id} sent S{candidate} its vote in term {term} before it had saved that vote");
-            seen.breach(NAME, what).with([candidate]).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
+            step.breach(NAME, what).with([candidate]).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
         });
     }
 
     #[inline]
-    fn acknowledgement(&mut self, seen: &Seen, model: &Model, term: u64, index: u64) {
-        let (id, node) = (seen.node, model.node(seen.node));
+    fn acknowledgement(&mut self, step: &NodeStep, model: &Model, term: u64, index: u64) {
+        let (id, node) = (step.node, model.node(step.node));
         // While the reply waited for its sync, a later leader or a snapshot can have replaced the entry.
         if index == 0 || node.term > term || index < node.installed {
             return;
@@ -64,13 +64,13 @@ impl SavedBeforeReply {
         if node.hard.term < term {
             self.finding.violated(|| {
                 let what = format!("S{id} acknowledged entries in term {term} before it had saved that term");
-                seen.breach(NAME, what).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
+                step.breach(NAME, what).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
             });
         } else if index > node.durable && node.known && model.sight.covers(Sight::DURABLE) {
             self.finding.violated(|| {
                 let what =
                     format!("S{id} acknowledged index {index}, but it had saved its log only up to {}", node.durable);
-                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index), Clue::Sync(id)]).section(SECTION)
+                step.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index), Clue::Sync(id)]).section(SECTION)
             });
         }
     }

@@ -5,6 +5,15 @@ use raftbox_abi::note::{kind, rpc};
 /// The name of the notes about sent messages, for the author of a guest.
 pub(crate) const SENDS_NAME: &str = "rpc::sends";
 
+/// Returns the name of a kind of note, as in [`Body`](raftbox_abi::note::Body).
+pub(crate) const fn name_of(kind: u32) -> &'static str {
+    let mut row = 0;
+    while Sight::NAMES[row].0.0 != 1 << kind {
+        row += 1;
+    }
+    Sight::NAMES[row].1
+}
+
 /// A set of kinds of notes. A source that promises a kind writes every note of that kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sight(u32);

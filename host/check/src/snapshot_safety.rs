@@ -8,7 +8,7 @@
 
 use super::Status;
 use super::finding::{Finding, missing_commit};
-use super::model::{Image, Model, Seen, Transition};
+use super::model::{Image, Model, NodeStep, Transition};
 use super::tree::Id;
 use crate::Clue;
 use raftbox_event::NodeId;
@@ -26,46 +26,46 @@ pub(super) struct SnapshotSafety {
 }
 
 impl SnapshotSafety {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
-            Transition::Snapshot { .. } => self.taken(seen, model),
-            Transition::Installed { image: Some(image), .. } => self.compare(seen, model, image),
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
+            Transition::Snapshot { .. } => self.taken(step, model),
+            Transition::Installed { image: Some(image), .. } => self.compare(step, model, image),
             _ => {}
         }
     }
 
-    fn taken(&mut self, seen: &Seen, model: &Model) {
-        let Transition::Snapshot { index, term, image, own, applied } = seen.transition else { return };
-        let node = seen.node;
+    fn taken(&mut self, step: &NodeStep, model: &Model) {
+        let Transition::Snapshot { index, term, image, own, applied } = step.transition else { return };
+        let node = step.node;
         if index > applied {
             return self.finding.violated(|| {
                 let what = format!("S{node} has a snapshot up to {index}@{term}, but has applied only up to {applied}");
-                seen.breach(NAME, what).entry(index).clues(&[Clue::Applied(node, applied)]).section("thesis, 5.1")
+                step.breach(NAME, what).entry(index).clues(&[Clue::Applied(node, applied)]).section("thesis, 5.1")
             });
         }
         match (image, own) {
-            (Some(image), Some(own)) if image.log == own => self.compare(seen, model, image),
+            (Some(image), Some(own)) if image.log == own => self.compare(step, model, image),
             (_, Some(own)) => self.finding.violated(|| {
                 let own = model.tree.log_name(own);
                 let what = format!("S{node} has a snapshot up to {index}@{term} that is not of its own log, {own}");
-                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(node, index)]).section("thesis, 5.1")
+                step.breach(NAME, what).entry(index).clues(&[Clue::Entry(node, index)]).section("thesis, 5.1")
             }),
             // The checker `notes` reports unknown logs.
             (_, None) => {}
         }
     }
 
-    fn compare(&mut self, seen: &Seen, model: &Model, Image { log, state }: Image) {
+    fn compare(&mut self, step: &NodeStep, model: &Model, Image { log, state }: Image) {
         let known = self.states.get(&log).copied();
-        let (first, by) = known.unwrap_or((state, seen.node));
+        let (first, by) = known.unwrap_or((state, step.node));
         if known.is_none() {
             self.states.insert(log, (first, by));
         }
         if first != state {
             self.finding.violated(|| {
-                let (node, name, index) = (seen.node, model.tree.name(log), model.tree.index(log));
+                let (node, name, index) = (step.node, model.tree.name(log), model.tree.index(log));
                 let what = format!("S{node} has a snapshot up to {name} with a different state than that of S{by}");
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .with([by])
                     .entry(index)
                     .clues(&[Clue::Applied(by, index), Clue::State(by, index), Clue::State(node, index)])

@@ -9,7 +9,7 @@
 //! - Servers need: `log.applied` with `{hash}`
 
 use super::finding::Finding;
-use super::model::{Model, Seen, Transition};
+use super::model::{Model, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
 use raftbox_event::NodeId;
@@ -38,15 +38,15 @@ pub(super) struct StateMachineSafety {
 }
 
 impl StateMachineSafety {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        match seen.transition {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        match step.transition {
             Transition::Applied { index, term, command, result, before } => {
                 self.applies = true;
-                let applied = Applied { node: seen.node, term, command, result };
+                let applied = Applied { node: step.node, term, command, result };
                 if index != before + 1 {
-                    self.out_of_order(seen, index, before);
-                } else if self.own(seen, model, index, applied) {
-                    self.compare(seen, model, index, applied);
+                    self.out_of_order(step, index, before);
+                } else if self.own(step, model, index, applied) {
+                    self.compare(step, model, index, applied);
                 }
             }
             Transition::Committed { .. } if !self.commits => {
@@ -57,12 +57,12 @@ impl StateMachineSafety {
         }
     }
 
-    fn out_of_order(&mut self, seen: &Seen, index: u64, before: u64) {
-        let (node, last) = (seen.node, before);
+    fn out_of_order(&mut self, step: &NodeStep, index: u64, before: u64) {
+        let (node, last) = (step.node, before);
         self.finding.violated(|| {
             let before = if before == 0 { "nothing".to_owned() } else { format!("up to {before}") };
             let what = format!("S{node} applied the entry at index {index} after it had applied {before}");
-            seen.breach(NAME, what)
+            step.breach(NAME, what)
                 .entry(index)
                 .clues(&[Clue::Applied(node, last)])
                 .section("entries are applied once, in order; 5.3")
@@ -70,13 +70,13 @@ impl StateMachineSafety {
     }
 
     /// Whether the node applies a committed entry of its own log.
-    fn own(&mut self, seen: &Seen, model: &Model, index: u64, applied: Applied) -> bool {
-        let (id, node) = (seen.node, model.node(seen.node));
+    fn own(&mut self, step: &NodeStep, model: &Model, index: u64, applied: Applied) -> bool {
+        let (id, node) = (step.node, model.node(step.node));
         let Some(entry) = node.at(index).map(|entry| *model.tree.entry(entry)) else {
             let last = node.last();
             self.finding.violated(|| {
                 let what = format!("S{id} applied the entry at index {index}, but its log ends at {last}");
-                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index)]).section("5.3")
+                step.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index)]).section("5.3")
             });
             return false;
         };
@@ -85,7 +85,7 @@ impl StateMachineSafety {
                 let [name, own] = [applied.term, entry.term].map(|term| model.tree.wording.entry(index, term));
                 let other = if entry.term == applied.term { " with a different command" } else { "" };
                 let what = format!("S{id} applied {name}, but its log has {own} there{other}");
-                seen.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index)]).section("5.3")
+                step.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index)]).section("5.3")
             });
             return false;
         }
@@ -95,7 +95,7 @@ impl StateMachineSafety {
                 let entry = model.tree.wording.entry(index, entry.term);
 
                 let what = format!("S{id} applied {entry}, but its commit index was {commit}");
-                seen.breach(NAME, what)
+                step.breach(NAME, what)
                     .entry(index)
                     .clues(&[Clue::Entry(id, index), Clue::Commit(id, commit)])
                     .section("only committed entries are applied; 5.3")
@@ -110,7 +110,7 @@ impl StateMachineSafety {
         true
     }
 
-    fn compare(&mut self, seen: &Seen, model: &Model, index: u64, applied: Applied) {
+    fn compare(&mut self, step: &NodeStep, model: &Model, index: u64, applied: Applied) {
         let place = model.tree.place(index).expect("it is in a log");
         if place >= self.applied.len() {
             // A node that starts from a snapshot may apply entries before the others do.
@@ -134,10 +134,10 @@ impl StateMachineSafety {
         self.finding.violated(|| {
             let is_same = (first.term, first.command) == (applied.term, applied.command);
             let source = |node| if is_same { Clue::State(node, index) } else { Clue::Entry(node, index) };
-            let clues = [Clue::Applied(first.node, index), source(first.node), source(seen.node)];
+            let clues = [Clue::Applied(first.node, index), source(first.node), source(step.node)];
             let [mine, theirs] = [applied.term, first.term].map(|term| model.tree.wording.entry(index, term));
-            let what = format!("S{} applied {mine}, but S{} had applied {theirs}: {how}", seen.node, first.node);
-            seen.breach(NAME, what).with([first.node]).entry(index).clues(&clues).section(section)
+            let what = format!("S{} applied {mine}, but S{} had applied {theirs}: {how}", step.node, first.node);
+            step.breach(NAME, what).with([first.node]).entry(index).clues(&clues).section(section)
         });
     }
 

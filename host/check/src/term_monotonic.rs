@@ -4,7 +4,7 @@
 //! - Servers need: `log.term`
 
 use super::finding::Finding;
-use super::model::{Model, Odd, Seen};
+use super::model::{Model, NodeStep, NoteError};
 use super::{Clue, Status, Wording};
 
 pub(super) const NAME: &str = "term-monotonic";
@@ -17,14 +17,14 @@ pub(super) struct TermMonotonic {
 }
 
 impl TermMonotonic {
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
-        let Some(Odd::TermFell { from, to, since }) = seen.odd else { return };
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        let Some(NoteError::TermFell { from, to, since }) = step.error else { return };
         self.finding.violated(|| {
-            let node = seen.node;
+            let node = step.node;
             let what = format!("S{node} went back from term {from} to term {to}");
-            let breach = seen.breach(NAME, what).term(from).section("figure 2");
+            let breach = step.breach(NAME, what).term(from).section("figure 2");
             match model.tree.wording {
-                Wording::Logs => breach.clues(&[Clue::Printed(node, since), Clue::Printed(node, seen.event)]),
+                Wording::Logs => breach.clues(&[Clue::Printed(node, since), Clue::Printed(node, step.event)]),
                 Wording::Guest | Wording::Lab | Wording::Facts => breach.clues(&[Clue::Vote(node)]),
             }
         });

@@ -10,7 +10,7 @@
 //! A vote for a candidate with an older log is a bug of the voter, so it counts for no quorum here.
 
 use super::Fault;
-use crate::model::{HardState, Model, Seen, Transition};
+use crate::model::{HardState, Model, NodeStep, Transition};
 use crate::tree::{Id, ROOT};
 use raftbox_event::{Endpoint, NodeId};
 
@@ -46,71 +46,77 @@ impl Numbers {
 
     /// Processes a change. `model` is the one after it.
     #[inline]
-    pub(super) fn observe(&mut self, seen: &Seen, model: &Model) {
+    pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         if !self.old.is_empty() && self.broken.is_none() {
-            self.observe_after_wipe(seen, model);
+            self.observe_after_wipe(step, model);
         }
     }
 
     #[inline(never)]
-    fn observe_after_wipe(&mut self, seen: &Seen, model: &Model) {
-        match (seen.transition, model.node(seen.node).leads()) {
+    fn observe_after_wipe(&mut self, step: &NodeStep, model: &Model) {
+        match (step.transition, model.node(step.node).leads()) {
             (Transition::HardState { change }, _) if change.now != change.before => {
                 let HardState { term, vote } = change.now;
-                let is_older = |log| is_newer(durable_log(seen.node, model), log, model);
+                let is_older = |log| is_newer(durable_log(step.node, model), log, model);
                 if model.find(vote).is_some_and(|candidate| is_older(candidate.end())) {
-                    self.wrong_votes.push((seen.node, term));
+                    self.wrong_votes.push((step.node, term));
                 }
             }
-            (Transition::Elected { term, .. }, _) => self.broken = self.election(seen, term, model),
+            (Transition::Elected { term, .. }, _) => self.broken = self.election(step, term, model),
             (Transition::Committed { id, .. }, Some(term)) => {
                 let confirms = |node| model.find(node).is_some_and(|it| it.has_had_durable(&model.tree, id));
-                self.broken = self.leadership(seen, term, &confirms, model);
+                self.broken = self.leadership(step, term, &confirms, model);
             }
             (Transition::Read { .. } | Transition::Lease { until: 1.. }, Some(term)) => {
                 let confirms = |node| model.find(node).is_some_and(|it| it.term == term);
-                self.broken = self.leadership(seen, term, &confirms, model);
+                self.broken = self.leadership(step, term, &confirms, model);
             }
             _ => {}
         }
     }
 
     /// Returns the wipe without which a node would not have won this term.
-    fn election(&self, seen: &Seen, term: u64, model: &Model) -> Option<Fault> {
-        let has_voted = |node| model.find(node).is_some_and(|voter| voter.voted(term) == Some(seen.node));
-        let votes = |node| node == seen.node || has_voted(node) && !self.wrong_votes.contains(&(node, term));
+    fn election(&self, step: &NodeStep, term: u64, model: &Model) -> Option<Fault> {
+        let has_voted = |node| model.find(node).is_some_and(|voter| voter.voted(term) == Some(step.node));
+        let votes = |node| node == step.node || has_voted(node) && !self.wrong_votes.contains(&(node, term));
         let refuses = |old: &OldDisk| {
             // A node campaigns only once in a term.
-            let is_free = old.hard.vote == 0 || old.hard.vote == seen.node && old.node != seen.node;
+            let is_free = old.hard.vote == 0 || old.hard.vote == step.node && old.node != step.node;
             old.hard.term > term
                 || old.hard.term == term && !is_free
-                || is_newer(old.log, model.node(seen.node).end(), model)
+                || is_newer(old.log, model.node(step.node).end(), model)
         };
-        self.needed(seen, &votes, &refuses, model)
+        self.needed(step, &votes, &refuses, model)
     }
 
     /// Returns the wipe without which the leader of this term would have found that it is deposed.
-    fn leadership(&self, seen: &Seen, term: u64, confirms: &dyn Fn(NodeId) -> bool, model: &Model) -> Option<Fault> {
+    fn leadership(
+        &self,
+        step: &NodeStep,
+        term: u64,
+        confirms: &dyn Fn(NodeId) -> bool,
+        model: &Model,
+    ) -> Option<Fault> {
         let refuses = |old: &OldDisk| old.hard.term > term && model.node(old.node).term == term;
-        self.needed(seen, &|node| node == seen.node || confirms(node), &refuses, model)
+        self.needed(step, &|node| node == step.node || confirms(node), &refuses, model)
     }
 
     /// Returns a wipe, if the nodes that `agree` are a quorum only with nodes whose old disk `refuses`.
     fn needed(
         &self,
-        seen: &Seen,
+        step: &NodeStep,
         agree: &dyn Fn(NodeId) -> bool,
         refuses: &dyn Fn(&OldDisk) -> bool,
         model: &Model,
     ) -> Option<Fault> {
-        let leader = model.node(seen.node);
+        let leader = model.node(step.node);
         let lacks = |entry| leader.known && leader.at(model.tree.index(entry)) != Some(entry);
         let forgotten = |node| self.old.iter().rfind(|old| old.node == node && lacks(old.removal) && refuses(old));
         let members = &leader.configuration;
         let old = members.voters().filter_map(forgotten).find(|old| agree(old.node))?;
         let is_needed = members.is_quorum(agree) && !members.is_quorum(|node| agree(node) && forgotten(node).is_none());
         is_needed.then(|| Fault {
-            event: seen.event,
+            event: step.event,
             machines: Vec::from_iter([old.node].into_iter().chain(members.voters()).map(Endpoint::Node)),
             what: format!(
                 "{}, and its number then gave a quorum to an outdated configuration (voters: {members})",

@@ -12,13 +12,13 @@ struct Term {
 
 /// The data of one life. Each question has `synced`, the event in which the newest finished sync began.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Saved {
+pub(super) struct SavedTimes {
     terms: Vec<Term>,
     /// The last index of the log from an event on. Both grow.
     log: Vec<(u64, u64)>,
 }
 
-impl Saved {
+impl SavedTimes {
     /// The state at a start has come from the disk.
     pub(super) fn new(term: u64, vote: Option<NodeId>, last: u64) -> Self {
         Self { terms: vec![Term { since: 0, term, vote }], log: vec![(0, last)] }

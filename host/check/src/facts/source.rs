@@ -5,8 +5,8 @@
 
 use super::RaftFacts;
 use super::groups::{Group, Life, Step};
-use super::saved::Saved;
-use crate::model::{HardState, Seen, Transition};
+use super::saved::SavedTimes;
+use crate::model::{HardState, NodeStep, Transition};
 use crate::quorum::Configuration;
 use crate::tree::ROOT;
 use crate::{RaftJudge, Sight, Sighting, Wording, commit_rule};
@@ -20,7 +20,7 @@ use raftbox_observe::{EventRef, Observed};
 struct State {
     /// The event of its last start.
     began: u64,
-    saved: Saved,
+    saved: SavedTimes,
     /// The commit index that it has reported. The model also counts a snapshot.
     commit: u64,
     /// Its earlier members as a leader, each with the last index of its log at their end.
@@ -86,8 +86,14 @@ impl Source<'_> {
         self.judge.judge_step(self.now, self.node, transition);
     }
 
-    fn end_of_step(&self) -> Seen {
-        Seen { event: self.now.event, at: self.now.at, node: self.node, transition: Transition::TurnEnded, odd: None }
+    fn end_of_step(&self) -> NodeStep {
+        NodeStep {
+            event: self.now.event,
+            at: self.now.at,
+            node: self.node,
+            transition: Transition::TurnEnded,
+            error: None,
+        }
     }
 
     /// Processes a step. `rest` has it, and all later ones.
@@ -141,7 +147,7 @@ impl Source<'_> {
 
     fn start(&mut self, life: Life<'_>, Start { term, vote, last, snapshot, voters, .. }: Start<'_>, is_judged: bool) {
         let (node, began, vote) = (self.node, self.state().began, vote.map(|id| self.number(id)));
-        *self.state() = State { began: self.now.event, saved: Saved::new(term, vote, last.0), ..State::default() };
+        *self.state() = State { began: self.now.event, saved: SavedTimes::new(term, vote, last.0), ..State::default() };
         self.observe(&Event::Cause(Cause::Crash { node }), None);
         self.observe(&Event::Cause(Cause::Boot { node, survivors: Vec::new() }), None);
         let first = voters.filter(|_| last.0 == 1).map(|voters| self.configuration(voters, ""));

@@ -1,6 +1,6 @@
 //! How notes about logs change the model.
 
-use super::{Change, Clash, HardState, Image, Model, Node, Odd, Removed, TOLD, Transition};
+use super::{Change, Clash, HardState, Image, Model, NO_CHANGE, Node, NoteError, Removed, Transition};
 use crate::Missing;
 use crate::tree::{Id, ROOT};
 use raftbox_abi::note::EntryKind;
@@ -8,13 +8,13 @@ use raftbox_event::NodeId;
 
 impl Model {
     /// Handles a note about the log: if the node has not noted its recovered state, its log is unknown.
-    pub(super) fn without_recovered(&mut self, node: NodeId) -> Option<Odd> {
+    pub(super) fn without_recovered(&mut self, node: NodeId) -> Option<NoteError> {
         let Node { recovered, known, boots, .. } = *self.node(node);
         if recovered || !known {
             return None;
         }
         self.lose(node, || Missing::The(format!("log that S{node} recovered in boot {boots}")));
-        Some(Odd::NoRecovered)
+        Some(NoteError::NoRecovered)
     }
 
     /// Marks a node's log as unknown. From then on, no property of logs can pass.
@@ -41,7 +41,7 @@ impl Model {
         let node = self.node(id);
         if node.recovered {
             let same = node.hard == hard && found == node.at(node.last());
-            return (Transition::Told, (!same).then_some(Odd::RecoveredAgain));
+            return (Transition::Other, (!same).then_some(NoteError::RecoveredAgain));
         }
         let durable = node.at(node.durable);
         self.node_mut(id).recovered = true;
@@ -49,8 +49,8 @@ impl Model {
         let Some(found) = found else {
             let clash = self.tree.twin(last.0, last.1, ROOT);
             self.lose(id, || Missing::The(format!("log that S{id} recovered")));
-            let odd = (self.appends && clash.is_none()).then_some(Odd::RecoveredUnknown { last });
-            return (Transition::Recovered { change, lost: None, clash }, odd);
+            let error = (self.appends && clash.is_none()).then_some(NoteError::RecoveredUnknown { last });
+            return (Transition::Recovered { change, lost: None, clash }, error);
         };
         let lost = durable.filter(|durable| !self.tree.holds(found, *durable));
         let Self { nodes, tree, .. } = self;
@@ -64,8 +64,8 @@ impl Model {
         node.resumes = node.resumes.min(node.last());
         let end = node.at(snapshot.0).map(|id| tree.end(id));
         let is_known = snapshot.0 < tree.base() || end == Some(snapshot);
-        let odd = (!is_known).then_some(Odd::SnapshotUnknown { index: snapshot.0, term: snapshot.1 });
-        (Transition::Recovered { change, lost, clash: None }, odd)
+        let error = (!is_known).then_some(NoteError::SnapshotUnknown { index: snapshot.0, term: snapshot.1 });
+        (Transition::Recovered { change, lost, clash: None }, error)
     }
 
     pub(super) fn append(&mut self, id: NodeId, index: u64, term: u64, kind: EntryKind, hash: u64) -> Change {
@@ -73,17 +73,17 @@ impl Model {
         let node = &mut nodes[id as usize - 1];
         let (last, current) = (node.last(), node.term);
         if (1..=tree.base()).contains(&index) {
-            return TOLD;
+            return NO_CHANGE;
         }
         if index == 0 || index > last + 1 {
             self.lose(id, || Missing::The(format!("log of S{id} before index {index}")));
-            return (Transition::Told, Some(Odd::AppendBeyond { index, last }));
+            return (Transition::Other, Some(NoteError::AppendBeyond { index, last }));
         }
         let mut replaced = None;
         if index <= last {
             let there = node.at(index).map(|id| tree.entry(id));
             if there.is_some_and(|is| (is.term, is.kind, is.hash) == (term, kind, hash)) {
-                return TOLD;
+                return NO_CHANGE;
             }
             replaced = Some(node.removal(index));
             node.cut(index - 1);
@@ -111,14 +111,14 @@ impl Model {
         let node = self.node_mut(id);
         let (last, removed) = (node.last(), node.removal(from));
         if from == last + 1 {
-            return TOLD;
+            return NO_CHANGE;
         }
         if from == 0 || from > last {
-            return (Transition::Told, Some(Odd::TruncateBeyond { from, last }));
+            return (Transition::Other, Some(NoteError::TruncateBeyond { from, last }));
         }
         if from <= node.base {
             self.lose(id, || Missing::The(format!("log that S{id} had before the run")));
-            return TOLD;
+            return NO_CHANGE;
         }
         node.cut(from - 1);
         (Transition::Truncated(removed), None)
@@ -127,10 +127,10 @@ impl Model {
     pub(super) fn durable(&mut self, id: NodeId, durable: u64) -> Change {
         let node = self.node_mut(id);
         let last = node.last();
-        let odd = (durable > last).then_some(Odd::DurableBeyond { durable, last });
+        let error = (durable > last).then_some(NoteError::DurableBeyond { durable, last });
         // Entries beyond this index may be durable as well.
         node.durable = node.durable.max(durable.min(last));
-        (Transition::Durable, odd)
+        (Transition::Durable, error)
     }
 
     pub(crate) fn commit(&mut self, id: NodeId, index: u64) -> Change {
@@ -139,7 +139,7 @@ impl Model {
         let (last, before) = (node.last(), node.commit);
         *followers_commit |= node.leads().is_none();
         let Some(entry) = node.at(index) else {
-            return (Transition::Told, Some(Odd::CommitBeyond { commit: index, last }));
+            return (Transition::Other, Some(NoteError::CommitBeyond { commit: index, last }));
         };
         if index <= before {
             let term = node.term;
@@ -187,16 +187,16 @@ impl Model {
             node.durable = node.durable.max(index);
         }
         let image = found.map(|log| Image { log, state });
-        let odd = (!fits).then_some(Odd::SnapshotUnknown { index, term });
-        (Transition::Snapshot { index, term, image, own, applied }, odd)
+        let error = (!fits).then_some(NoteError::SnapshotUnknown { index, term });
+        (Transition::Snapshot { index, term, image, own, applied }, error)
     }
 
     pub(super) fn install(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> Change {
         let Some(found) = self.tree.find(index, term, prefix) else {
             let clash = self.tree.twin(index, term, ROOT);
             self.lose(id, || Missing::The(format!("log behind the snapshot that S{id} installed")));
-            let odd = clash.is_none().then_some(Odd::SnapshotUnknown { index, term });
-            return (Transition::Installed { removed: None, clash, image: None }, odd);
+            let error = clash.is_none().then_some(NoteError::SnapshotUnknown { index, term });
+            return (Transition::Installed { removed: None, clash, image: None }, error);
         };
         let Self { nodes, tree, .. } = self;
         let node = &mut nodes[id as usize - 1];

@@ -26,7 +26,7 @@ impl Model {
             }
             _ => {}
         }
-        Transition::Told
+        Transition::Other
     }
 
     /// A node receives an acknowledgement. It counts for the term in which it was sent, whatever the node believes.

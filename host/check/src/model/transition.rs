@@ -9,17 +9,18 @@ use raftbox_event::{ClientId, Micros, NodeId};
 use raftbox_observe::EventRef;
 use std::fmt;
 
-/// A change, and its event.
+/// One step of a node: how it changed the model, and in which event.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct NodeStep {
     pub(crate) event: u64,
     pub(crate) at: Micros,
     pub(crate) node: NodeId,
     pub(crate) transition: Transition,
-    pub(crate) odd: Option<Odd>,
+    /// How the note of this step contradicts earlier notes, if it does.
+    pub(crate) error: Option<NoteError>,
 }
 
-impl Seen {
+impl NodeStep {
     pub(crate) fn moment(&self) -> EventRef {
         EventRef { event: self.event, at: self.at }
     }
@@ -30,7 +31,7 @@ impl Seen {
     }
 }
 
-/// A change.
+/// A change of one node in the model.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Transition {
     /// A node started.
@@ -40,7 +41,7 @@ pub(crate) enum Transition {
     /// A node trapped.
     Trapped,
     /// A note without any change that checkers need.
-    Told,
+    Other,
     /// A node noted the state that it found on its disk. `lost` was durable and is gone. `clash` has the index and term
     /// of the last entry, but a different past.
     Recovered { change: HardChange, lost: Option<Id>, clash: Option<Id> },
@@ -137,7 +138,7 @@ pub(crate) struct Clash {
 
 /// How a note contradicts earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Odd {
+pub(crate) enum NoteError {
     Undecoded { kind: u32 },
     WhileDown,
     NoRecovered,

@@ -3,7 +3,7 @@
 use super::Initial;
 use super::machine::{Op, Values, prepare, relate};
 use super::order::{Now, Order};
-use super::search::{Bounds, Found, Used, Watch, search};
+use super::search::{Bounds, Found, Misfits, Used, search};
 use crate::history::History;
 
 /// Operations that are searched together.
@@ -60,7 +60,7 @@ impl<'a> Part<'a> {
         Self { ops, whose, keys, first, values, bounds, used: Used::default() }
     }
 
-    fn search(&mut self, ops: &[Op], first: Now, watch: &mut Option<Watch>) -> (Found, Order) {
+    fn search(&mut self, ops: &[Op], first: Now, watch: &mut Option<Misfits>) -> (Found, Order) {
         let (found, used, order) = search(ops, self.keys, first, &mut self.values, self.bounds, watch);
         self.used.configurations += used.configurations;
         self.used.steps += used.steps;
@@ -83,7 +83,7 @@ impl<'a> Part<'a> {
     }
 
     /// Searches for an order of some operations.
-    pub(super) fn order_of(&mut self, selection: &Selection, watch: &mut Option<Watch>) -> Result<Ordered, Found> {
+    pub(super) fn order_of(&mut self, selection: &Selection, watch: &mut Option<Misfits>) -> Result<Ordered, Found> {
         let (mut ops, mut numbers): (Vec<Op>, Vec<usize>) = (Vec::new(), Vec::new());
         for (number, open) in &selection.ops {
             let mut op = self.ops[*number];

@@ -14,7 +14,7 @@ use super::first::First;
 use super::machine::{Op, Step};
 use super::part::{Part, Selection};
 use super::pieces::Pieces;
-use super::search::{Found, Watch};
+use super::search::{Found, Misfits};
 use crate::history::{Answer, History};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeSet;
@@ -52,7 +52,7 @@ impl Effort {
         self.order(part, selection, &mut None) == Found::Nothing
     }
 
-    fn order(&self, part: &mut Part<'_>, selection: &Selection, watch: &mut Option<Watch>) -> Found {
+    fn order(&self, part: &mut Part<'_>, selection: &Selection, watch: &mut Option<Misfits>) -> Found {
         let steps = self.most.saturating_sub(part.used.steps).min(SEARCH_MAX);
         if steps == 0 {
             return Found::OutOfBounds;
@@ -170,11 +170,11 @@ fn instead(
     answer: usize,
     culprit: usize,
 ) -> Vec<Answer> {
-    let mut watch = Some(Watch { of: culprit, op: culprit, held: Vec::new() });
+    let mut watch = Some(Misfits { of: culprit, op: culprit, held: Vec::new() });
     effort.order(part, window, &mut watch);
     let mut held = watch.map(|watch| watch.held).unwrap_or_default();
     if held.is_empty() {
-        let mut watch = Some(Watch { of: culprit, op: culprit, held: Vec::new() });
+        let mut watch = Some(Misfits { of: culprit, op: culprit, held: Vec::new() });
         effort.order(part, &pieces.piece(part, answer + 1), &mut watch);
         held = watch.map(|watch| watch.held).unwrap_or_default();
     }

@@ -76,7 +76,7 @@ pub(super) struct Used {
 pub(super) const BYTES_A_STEP: u64 = 32;
 
 /// Records the values of the key each time that a watched operation does not fit.
-pub(super) struct Watch {
+pub(super) struct Misfits {
     /// The operation, by its place in the part.
     pub(super) of: usize,
     /// The operation, by its place in this search.
@@ -386,7 +386,7 @@ impl Search<'_> {
         self.places.bytes() + self.states.bytes() + self.values.bytes() - self.held
     }
 
-    fn run(&mut self, bounds: Bounds<'_>, watch: &mut Option<Watch>) -> Found {
+    fn run(&mut self, bounds: Bounds<'_>, watch: &mut Option<Misfits>) -> Found {
         let (mut fresh, mut question) = (true, 0);
         let mut entry = END;
         loop {
@@ -435,7 +435,7 @@ impl Search<'_> {
     }
 
     /// Records the value of the key if the operation is watched.
-    fn watched(&self, number: usize, watch: &mut Option<Watch>) {
+    fn watched(&self, number: usize, watch: &mut Option<Misfits>) {
         let Some(watch) = watch.as_mut().filter(|watch| watch.op == number) else { return };
         let value = self.states.value(self.now.state, self.ops[number].key);
         if watch.held.len() < WATCHED_MAX && !watch.held.contains(&value) {
@@ -452,7 +452,7 @@ pub(super) fn search(
     start: Now,
     values: &mut Values,
     bounds: Bounds<'_>,
-    watch: &mut Option<Watch>,
+    watch: &mut Option<Misfits>,
 ) -> (Found, Used, Order) {
     let (one, read, held) = (keys <= 1, values.read(), values.bytes());
     // A watched operation must meet every value, not only wanted ones.
