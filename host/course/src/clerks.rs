@@ -1,16 +1,16 @@
 //! Explains a wrong answer of a key/value service from the RPCs of its clerks. The lab's tester decides whether a test fails.
 //!
-//! The calls with the same arguments are one operation, if the arguments identify it. It lasts from the first call to the first success.
+//! A clerk, the lab's client, retries an operation until it succeeds. So the calls with the same arguments are one operation, if the
+//! arguments identify it. It lasts from the first call to the first success. The checker of linearizability finds the wrong answer.
 
-use crate::cluster::Place;
-use crate::record::Record;
+use crate::record::{RecordKey, RecordReader, SourcePlace};
 use raftbox_check::history::linearizability::{Counterexample, Options, Verdict, check};
 use raftbox_check::history::{Answer, Call, History, Operation, shown};
 use raftbox_check::{Breach, LINEARIZABILITY};
 use raftbox_event::NodeId;
 use raftbox_event::units::seconds;
 use raftbox_explain::failure::{FailureAccount, LabHints, Lane, Line};
-use raftbox_explain::view::EventRef;
+use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
 
 const RULE: &str =
@@ -20,10 +20,10 @@ const OTHERS_MAX: usize = 6;
 
 /// The numbers, texts and flags of a message, by their names in lower case.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct Fields(BTreeMap<String, String>);
+pub(crate) struct ClerkFields(BTreeMap<String, String>);
 
-impl Fields {
-    pub(crate) fn read(record: &mut Record<'_>) -> Self {
+impl ClerkFields {
+    pub(crate) fn read(record: &mut RecordReader<'_>) -> Self {
         Self(std::iter::from_fn(|| Some((record.text()?.to_lowercase(), record.text()?.into()))).collect())
     }
 
@@ -40,6 +40,7 @@ impl Fields {
         self.0.keys().any(|name| !["key", "value", "op"].contains(&name.as_str()))
     }
 
+    /// Returns the ID of the clerk, if a request has a field for it.
     fn clerk(&self) -> Option<&str> {
         let is_clerk = |name: &str| {
             ["clerk", "client", "cid", "ckid"].iter().any(|word| name.contains(word)) && !name.contains("seq")
@@ -50,18 +51,18 @@ impl Fields {
 
 /// The server of a call, as the watcher sees it at one moment.
 #[derive(Clone, Debug)]
-pub(crate) struct Seen {
+pub(crate) struct ServerStatus {
     pub(crate) cluster: usize,
     pub(crate) id: NodeId,
     pub(crate) moment: EventRef,
     /// The number of commands that its Raft has accepted so far.
-    pub(crate) starts: u64,
-    /// Its role, as a clause.
+    pub(crate) commands_started: u64,
+    /// Its role, such as "it leads term 3".
     pub(crate) role: String,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Kind {
+enum ClerkVerb {
     Get,
     Put,
     Append,
@@ -69,151 +70,200 @@ enum Kind {
 
 /// The first call of an operation.
 #[derive(Clone, Debug)]
-struct Request {
-    kind: Kind,
+struct ClerkRequest {
+    kind: ClerkVerb,
     method: String,
-    arguments: Fields,
+    arguments: ClerkFields,
     clerk: usize,
-    /// Its place among all calls and replies, and its time.
-    place: u64,
+    /// Its position among all calls and replies, and its time.
+    position: u64,
     began: EventRef,
 }
 
-/// A request, with its success.
+/// An operation, with the number of its calls and its first success.
 #[derive(Debug)]
-struct Asked {
-    request: Request,
+struct ClerkOperation {
+    request: ClerkRequest,
     calls: u32,
-    success: Option<Success>,
+    success: Option<ClerkSuccess>,
 }
 
 #[derive(Debug)]
-struct Success {
-    place: u64,
-    server: Seen,
-    reply: Fields,
+struct ClerkSuccess {
+    position: u64,
+    server: ServerStatus,
+    reply: ClerkFields,
     /// Whether the server's Raft has accepted a command during the call.
     has_started: bool,
+}
+
+/// A call that has not returned.
+#[derive(Debug)]
+struct ClerkCall {
+    operation: usize,
+    /// The number of commands that its server had accepted at its start.
+    commands_started: u64,
 }
 
 /// The operations on one network.
 #[derive(Debug, Default)]
 pub(crate) struct Clerks {
-    all: Vec<Asked>,
-    by_arguments: BTreeMap<(Kind, Fields), usize>,
-    /// The operation of each call that has not returned, and the number of its server's commands at its start.
-    pending: BTreeMap<(u32, u64), (usize, u64)>,
-    /// The number of each clerk, by its id or its goroutine.
+    operations: Vec<ClerkOperation>,
+    /// The latest operation with these arguments.
+    by_arguments: BTreeMap<(ClerkVerb, ClerkFields), usize>,
+    pending: BTreeMap<RecordKey, ClerkCall>,
+    /// The number of each clerk, by its ID or else by its goroutine.
     numbers: BTreeMap<String, usize>,
-    places: u64,
-    /// Whether a call with a key is of an unknown kind, so that a write may be missing.
+    /// The number of calls and replies so far.
+    events: u64,
+    /// Whether a call is of an unknown kind, so that a write may be missing.
     is_partial: bool,
 }
 
 impl Clerks {
     /// A goroutine calls a method, such as `KVServer.Get`.
-    pub(crate) fn call(&mut self, key: (u32, u64), goroutine: u64, method: &str, arguments: Fields, server: &Seen) {
+    pub(crate) fn call(
+        &mut self,
+        key: RecordKey,
+        goroutine: u64,
+        method: &str,
+        arguments: ClerkFields,
+        server: &ServerStatus,
+    ) {
         let method = method.rsplit('.').next().unwrap_or(method);
         let kind = match arguments.get("op").unwrap_or(method).to_lowercase().as_str() {
-            "get" => Kind::Get,
-            "put" => Kind::Put,
-            "append" => Kind::Append,
+            "get" => ClerkVerb::Get,
+            "put" => ClerkVerb::Put,
+            "append" => ClerkVerb::Append,
             _ => return self.is_partial = true,
         };
-        let (name, count) =
-            (arguments.clerk().map_or_else(|| format!("{} {goroutine}", key.0), str::to_owned), self.numbers.len());
-        let clerk = *self.numbers.entry(name).or_insert(count + 1);
-        let (first, place) = (self.by_arguments.get(&(kind, arguments.clone())).copied(), self.next_place());
-        let mut request = Request { kind, method: method.into(), arguments, clerk, place, began: server.moment };
-        let own = match first.filter(|_| request.arguments.identifies()) {
-            Some(first) if kind != Kind::Get || self.all[first].success.is_none() => first,
-            earlier => {
-                // A server can repeat its earlier answer to a Get, so such a read can be as old as the first call.
-                if let Some(first) = earlier.map(|first| &self.all[first].request) {
-                    (request.place, request.began) = (first.place + 1, first.began);
-                }
-                self.by_arguments.insert((kind, request.arguments.clone()), self.all.len());
-                self.all.push(Asked { request, calls: 0, success: None });
-                self.all.len() - 1
-            }
-        };
-        self.all[own].calls += 1;
-        self.pending.insert(key, (own, server.starts));
+        let (process, _) = key;
+        let name = arguments.clerk().map_or_else(|| format!("{process} {goroutine}"), str::to_owned);
+        let next_number = self.numbers.len() + 1;
+        let clerk = *self.numbers.entry(name).or_insert(next_number);
+        let position = self.next_position();
+        let operation = self.operation_of(ClerkRequest {
+            kind,
+            method: method.into(),
+            arguments,
+            clerk,
+            position,
+            began: server.moment,
+        });
+        self.operations[operation].calls += 1;
+        self.pending.insert(key, ClerkCall { operation, commands_started: server.commands_started });
     }
 
-    /// Returns a new place. Repeated reads take those between two of them.
-    fn next_place(&mut self) -> u64 {
-        self.places += 1;
-        self.places << 24
+    /// Returns the operation that a request retries, or else adds one.
+    fn operation_of(&mut self, mut request: ClerkRequest) -> usize {
+        let arguments = (request.kind, request.arguments.clone());
+        if request.arguments.identifies()
+            && let Some(&number) = self.by_arguments.get(&arguments)
+        {
+            let earlier = &self.operations[number];
+            if request.kind != ClerkVerb::Get || earlier.success.is_none() {
+                return number;
+            }
+            // A server can repeat its earlier answer to a Get, so this read can be as old as the first call.
+            request.position = earlier.request.position + 1;
+            request.began = earlier.request.began;
+        }
+        self.by_arguments.insert(arguments, self.operations.len());
+        self.operations.push(ClerkOperation { request, calls: 0, success: None });
+        self.operations.len() - 1
+    }
+
+    /// Returns a new position. It leaves a gap for repeated reads, which need positions right after their first call.
+    fn next_position(&mut self) -> u64 {
+        self.events += 1;
+        self.events << 24
     }
 
     /// A call returns, with its reply if it has one.
-    pub(crate) fn returned(&mut self, key: (u32, u64), reply: Option<Fields>, server: Seen) {
-        let (Some((own, starts)), Some(reply)) = (self.pending.remove(&key), reply) else { return };
-        let (place, asked) = (self.next_place(), &mut self.all[own]);
-        let is_success =
-            reply.get("err") == Some("OK") || reply.get("err") == Some("ErrNoKey") && asked.request.kind == Kind::Get;
-        if is_success && reply.get("wrongleader") != Some("true") && asked.success.is_none() {
-            asked.success = Some(Success { place, has_started: server.starts > starts, server, reply });
+    pub(crate) fn returned(&mut self, key: RecordKey, reply: Option<ClerkFields>, server: ServerStatus) {
+        let (Some(call), Some(reply)) = (self.pending.remove(&key), reply) else { return };
+        let position = self.next_position();
+        let operation = &mut self.operations[call.operation];
+        let is_success = match reply.get("err") {
+            Some("OK") => true,
+            Some("ErrNoKey") => operation.request.kind == ClerkVerb::Get,
+            _ => false,
+        };
+        if is_success && reply.get("wrongleader") != Some("true") && operation.success.is_none() {
+            let has_started = server.commands_started > call.commands_started;
+            operation.success = Some(ClerkSuccess { position, server, reply, has_started });
         }
     }
 
-    /// Returns the account of a wrong answer and its cluster, if the RPCs show one. `handlers` has the place of each method.
-    pub(crate) fn explain(&mut self, handlers: &BTreeMap<String, Place>) -> Option<(usize, FailureAccount)> {
-        self.all.retain(|asked| asked.request.kind != Kind::Get || asked.success.is_some());
-        self.all.sort_by_key(|asked| asked.request.place);
-        let has_versions = self.all.iter().any(|asked| asked.request.arguments.version().is_some());
-        let wrong = |of_versions: bool| {
-            let operations = self.all.iter().map(|asked| asked.operation(of_versions)).collect();
-            let verdict = check(&History { operations, empty_is_absent: true }, Options::default()).verdict;
-            if let Verdict::Not(found) = verdict { Some(found) } else { None }
-        };
-        let found = (!self.is_partial).then(|| wrong(false).or_else(|| wrong(has_versions.then_some(true)?)))??;
-        self.account(&found, handlers)
+    /// Returns the account of a wrong answer and its cluster, if the RPCs show one. `methods` has the place of each method.
+    pub(crate) fn explain(&mut self, methods: &BTreeMap<String, SourcePlace>) -> Option<(usize, FailureAccount)> {
+        if self.is_partial {
+            return None;
+        }
+        // A read without an answer has no effect.
+        self.operations.retain(|operation| operation.request.kind != ClerkVerb::Get || operation.success.is_some());
+        self.operations.sort_by_key(|operation| operation.request.position);
+        let mut found = self.counterexample(false);
+        // In the lab of 2025 a Put names the version that it replaces. Two successes for one version show only in this second check.
+        if found.is_none() && self.operations.iter().any(|operation| operation.request.arguments.version().is_some()) {
+            found = self.counterexample(true);
+        }
+        self.account(&found?, methods)
     }
 
-    fn account(&self, found: &Counterexample, handlers: &BTreeMap<String, Place>) -> Option<(usize, FailureAccount)> {
-        let (culprit, others) = (&self.all[found.culprit], found.conflict.iter().chain(&found.seen));
-        let Success { server, reply, has_started, .. } = culprit.success.as_ref()?;
-        let mut others = Vec::from_iter(others.map(|place| &self.all[*place]));
-        others.sort_by_key(|asked| asked.success.as_ref().map(|success| success.place));
-        let (value, id) = (reply.get("value").unwrap_or_default(), server.id);
-        let appends =
-            self.all.iter().filter(|asked| asked.request.kind == Kind::Append && asked.key() == culprit.key());
-        let twice = appends
-            .into_iter()
-            .find(|asked| asked.calls > 1 && value.matches(asked.value()).count() > 1 && !asked.value().is_empty());
-        let is_missed = |asked: &&&Asked| {
-            asked.request.kind == Kind::Put || asked.request.kind == Kind::Append && !value.contains(asked.value())
-        };
-        let why = match (twice, others.iter().rfind(is_missed)) {
-            (Some(twice), _) => format!("but that has {} twice", twice.name()),
-            (None, Some(missed)) if culprit.request.kind == Kind::Get => format!("but that misses {}", missed.name()),
-            (None, Some(other)) => format!("but {} has succeeded too", other.name()),
+    fn counterexample(&self, only_versions: bool) -> Option<Counterexample> {
+        let operations = self.operations.iter().map(|operation| operation.for_checker(only_versions)).collect();
+        match check(&History { operations, empty_is_absent: true }, Options::default()).verdict {
+            Verdict::Not(found) => Some(found),
+            _ => None,
+        }
+    }
+
+    fn account(
+        &self,
+        found: &Counterexample,
+        methods: &BTreeMap<String, SourcePlace>,
+    ) -> Option<(usize, FailureAccount)> {
+        let culprit = &self.operations[found.culprit];
+        let ClerkSuccess { server, reply, has_started, .. } = culprit.success.as_ref()?;
+        let value = reply.get("value").unwrap_or_default();
+        let mut others =
+            Vec::from_iter(found.conflict.iter().chain(&found.seen).map(|number| &self.operations[*number]));
+        others.sort_by_key(|other| other.success.as_ref().map(|success| success.position));
+
+        // The two usual bugs: a retried Append takes effect twice, or a read misses a write.
+        let duplicate = self.operations.iter().find(|other| other.key() == culprit.key() && other.is_twice_in(value));
+        let why = match (duplicate, others.iter().rfind(|other| other.may_be_missing_in(value))) {
+            (Some(append), _) => format!("but that has {} twice", append.name()),
+            (None, Some(write)) if culprit.request.kind == ClerkVerb::Get => {
+                format!("but that misses {}", write.name())
+            }
+            (None, Some(write)) => format!("but {} has succeeded too", write.name()),
             (None, None) => "which no order of the operations explains".into(),
         };
-        others.retain(|asked| twice.is_none_or(|twice| !std::ptr::eq(*asked, twice)));
-        let shown = others.iter().rev().take(OTHERS_MAX).copied().chain(twice);
-        let mut chain = Vec::from_iter(shown.map(Asked::line));
-        let mut own = culprit.line().showing(false);
-        own.text += if *has_started { "" } else { "; its Raft accepted no command during the call" };
-        chain.push(own);
-        chain.sort_by_key(|line| line.at);
-        let breach = Breach::new(
-            LINEARIZABILITY,
-            server.moment,
-            format!("S{id} answered {}{}, {why}", culprit.name(), culprit.answer()),
-        );
-        let place = |asked: &Asked| handlers.get(&asked.request.method).map_or("", |place| place);
-        let lab = match twice {
-            Some(twice) => LabHints::new(place(culprit), place(twice), "duplicate-request"),
+
+        others.retain(|other| duplicate.is_none_or(|duplicate| !std::ptr::eq(*other, duplicate)));
+        let shown = others.into_iter().rev().take(OTHERS_MAX).chain(duplicate);
+        let mut lines = Vec::from_iter(shown.map(ClerkOperation::line));
+        let mut answer = culprit.line().showing(false);
+        if !has_started {
+            answer.text += "; its Raft accepted no command during the call";
+        }
+        lines.push(answer);
+        lines.sort_by_key(|line| line.at);
+
+        let place = |operation: &ClerkOperation| methods.get(&operation.request.method).map_or("", |place| place);
+        let hints = match duplicate {
+            Some(append) => LabHints::new(place(culprit), place(append), "duplicate-request"),
             None => LabHints::new(place(culprit), "", "stale-read"),
         };
-        Some((server.cluster, FailureAccount::of_lines(breach.by(id), RULE, chain, Some(lab))))
+        let broken = format!("S{} answered {}{}, {why}", server.id, culprit.name(), culprit.answer());
+        let breach = Breach::new(LINEARIZABILITY, server.moment, broken).by(server.id);
+        Some((server.cluster, FailureAccount::of_lines(breach, RULE, lines, Some(hints))))
     }
 }
 
-impl Asked {
+impl ClerkOperation {
     fn key(&self) -> &str {
         self.request.arguments.get("key").unwrap_or_default()
     }
@@ -222,34 +272,54 @@ impl Asked {
         self.request.arguments.get("value").unwrap_or_default()
     }
 
-    /// Returns it for the checker. A key has its value with its version, or `of_versions` only its version.
-    fn operation(&self, of_versions: bool) -> Operation {
-        let state = |value: &str, version: Option<u64>| match version.filter(|version| *version > 0) {
-            Some(version) => format!("{version} {}", if of_versions { "" } else { value }).into_bytes(),
-            None => value.as_bytes().to_vec(),
+    /// Whether it is a retried Append whose text is more than once in a value.
+    fn is_twice_in(&self, value: &str) -> bool {
+        let is_retried_append = self.request.kind == ClerkVerb::Append && self.calls > 1;
+        is_retried_append && !self.value().is_empty() && value.matches(self.value()).count() > 1
+    }
+
+    /// Whether it is a write that a value need not include.
+    fn may_be_missing_in(&self, value: &str) -> bool {
+        match self.request.kind {
+            ClerkVerb::Get => false,
+            ClerkVerb::Put => true,
+            ClerkVerb::Append => !value.contains(self.value()),
+        }
+    }
+
+    /// Converts it for the checker. There, the state of a key is its version and its value, or only its version. It is empty if the key
+    /// is absent.
+    fn for_checker(&self, only_versions: bool) -> Operation {
+        let state = |value: &str, version: Option<u64>| match version {
+            Some(version @ 1..) => format!("{version} {}", if only_versions { "" } else { value }).into_bytes(),
+            _ => value.as_bytes().to_vec(),
         };
+        let if_present = |state: Vec<u8>| if state.is_empty() { None } else { Some(state) };
         let version = self.request.arguments.version();
         let new = state(self.value(), version.map(|version| version.saturating_add(1)));
-        let (call, answer) = match (self.request.kind, self.success.as_ref().map(|success| &success.reply)) {
-            (Kind::Get, reply) => {
+        let (call, answer) = match self.request.kind {
+            ClerkVerb::Get => {
+                let reply = self.success.as_ref().map(|success| &success.reply);
                 let found = reply.map(|reply| state(reply.get("value").unwrap_or_default(), reply.version()));
-                (Call::Get, Answer::Value(found.filter(|found| !found.is_empty())))
+                (Call::Get, Answer::Value(found.and_then(if_present)))
             }
-            (Kind::Put, _) if of_versions => (
-                Call::CompareAndSet(Some(state("", version)).filter(|old| !old.is_empty()), new),
-                Answer::Swapped(true),
-            ),
-            (Kind::Put, _) => (Call::Put(new), Answer::Done),
-            (Kind::Append, _) => (Call::Append(new), Answer::Done),
+            ClerkVerb::Put if only_versions => {
+                (Call::CompareAndSet(if_present(state("", version)), new), Answer::Swapped(true))
+            }
+            ClerkVerb::Put => (Call::Put(new), Answer::Done),
+            ClerkVerb::Append => (Call::Append(new), Answer::Done),
         };
-        let (asked, answered) = (self.request.place, self.success.as_ref().map(|success| (success.place, answer)));
+        let asked = self.request.position;
+        let answered = self.success.as_ref().map(|success| (success.position, answer));
+        // A clerk's operations can overlap here, so each is a process of its own.
         Operation { process: asked, key: self.key().into(), call, asked, answered }
     }
 
     /// Returns its name, such as `C2's Put "7" of "k1"`.
     fn name(&self) -> String {
-        let Request { kind, clerk, arguments, .. } = &self.request;
-        let value = if *kind == Kind::Get { String::new() } else { format!(" {}", shown(self.value().as_bytes())) };
+        let ClerkRequest { kind, clerk, arguments, .. } = &self.request;
+        let value =
+            if *kind == ClerkVerb::Get { String::new() } else { format!(" {}", shown(self.value().as_bytes())) };
         let version =
             arguments.version().map(|version| format!(" as version {}", version.saturating_add(1))).unwrap_or_default();
         format!("C{clerk}'s {kind:?}{value} of {}{version}", shown(self.key().as_bytes()))
@@ -257,8 +327,10 @@ impl Asked {
 
     /// Returns its answer, to follow its name.
     fn answer(&self) -> String {
-        let reply = self.success.as_ref().map(|success| &success.reply).filter(|_| self.request.kind == Kind::Get);
-        let Some(reply) = reply else { return " with OK".into() };
+        let reply = match &self.success {
+            Some(success) if self.request.kind == ClerkVerb::Get => &success.reply,
+            _ => return " with OK".into(),
+        };
         let version = reply.version().map(|version| format!(" at version {version}")).unwrap_or_default();
         format!(" with {}{version}", shown(reply.get("value").unwrap_or_default().as_bytes()))
     }
@@ -266,15 +338,16 @@ impl Asked {
     fn line(&self) -> Line {
         let (name, began) = (self.name(), self.request.began);
         let calls = if self.calls > 1 { format!(", {} calls", self.calls) } else { String::new() };
-        let (moment, text) = match &self.success {
-            Some(Success { server: Seen { id, moment, role, .. }, .. }) => (
-                *moment,
-                format!("S{id} answers {name} (sent at {}{calls}){}; {role}", seconds(began.at), self.answer()),
-            ),
-            None => (began, format!("{name} begins, and never succeeds")),
+        let (moment, lane, text) = match &self.success {
+            Some(ClerkSuccess { server: ServerStatus { id, moment, role, .. }, .. }) => {
+                let text =
+                    format!("S{id} answers {name} (sent at {}{calls}){}; {role}", seconds(began.at), self.answer());
+                (*moment, Lane::Server(*id), text)
+            }
+            None => (began, Lane::Clients, format!("{name} begins, and never succeeds")),
         };
         let mut line = Line::new(moment, '·', &text);
-        line.lane = Some(self.success.as_ref().map_or(Lane::Clients, |success| Lane::Server(success.server.id)));
+        line.lane = Some(lane);
         line
     }
 }

@@ -1,16 +1,16 @@
 //! raftbox's own faults for the Raft of a course. A seed draws a list of steps, and `host/toolchain/go/course/faults.go` runs them.
 //!
-//! Each seed has only some kinds of faults, so that these can go deep. After the last step the cluster must agree on a new command.
+//! Each seed has only some kinds of faults, so that each of them happens often. After the last step the cluster must agree on a new command.
 
 use raftbox_event::Micros;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::seconds;
 use std::fmt::{self, Write as _};
 
-/// The variable that has the steps.
+/// The environment variable that passes the steps to the lab.
 pub const VARIABLE: &str = "RAFTBOX_STEPS";
-/// The milliseconds in which steps begin.
-const LENGTH: u64 = 10_000;
+/// Steps begin within this time.
+const LENGTH_MS: u64 = 10_000;
 
 /// A kind of step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,7 +45,7 @@ const FAULTS: [StepKind; 10] = [
     kind("lose", 2_000, 1, "for {time}, a third of the requests to {server} and of its replies are lost"),
     kind("stall", 2_000, 200, "for {time}, goroutines of {server} stand still for up to {amount} ms"),
 ];
-/// The servers of a step that are no numbers.
+/// The values of `server` for the present leader, and for all servers. Other values count the servers from 0.
 const LEADER: i64 = -1;
 const ALL: i64 = -2;
 
@@ -60,6 +60,7 @@ pub struct Step {
     lasts: Micros,
     server: i64,
     amount: u64,
+    /// The seed for its choices in Go.
     random: u64,
 }
 
@@ -98,37 +99,14 @@ impl Plan {
     #[must_use]
     pub fn of(seed: u64) -> Self {
         let mut draw = Draw::new(seed, Concern::Fault, [u64::MAX; 3]);
-        let mut one_of = |all: &[u64]| all[usize::try_from(draw.below(all.len() as u64)).unwrap_or_default()];
-        let (servers, snapshots, pause) = (one_of(&[3, 3, 5]), one_of(&[0, 0, 2, 5]), one_of(&[300, 600]));
-        let mut kinds = Vec::from_iter(FAULTS.into_iter().filter(|_| draw.below(2) == 0));
-        kinds.push(FAULTS[usize::try_from(draw.below(3)).unwrap_or_default()]);
-        let mut steps = Vec::new();
-        for (kinds, pause) in [(&[WRITE][..], 500), (&kinds, pause)] {
-            let mut at = draw.below(pause);
-            while at < LENGTH {
-                let kind = kinds[usize::try_from(draw.below(kinds.len() as u64)).unwrap_or_default()];
-                let server = match (kind.name, draw.below(6)) {
-                    ("write", _) | ("crash", 0) => ALL,
-                    ("isolate" | "split" | "crash", 0..4) => LEADER,
-                    ("isolate" | "split" | "crash", _) | (_, 0..2) => draw.below(servers).cast_signed(),
-                    _ => ALL,
-                };
-                let (lasts, amount) = (
-                    kind.longest_ms / 8 + draw.below(kind.longest_ms - kind.longest_ms / 8 + 1),
-                    1 + (draw.below(kind.highest_amount) >> draw.below(3)),
-                );
-                steps.push(Step {
-                    number: 0,
-                    at: at * 1_000,
-                    kind,
-                    lasts: lasts * 1_000,
-                    server,
-                    amount,
-                    random: draw.number(),
-                });
-                at += 1 + draw.below(pause);
-            }
-        }
+        let servers = one_of(&mut draw, &[3, 3, 5]);
+        let snapshots = one_of(&mut draw, &[0, 0, 2, 5]);
+        let longest_pause_ms = one_of(&mut draw, &[300, 600]);
+        let mut faults = Vec::from_iter(FAULTS.into_iter().filter(|_| draw.below(2) == 0));
+        // Each seed has a fault that can depose a leader.
+        faults.push(one_of(&mut draw, &FAULTS[..3]));
+        let mut steps = draw_steps(&mut draw, &[WRITE], 500, servers);
+        steps.extend(draw_steps(&mut draw, &faults, longest_pause_ms, servers));
         steps.sort_by_key(|step| step.at);
         (1..).zip(&mut steps).for_each(|(number, step)| step.number = number);
         Self { servers, snapshots, steps }
@@ -144,4 +122,39 @@ impl Plan {
         }
         text
     }
+}
+
+fn one_of<T: Copy>(draw: &mut Draw, all: &[T]) -> T {
+    all[usize::try_from(draw.below(all.len() as u64)).unwrap_or_default()]
+}
+
+/// Draws a row of steps of some kinds, with pauses between them. They have no numbers yet.
+fn draw_steps(draw: &mut Draw, kinds: &[StepKind], longest_pause_ms: u64, servers: u64) -> Vec<Step> {
+    let mut steps = Vec::new();
+    let mut at_ms = draw.below(longest_pause_ms);
+    while at_ms < LENGTH_MS {
+        let kind = one_of(draw, kinds);
+        // Crashes and cuts mostly hit the leader. The other faults mostly hit all servers.
+        let server = match (kind.name, draw.below(6)) {
+            ("write", _) | ("crash", 0) => ALL,
+            ("isolate" | "split" | "crash", 0..4) => LEADER,
+            ("isolate" | "split" | "crash", _) | (_, 0..2) => draw.below(servers).cast_signed(),
+            _ => ALL,
+        };
+        let shortest_ms = kind.longest_ms / 8;
+        let lasts_ms = shortest_ms + draw.below(kind.longest_ms - shortest_ms + 1);
+        // The shift makes small amounts more likely.
+        let amount = 1 + (draw.below(kind.highest_amount) >> draw.below(3));
+        steps.push(Step {
+            number: 0,
+            at: at_ms * 1_000,
+            kind,
+            lasts: lasts_ms * 1_000,
+            server,
+            amount,
+            random: draw.number(),
+        });
+        at_ms += 1 + draw.below(longest_pause_ms);
+    }
+    steps
 }

@@ -1,6 +1,9 @@
-//! Recognises the fields of RPCs and of the messages on `applyCh`. Their names vary, so a few words in a name decide.
+//! Recognises the fields of RPCs and of the messages on `applyCh`.
+//!
+//! Each student names the fields differently: `PrevLogIndex`, `prev_idx`, `PreIndex`. So a few words in a name decide, and the user
+//! can name a field in `raftbox.toml`. The lab sends each type once, as a [`Shape`], and then only the values of a [`Message`].
 
-use crate::record::Record;
+use crate::record::RecordReader;
 use std::collections::BTreeMap;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -26,60 +29,107 @@ pub(crate) enum Meaning {
     SnapshotTerm,
 }
 
-/// How to find a field: its key, the letters of its possible kinds, and the words of which its name has all of one group but none of the
-/// last list.
-type Pattern = (Meaning, &'static str, &'static str, &'static [&'static str], &'static [&'static str]);
+/// The letters for the kinds of fields, as `raftboxFields` in `record.go` writes them.
+const INTEGER: char = 'i';
+const BOOL: char = 'b';
+const BYTES: char = 'y';
+const INTERFACE: char = 'a';
+const LIST: char = '[';
 
-const OTHER_TERMS: &[&str] =
+/// How to find the field with a meaning.
+struct FieldPattern {
+    meaning: Meaning,
+    /// Its key in the file of names.
+    key: &'static str,
+    kind: char,
+    /// The usual names, the best first. "last index" fits a name with both words, "=ok" only that whole name, and "" any name.
+    names: NameList,
+    /// A name with one of these words does not fit.
+    never: NameList,
+}
+
+type NameList = &'static [&'static str];
+
+const fn pattern(meaning: Meaning, key: &'static str, kind: char, names: NameList, never: NameList) -> FieldPattern {
+    FieldPattern { meaning, key, kind, names, never }
+}
+
+const OTHER_TERMS: NameList =
     &["prev", "pre_", "last", "log", "conflict", "xterm", "snapshot", "include", "entry", "first", "hint", "req"];
-const PATTERNS: [Pattern; 17] = [
-    (Meaning::Term, "term", "i", &["=term", "current term", "leader term", "candidate term", "term"], OTHER_TERMS),
-    (
-        Meaning::LastLogIndex,
-        "last_log_index",
-        "i",
-        &["last index", "last idx"],
-        &["include", "appl", "commit", "snapshot"],
+const OTHER_LASTS: NameList = &["include", "appl", "commit", "snapshot"];
+/// In the order of [`Meaning`].
+const PATTERNS: [FieldPattern; 17] = [
+    pattern(
+        Meaning::Term,
+        "term",
+        INTEGER,
+        &["=term", "current term", "leader term", "candidate term", "term"],
+        OTHER_TERMS,
     ),
-    (Meaning::LastLogTerm, "last_log_term", "i", &["last term"], &["include", "appl", "commit", "snapshot"]),
-    (
+    pattern(Meaning::LastLogIndex, "last_log_index", INTEGER, &["last index", "last idx"], OTHER_LASTS),
+    pattern(Meaning::LastLogTerm, "last_log_term", INTEGER, &["last term"], OTHER_LASTS),
+    pattern(
         Meaning::VoteGranted,
         "vote_granted",
-        "b",
+        BOOL,
         &["grant", "vote", "agree", "accept", "success", "=ok"],
         &["pre", "not", "already"],
     ),
-    (Meaning::PrevLogIndex, "prev_log_index", "i", &["pre index", "pre idx"], &["snapshot"]),
-    (Meaning::PrevLogTerm, "prev_log_term", "i", &["pre term"], &["snapshot"]),
-    (Meaning::Entries, "entries", "[", &["entr", "log", ""], &[]),
-    (Meaning::EntryTerm, "entry_term", "i", &["=term", "term"], &["prev", "snapshot"]),
-    (Meaning::EntryCommand, "entry_command", "a", &["command", "cmd", ""], &[]),
-    (Meaning::LeaderCommit, "leader_commit", "i", &["leader commit", "commit"], &["term"]),
-    (Meaning::Success, "success", "b", &["succe", "=succ", "=ok", "=isok", "accept"], &["not", "unsucc"]),
-    (Meaning::PreVote, "pre_vote", "b", &["pre vote"], &[]),
-    (Meaning::CommandValid, "command_valid", "b", &["command valid"], &[]),
-    (Meaning::CommandIndex, "command_index", "i", &["command index", "=index"], &[]),
-    (Meaning::Command, "command", "a", &["command"], &[]),
-    (
+    pattern(Meaning::PrevLogIndex, "prev_log_index", INTEGER, &["pre index", "pre idx"], &["snapshot"]),
+    pattern(Meaning::PrevLogTerm, "prev_log_term", INTEGER, &["pre term"], &["snapshot"]),
+    pattern(Meaning::Entries, "entries", LIST, &["entr", "log", ""], &[]),
+    pattern(Meaning::EntryTerm, "entry_term", INTEGER, &["=term", "term"], &["prev", "snapshot"]),
+    pattern(Meaning::EntryCommand, "entry_command", INTERFACE, &["command", "cmd", ""], &[]),
+    pattern(Meaning::LeaderCommit, "leader_commit", INTEGER, &["leader commit", "commit"], &["term"]),
+    pattern(Meaning::Success, "success", BOOL, &["succe", "=succ", "=ok", "=isok", "accept"], &["not", "unsucc"]),
+    pattern(Meaning::PreVote, "pre_vote", BOOL, &["pre vote"], &[]),
+    pattern(Meaning::CommandValid, "command_valid", BOOL, &["command valid"], &[]),
+    pattern(Meaning::CommandIndex, "command_index", INTEGER, &["command index", "=index"], &[]),
+    pattern(Meaning::Command, "command", INTERFACE, &["command"], &[]),
+    pattern(
         Meaning::SnapshotIndex,
         "snapshot_index",
-        "i",
+        INTEGER,
         &["snapshot index", "snapshot idx", "include index", "include idx"],
         &[],
     ),
-    (Meaning::SnapshotTerm, "snapshot_term", "i", &["snapshot term", "include term"], &[]),
+    pattern(Meaning::SnapshotTerm, "snapshot_term", INTEGER, &["snapshot term", "include term"], &[]),
 ];
 
 impl Meaning {
     /// Returns its key in the file of names.
     pub(crate) fn key(self) -> &'static str {
-        PATTERNS[self as usize].1
+        PATTERNS[self as usize].key
     }
 }
 
-/// The names that a user has given to fields. A flag can be a field with a value, such as `Status == 2`.
+/// The names that a user has given to fields.
 #[derive(Clone, Debug, Default)]
-pub struct Names(BTreeMap<Meaning, Vec<(String, Option<i64>)>>);
+pub struct Names(BTreeMap<Meaning, Vec<GivenName>>);
+
+/// A name such as `Accepted`, or such as `Status == 2` for a flag that is true if its field has that value.
+#[derive(Clone, Debug)]
+struct GivenName {
+    name: String,
+    true_value: Option<i64>,
+}
+
+impl GivenName {
+    fn parse(text: &str) -> Self {
+        let Some((name, value)) = text.split_once("==") else {
+            return Self { name: text.trim().to_owned(), true_value: None };
+        };
+        // `raftboxValue` hashes a string in this way.
+        let hash =
+            |text: &str| text.bytes().fold(0, |sum: i64, byte| (sum ^ i64::from(byte)).wrapping_mul(0x100_0000_01b3));
+        let value = match value.trim() {
+            "false" => 0,
+            "true" => 1,
+            text => text.parse().unwrap_or_else(|_| hash(text.trim_matches(['"', '\'']))),
+        };
+        Self { name: name.trim().to_owned(), true_value: Some(value) }
+    }
+}
 
 impl Names {
     /// The file with these names, in the folder of the tests.
@@ -90,82 +140,105 @@ impl Names {
     /// # Errors
     /// If there is no such key.
     pub fn add(&mut self, key: &str, names: &str) -> Result<(), String> {
-        let keys = || PATTERNS.map(|pattern| pattern.1).join(", ");
-        let pattern = PATTERNS.iter().find(|pattern| pattern.1 == key);
-        let (meaning, ..) = pattern.ok_or_else(|| format!("unknown key {key:?}; expected one of {}", keys()))?;
-        // `raftboxValue` hashes a string in this way.
-        let hash =
-            |text: &str| text.bytes().fold(0, |sum: i64, byte| (sum ^ i64::from(byte)).wrapping_mul(0x100_0000_01b3));
-        let value = |text: &str| match text.trim() {
-            "false" => 0,
-            "true" => 1,
-            text => text.parse().unwrap_or_else(|_| hash(text.trim_matches(['"', '\'']))),
+        let Some(pattern) = PATTERNS.iter().find(|pattern| pattern.key == key) else {
+            let keys = PATTERNS.map(|pattern| pattern.key).join(", ");
+            return Err(format!("unknown key {key:?}; expected one of {keys}"));
         };
-        let name = |text: &str| match text.split_once("==") {
-            Some((name, wanted)) => (name.trim().to_owned(), Some(value(wanted))),
-            None => (text.trim().to_owned(), None),
-        };
-        self.0.insert(*meaning, names.split(',').map(name).collect());
+        self.0.insert(pattern.meaning, names.split(',').map(GivenName::parse).collect());
         Ok(())
     }
 }
 
+/// A field of a Go struct. One of an inner struct has a name such as `Header.Term`.
 #[derive(Clone, Debug)]
-struct Field {
+struct GoField {
     kind: char,
     name: String,
-    /// Its name in small letters.
+    /// Its name in small letters, without underscores.
     plain: String,
-    elements: Vec<Field>,
+    /// For a list, the fields of an element.
+    elements: Vec<GoField>,
 }
 
-/// The place of a field, and the value that makes it true.
-type Found = Option<(usize, Option<i64>)>;
+impl GoField {
+    /// Reads words such as `iTerm [Entries iTerm aCommand ]`, up to their end or to the end of a list.
+    fn read_all<'a>(words: &mut impl Iterator<Item = &'a str>) -> Vec<Self> {
+        let mut fields = Vec::new();
+        while let Some(word) = words.next()
+            && word != "]"
+            && let Some((letter, name)) = word.split_at_checked(1)
+        {
+            let kind = letter.chars().next().unwrap_or('?');
+            let elements = if kind == LIST { Self::read_all(words) } else { Vec::new() };
+            fields.push(Self { kind, name: name.to_owned(), plain: name.to_lowercase().replace('_', ""), elements });
+        }
+        fields
+    }
+
+    fn fits(&self, pattern: &FieldPattern, name: &str) -> bool {
+        let has = |word: &str| match word.strip_prefix('=') {
+            Some(whole) => self.plain.rsplit('.').next() == Some(whole),
+            None => self.plain.contains(word),
+        };
+        self.kind == pattern.kind
+            && name.split(' ').all(has)
+            && !pattern.never.iter().any(|word| self.plain.contains(word))
+    }
+
+    fn may_be_index(&self) -> bool {
+        self.kind == INTEGER && ["index", "idx", "len", "match"].iter().any(|word| self.plain.contains(word))
+    }
+}
+
+/// The field that has a meaning.
+#[derive(Clone, Copy, Debug)]
+struct FoundField {
+    position: usize,
+    true_value: Option<i64>,
+}
+
+/// Finds the field of a pattern. A name that the user has given comes before the usual ones.
+fn find(fields: &[GoField], pattern: &FieldPattern, names: &Names) -> Option<FoundField> {
+    for given in names.0.get(&pattern.meaning).into_iter().flatten() {
+        if let Some(position) = fields.iter().position(|field| field.name == given.name) {
+            return Some(FoundField { position, true_value: given.true_value });
+        }
+    }
+    let position = pattern.names.iter().find_map(|name| fields.iter().position(|field| field.fits(pattern, name)))?;
+    Some(FoundField { position, true_value: None })
+}
 
 /// The type of a message.
 #[derive(Clone, Debug)]
 pub(crate) struct Shape {
     pub(crate) name: String,
-    fields: Vec<Field>,
-    found: [Found; PATTERNS.len()],
+    fields: Vec<GoField>,
+    /// By meaning. `EntryTerm` and `EntryCommand` have their positions in an element of `Entries`.
+    found: [Option<FoundField>; PATTERNS.len()],
     /// A hash of the names of its fields.
-    print: u64,
+    hash: u64,
 }
 
-fn fields<'a>(words: &mut impl Iterator<Item = &'a str>) -> Vec<Field> {
-    let mut all = Vec::new();
-    while let Some((kind, name)) = words.next().filter(|word| *word != "]").and_then(|word| word.split_at_checked(1)) {
-        let elements = if kind == "[" { fields(words) } else { Vec::new() };
-        let (kind, plain) = (kind.chars().next().unwrap_or('?'), name.to_lowercase().replace('_', ""));
-        all.push(Field { kind, name: name.to_owned(), plain, elements });
-    }
-    all
+/// An entry in a request.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct SentEntry {
+    pub(crate) term: i64,
+    /// The hash of its command, if that field is known.
+    pub(crate) hash: Option<u64>,
 }
 
-fn find(fields: &[Field], (meaning, _, kinds, groups, never): &Pattern, names: &Names) -> Found {
-    let named =
-        |(name, value): &(String, Option<i64>)| Some((fields.iter().position(|field| field.name == *name)?, *value));
-    let fits = |field: &Field, group: &str| {
-        let last = field.plain.rsplit('.').next().unwrap_or_default();
-        let has = |word: &str| word.strip_prefix('=').map_or(field.plain.contains(word), |whole| last == whole);
-        kinds.contains(field.kind) && group.split(' ').all(has) && !never.iter().any(|word| field.plain.contains(word))
-    };
-    let guessed = || groups.iter().find_map(|group| fields.iter().position(|field| fits(field, group)));
-    names.0.get(meaning).into_iter().flatten().find_map(named).or_else(|| Some((guessed()?, None)))
-}
-
-/// The content of a message.
+/// The content of a message. A value that is no number or flag arrives as a hash.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Message {
+    /// By meaning.
     values: [Option<i64>; PATTERNS.len()],
-    /// The term and the hash of the command of each entry.
-    pub(crate) entries: Vec<(i64, Option<u64>)>,
+    pub(crate) entries: Vec<SentEntry>,
     /// A hash of all fields, without the entries themselves.
-    pub(crate) print: u64,
+    pub(crate) content_hash: u64,
     /// Whether it has bytes, such as a snapshot.
     pub(crate) has_bytes: bool,
     /// The lowest positive number in a field that may be an index.
-    pub(crate) hint: Option<i64>,
+    pub(crate) lowest_index: Option<i64>,
 }
 
 impl Message {
@@ -174,60 +247,71 @@ impl Message {
     }
 
     /// Returns the value of a field, or 0 if it is absent or negative.
-    pub(crate) fn index(&self, meaning: Meaning) -> u64 {
+    pub(crate) fn unsigned(&self, meaning: Meaning) -> u64 {
         self.get(meaning).and_then(|index| index.try_into().ok()).unwrap_or(0)
     }
 }
 
 impl Shape {
-    /// Reads the words of `raftboxFields`.
+    /// Reads the words of `raftboxFields`: for each field a letter for its kind, and its name.
     pub(crate) fn new(name: &str, words: &str, names: &Names) -> Self {
-        let fields = fields(&mut words.split_whitespace());
+        let fields = GoField::read_all(&mut words.split_whitespace());
         let mut found = PATTERNS.map(|pattern| find(&fields, &pattern, names));
-        let entries = found[Meaning::Entries as usize].map_or(&[][..], |(place, _)| &fields[place].elements);
+        let of_entry = found[Meaning::Entries as usize].map_or(&[][..], |entries| &fields[entries.position].elements);
         for meaning in [Meaning::EntryTerm, Meaning::EntryCommand] {
-            found[meaning as usize] = find(entries, &PATTERNS[meaning as usize], names);
+            found[meaning as usize] = find(of_entry, &PATTERNS[meaning as usize], names);
         }
-        Self { name: name.to_owned(), fields, found, print: xxh3_64_with_seed(words.as_bytes(), 0) }
+        Self { name: name.to_owned(), fields, found, hash: xxh3_64_with_seed(words.as_bytes(), 0) }
     }
 
     pub(crate) fn has(&self, meaning: Meaning) -> bool {
         self.found[meaning as usize].is_some()
     }
 
-    /// Reads the values of a message.
-    pub(crate) fn read(&self, record: &mut Record<'_>) -> Option<Message> {
-        let (mut message, place_of) = (Message { print: self.print, ..Message::default() }, |meaning: Meaning| {
-            self.found[meaning as usize].map(|found| found.0)
-        });
-        for (place, field) in self.fields.iter().enumerate() {
+    fn is_at(&self, meaning: Meaning, position: usize) -> bool {
+        self.found[meaning as usize].is_some_and(|found| found.position == position)
+    }
+
+    /// Reads the values of a message: a number for each field. That of a list is its length, and its elements follow.
+    pub(crate) fn read(&self, record: &mut RecordReader<'_>) -> Option<Message> {
+        let mut message = Message { content_hash: self.hash, ..Message::default() };
+        for (position, field) in self.fields.iter().enumerate() {
             let value = record.signed()?;
-            message.print = xxh3_64_with_seed(&value.to_le_bytes(), message.print);
-            message.has_bytes |= field.kind == 'y' && value > 0;
-            if field.kind == 'i'
-                && value > 0
-                && ["index", "idx", "len", "match"].iter().any(|word| field.plain.contains(word))
-            {
-                message.hint = Some(message.hint.map_or(value, |hint| hint.min(value)));
+            message.content_hash = xxh3_64_with_seed(&value.to_le_bytes(), message.content_hash);
+            message.has_bytes |= field.kind == BYTES && value > 0;
+            if value > 0 && field.may_be_index() {
+                message.lowest_index = Some(message.lowest_index.map_or(value, |lowest| lowest.min(value)));
             }
-            for (found, own) in self.found.iter().zip(&mut message.values) {
-                *own = found
-                    .filter(|found| found.0 == place)
-                    .map(|found| found.1.map_or(value, |wanted| (value == wanted).into()))
-                    .or(*own);
-            }
-            for _ in 0..if field.kind == '[' { value } else { 0 } {
-                let mut entry = (0, None);
-                for inner in (0..field.elements.len()).map(Some) {
-                    let value = record.signed()?;
-                    entry.0 = if inner == place_of(Meaning::EntryTerm) { value } else { entry.0 };
-                    entry.1 =
-                        if inner == place_of(Meaning::EntryCommand) { Some(value.cast_unsigned()) } else { entry.1 };
+            for (found, slot) in self.found.iter().zip(&mut message.values) {
+                if let Some(found) = found
+                    && found.position == position
+                {
+                    *slot = Some(found.true_value.map_or(value, |true_value| (value == true_value).into()));
                 }
-                message.entries.extend((Some(place) == place_of(Meaning::Entries)).then_some(entry));
+            }
+            if field.kind == LIST {
+                let elements = (0..value).map(|_| self.read_entry(field, record)).collect::<Option<_>>()?;
+                if self.is_at(Meaning::Entries, position) {
+                    message.entries = elements;
+                }
             }
         }
         Some(message)
+    }
+
+    /// Reads one element of a list, as if it were an entry.
+    fn read_entry(&self, list: &GoField, record: &mut RecordReader<'_>) -> Option<SentEntry> {
+        let mut entry = SentEntry { term: 0, hash: None };
+        for position in 0..list.elements.len() {
+            let value = record.signed()?;
+            if self.is_at(Meaning::EntryTerm, position) {
+                entry.term = value;
+            }
+            if self.is_at(Meaning::EntryCommand, position) {
+                entry.hash = Some(value.cast_unsigned());
+            }
+        }
+        Some(entry)
     }
 }
 
@@ -237,7 +321,7 @@ mod tests {
 
     fn named(words: &str, meaning: Meaning, names: &Names) -> Option<String> {
         let shape = Shape::new("", words, names);
-        shape.found[meaning as usize].map(|(place, _)| shape.fields[place].name.clone())
+        shape.found[meaning as usize].map(|found| shape.fields[found.position].name.clone())
     }
 
     #[test]
@@ -254,7 +338,7 @@ mod tests {
         for (words, meaning, expected) in cases {
             assert_eq!(named(words, meaning, &Names::default()).as_deref(), expected, "{words}");
         }
-        assert!(PATTERNS.iter().enumerate().all(|(place, pattern)| pattern.0 as usize == place));
+        assert!(PATTERNS.iter().enumerate().all(|(place, pattern)| pattern.meaning as usize == place));
     }
 
     #[test]
@@ -263,10 +347,13 @@ mod tests {
         names.add("success", "Other, Err == 2").unwrap();
         let shape = Shape::new("", "bSuccess iErr [Log iTerm aCommand ]", &names);
         let read = |numbers: &[i64]| {
-            shape.read(&mut Record(&Vec::from_iter(numbers.iter().flat_map(|number| number.to_le_bytes()))))
+            shape.read(&mut RecordReader(&Vec::from_iter(numbers.iter().flat_map(|number| number.to_le_bytes()))))
         };
         assert_eq!([1, 2].map(|error| read(&[1, error, 0]).unwrap().get(Meaning::Success)), [Some(0), Some(1)]);
-        assert_eq!(read(&[0, 0, 2, 5, 70, 6, 71]).unwrap().entries, [(5, Some(70)), (6, Some(71))]);
+        assert_eq!(
+            read(&[0, 0, 2, 5, 70, 6, 71]).unwrap().entries,
+            [(5, 70), (6, 71)].map(|(term, hash)| SentEntry { term, hash: Some(hash) })
+        );
         assert!(read(&[0, 0, i64::MAX, 5]).is_none());
         assert!(names.add("sucess", "A").unwrap_err().contains("expected one of term, "));
     }

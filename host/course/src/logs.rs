@@ -1,11 +1,14 @@
-//! All logs of a cluster. The leader of a term continues one log with entries of that term. So an index and a term name a whole log.
+//! All logs of a cluster, as one tree.
+//!
+//! The leader of a term continues one log with entries of that term. So the index and the term of a last entry identify a whole log
+//! (Log Matching, section 5.3), and a [`Tip`] can stand for it. Only the leaders' logs are stored. Each other log is a prefix of one.
 
 use raftbox_event::NodeId;
 use std::collections::BTreeMap;
 use std::fmt;
 
 /// The most entries that a leader can have without having sent them.
-pub(crate) const UNSENT_MAX: u64 = 100_000;
+const UNSENT_MAX: u64 = 100_000;
 
 /// The last entry of a log, which stands for that log. A greater one is more up to date.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
@@ -35,124 +38,152 @@ impl fmt::Display for Tip {
     }
 }
 
-/// The command of an entry.
-#[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Command {
-    /// Its hash in notes, which never changes.
-    pub(crate) noted: u64,
-    /// Its hash in the first RPC that had it.
-    pub(crate) sent: Option<u64>,
+/// The command of an entry. The watcher sees only hashes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct CommandHashes {
+    /// The hash in the notes, which must never change. It is invented if the entry was noted before its command was seen.
+    pub(crate) in_notes: u64,
+    /// The hash in the first RPC that had it.
+    pub(crate) in_rpcs: Option<u64>,
     /// Whether `Start` has returned its index.
     pub(crate) is_started: bool,
 }
 
-/// A term with a leader.
+/// The log of the leader of one term.
 #[derive(Clone, Debug)]
-pub(crate) struct Reign {
+pub(crate) struct LeaderLog {
     pub(crate) leader: NodeId,
-    /// The leader's log at its election.
-    pub(crate) base: Tip,
+    /// The log at its election.
+    base: Tip,
     /// The commands after that.
-    pub(crate) commands: Vec<Command>,
+    commands: Vec<CommandHashes>,
     /// The highest index that each follower has acknowledged.
     pub(crate) acks: BTreeMap<NodeId, u64>,
 }
 
-impl Reign {
-    /// Returns the place of an entry among the commands.
-    fn place_of(&self, entry: Tip) -> Option<usize> {
+impl LeaderLog {
+    pub(crate) fn new(leader: NodeId, base: Tip) -> Self {
+        Self { leader, base, commands: Vec::new(), acks: BTreeMap::new() }
+    }
+
+    /// Returns the position of an entry in `commands`.
+    fn position(&self, entry: Tip) -> Option<usize> {
         entry.index.checked_sub(self.base.index + 1)?.try_into().ok()
     }
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Logs {
-    pub(crate) reigns: BTreeMap<u64, Reign>,
+pub(crate) struct LabLogs {
+    /// By term.
+    pub(crate) leaders: BTreeMap<u64, LeaderLog>,
 }
 
-impl Logs {
+impl LabLogs {
+    pub(crate) fn leader(&self, term: u64) -> Option<NodeId> {
+        self.leaders.get(&term).map(|log| log.leader)
+    }
+
     /// Returns the log of a term's leader.
     pub(crate) fn of(&self, term: u64) -> Tip {
-        match self.reigns.get(&term) {
-            Some(Reign { base, commands, .. }) if commands.is_empty() => *base,
-            Some(Reign { base, commands, .. }) => Tip { term, index: base.index + commands.len() as u64 },
+        match self.leaders.get(&term) {
+            Some(LeaderLog { base, commands, .. }) if commands.is_empty() => *base,
+            Some(LeaderLog { base, commands, .. }) => Tip { term, index: base.index + commands.len() as u64 },
             None => Tip::default(),
         }
     }
 
-    fn base(&self, tip: Tip) -> Tip {
-        self.reigns.get(&tip.term).map_or(Tip::default(), |reign| reign.base)
+    /// Returns the log with which a term's leader was elected.
+    pub(crate) fn base(&self, term: u64) -> Tip {
+        self.leaders.get(&term).map_or(Tip::default(), |log| log.base)
     }
 
     /// Returns a log up to an index at most.
-    pub(crate) fn up_to(&self, mut tip: Tip, index: u64) -> Tip {
-        while tip.index > 0 && index <= self.base(tip).index {
-            tip = self.base(tip);
+    pub(crate) fn up_to(&self, mut log: Tip, index: u64) -> Tip {
+        while log.index > 0 && index <= self.base(log.term).index {
+            log = self.base(log.term);
         }
-        Tip { index: index.min(tip.index), ..tip }
+        Tip { index: index.min(log.index), ..log }
     }
 
-    /// Whether a log begins with another one.
-    pub(crate) fn holds(&self, tip: Tip, other: Tip) -> bool {
-        self.up_to(tip, other.index) == other
+    pub(crate) fn starts_with(&self, log: Tip, prefix: Tip) -> bool {
+        self.up_to(log, prefix.index) == prefix
     }
 
-    /// Returns the longest log with which both begin.
+    /// Returns the longest common prefix of two logs.
     pub(crate) fn common(&self, mut one: Tip, mut other: Tip) -> Tip {
         while one.term != other.term {
-            (one, other) = (self.base(one.max(other)), one.min(other));
+            let newer = if one.term > other.term { &mut one } else { &mut other };
+            *newer = self.base(newer.term);
         }
         one.min(other)
     }
 
     /// Returns the entries of a log after an index, in order.
-    pub(crate) fn after(&self, mut tip: Tip, index: u64) -> Vec<Tip> {
+    pub(crate) fn after(&self, mut log: Tip, index: u64) -> Vec<Tip> {
         let mut entries = Vec::new();
-        while tip.index > index {
-            entries.push(tip);
-            tip = self.up_to(tip, tip.index - 1);
+        while log.index > index {
+            entries.push(log);
+            log = self.up_to(log, log.index - 1);
         }
         entries.reverse();
         entries
     }
 
-    pub(crate) fn command(&mut self, entry: Tip) -> Option<&mut Command> {
-        let reign = self.reigns.get_mut(&entry.term)?;
-        reign.place_of(entry).and_then(|place| reign.commands.get_mut(place))
+    pub(crate) fn command(&self, entry: Tip) -> Option<&CommandHashes> {
+        let log = self.leaders.get(&entry.term)?;
+        log.commands.get(log.position(entry)?)
+    }
+
+    pub(crate) fn command_mut(&mut self, entry: Tip) -> Option<&mut CommandHashes> {
+        let log = self.leaders.get_mut(&entry.term)?;
+        let position = log.position(entry)?;
+        log.commands.get_mut(position)
+    }
+
+    pub(crate) fn hash_in_notes(&self, entry: Tip) -> u64 {
+        self.command(entry).map_or(0, |command| command.in_notes)
+    }
+
+    pub(crate) fn hash_in_rpcs(&self, entry: Tip) -> Option<u64> {
+        self.command(entry)?.in_rpcs
     }
 
     /// Whether an entry can be one that the leader has added for itself: it has no command, or did not come from `Start`.
-    pub(crate) fn is_empty_entry(&self, entry: Tip) -> bool {
-        let command = |reign: &Reign| reign.commands.get(reign.place_of(entry)?).copied();
-        self.reigns.get(&entry.term).and_then(command).is_some_and(|one| !one.is_started || one.noted == 0)
+    pub(crate) fn may_be_empty_entry(&self, entry: Tip) -> bool {
+        self.command(entry).is_some_and(|command| !command.is_started || command.in_notes == 0)
     }
 
-    /// Lengthens the log of a term's leader up to an index. `hash` is the command there, if that is known.
-    pub(crate) fn extend(&mut self, term: u64, index: u64, hash: Option<u64>) {
-        let last = self.of(term).index;
-        if let Some(reign) = self.reigns.get_mut(&term).filter(|_| index <= last + UNSENT_MAX) {
-            let noted = |own: u64| hash.filter(|_| own == index).unwrap_or(!(term << 32 ^ own));
-            reign.commands.extend((last + 1..=index).map(|own| Command {
-                noted: noted(own),
-                sent: None,
-                is_started: false,
-            }));
+    /// Lengthens the log of a term's leader up to the index `last`. `hash` is the command there, if that is known.
+    pub(crate) fn extend(&mut self, term: u64, last: u64, hash: Option<u64>) {
+        let before = self.of(term).index;
+        let Some(log) = self.leaders.get_mut(&term) else { return };
+        // A wrong index must not fill the memory.
+        if last > before + UNSENT_MAX {
+            return;
+        }
+        for index in before + 1..=last {
+            let in_notes = match hash {
+                Some(hash) if index == last => hash,
+                _ => !(term << 32 ^ index),
+            };
+            log.commands.push(CommandHashes { in_notes, in_rpcs: None, is_started: false });
         }
     }
 
-    /// Returns the log that the acknowledgements to a term's leader have committed (paper, 5.4.2). An entry of an earlier term needs
-    /// all servers.
+    /// Returns the log that the acknowledgements to a term's leader have committed, in a cluster of that many servers.
     pub(crate) fn committed(&self, term: u64, servers: usize) -> Tip {
-        self.reigns.get(&term).map_or(Tip::default(), |reign| self.committed_by(term, &reign.acks, servers))
+        self.leaders.get(&term).map_or(Tip::default(), |log| self.committed_by(term, &log.acks, servers))
     }
 
     /// Does the same for other acknowledgements.
     pub(crate) fn committed_by(&self, term: u64, acks: &BTreeMap<NodeId, u64>, servers: usize) -> Tip {
-        let own = self.of(term);
-        let mut copies = Vec::from_iter(acks.values().copied().chain([own.index]));
-        copies.sort_unstable_by_key(|index| std::cmp::Reverse(*index));
-        let on = |count: usize| self.up_to(own, copies.get(count - 1).copied().unwrap_or(0));
-        Some(on(servers / 2 + 1)).filter(|tip| tip.term == term).unwrap_or_else(|| on(servers))
+        let log = self.of(term);
+        let mut lengths = Vec::from_iter(acks.values().copied().chain([log.index]));
+        lengths.sort_unstable_by_key(|index| std::cmp::Reverse(*index));
+        let stored_on = |count: usize| self.up_to(log, lengths.get(count - 1).copied().unwrap_or(0));
+        // A majority commits only an entry of the leader's own term. An earlier one is safe if all servers have it (section 5.4.2).
+        let on_majority = stored_on(servers / 2 + 1);
+        if on_majority.term == term { on_majority } else { stored_on(servers) }
     }
 }
 
@@ -165,10 +196,10 @@ mod tests {
     }
 
     /// Figure 8: the terms 2 and 3 both continue entry 1, and term 4 continues term 2.
-    fn figure() -> Logs {
-        let mut logs = Logs::default();
+    fn figure() -> LabLogs {
+        let mut logs = LabLogs::default();
         for (term, base) in [(1, tip(0, 0)), (2, tip(1, 1)), (3, tip(1, 1)), (4, tip(2, 2))] {
-            logs.reigns.insert(term, Reign { leader: 1, base, commands: Vec::new(), acks: BTreeMap::new() });
+            logs.leaders.insert(term, LeaderLog::new(1, base));
             logs.extend(term, base.index + 1, None);
         }
         logs
@@ -179,14 +210,17 @@ mod tests {
         let logs = figure();
         assert_eq!(logs.after(logs.of(4), 0), [tip(1, 1), tip(2, 2), tip(3, 4)]);
         assert_eq!([logs.common(tip(3, 4), tip(2, 3)), logs.up_to(tip(3, 4), 0)], [tip(1, 1), tip(0, 0)]);
-        assert_eq!([tip(2, 2), tip(2, 3), tip(4, 4)].map(|other| logs.holds(tip(3, 4), other)), [true, false, false]);
+        assert_eq!(
+            [tip(2, 2), tip(2, 3), tip(4, 4)].map(|other| logs.starts_with(tip(3, 4), other)),
+            [true, false, false]
+        );
     }
 
     #[test]
     fn a_majority_commits_only_an_entry_of_the_leaders_term() {
         let committed = |acks: &[u64]| {
             let mut logs = figure();
-            logs.reigns.get_mut(&4).unwrap().acks = (2..).zip(acks.iter().copied()).collect();
+            logs.leaders.get_mut(&4).unwrap().acks = (2..).zip(acks.iter().copied()).collect();
             logs.committed(4, 5).index
         };
         assert_eq!([committed(&[2, 2]), committed(&[3, 2]), committed(&[3, 3]), committed(&[2; 4])], [0, 0, 3, 2]);

@@ -1,59 +1,70 @@
-//! Reads the report that Go prints for a panic.
+//! Reads the report that Go prints for a panic, to find the server and the line that have panicked.
+//!
+//! ```text
+//! panic: runtime error: index out of range [3] with length 3
+//!
+//! goroutine 7 [running]:
+//! 6.5840/raft.(*Raft).AppendEntries(0xc000102000, 0xc00001a0c0)
+//!     /lab/raft/raft.go:120 +0x1d
+//! ```
 
-use crate::cluster::Place;
+use crate::record::{SourcePlace, source_place};
 
 /// The most bytes of a report that are kept.
 const BYTES_MAX: usize = 16 << 10;
+/// The names of functions that are not the student's begin like this.
+const OF_RUNTIME: [&str; 5] = ["panic", "runtime.", "sync.", "internal/", "reflect."];
 
 /// A call in the stack of a panic.
-pub(crate) struct Frame {
-    /// The name of its function, and its place.
-    pub(crate) name: String,
-    pub(crate) place: Place,
-    /// Its first argument, which is the receiver of a method.
+pub(crate) struct StackFrame {
+    pub(crate) function: String,
+    pub(crate) place: SourcePlace,
+    /// The first argument. In a method of `Raft`, this address identifies the server.
     pub(crate) receiver: Option<u64>,
 }
 
-/// The output of a process, from the first words of a panic on.
+impl StackFrame {
+    /// Reads the two lines of a call. Returns `None` for a call of the runtime.
+    fn read([call, position]: &[&str; 2]) -> Option<Self> {
+        let (function, arguments) = call.rsplit_once('(')?;
+        if OF_RUNTIME.iter().any(|start| function.starts_with(start)) {
+            return None;
+        }
+        let (file, rest) = position.trim().rsplit_once(':')?;
+        let line = rest.split(' ').next()?.parse().ok()?;
+        let (function, place) = source_place(function, file, line);
+        let address = arguments.split([',', ')', '?']).next()?.strip_prefix("0x");
+        Some(Self { function, place, receiver: address.and_then(|digits| u64::from_str_radix(digits, 16).ok()) })
+    }
+}
+
+/// The output of the first process that has panicked, from the first words of the panic on.
 #[derive(Default)]
-pub(crate) struct Panic {
+pub(crate) struct PanicReport {
     pub(crate) process: u32,
     text: Vec<u8>,
 }
 
-/// Returns the name of a function, and the place of a line in it.
-pub(crate) fn place(function: &str, file: &str, line: u64) -> (String, Place) {
-    let mut names = function.rsplit('/').next().unwrap_or_default().split('.').skip(1);
-    let (name, file) =
-        (names.find(|name| !name.starts_with('(')).unwrap_or_default(), file.rsplit('/').next().unwrap_or(file));
-    (name.to_owned(), format!("{file}:{line} in {name}").into())
-}
-
-impl Panic {
-    /// Takes output. Go's runtime writes the first words on their own.
+impl PanicReport {
+    /// Takes the bytes of one write. Go's runtime writes the first words on their own, which tells them from a test's output.
     pub(crate) fn add(&mut self, process: u32, bytes: &[u8]) {
-        if self.text.is_empty() && [&b"panic: "[..], b"fatal error: "].contains(&bytes) {
-            (self.process, self.text) = (process, bytes.to_vec());
-        } else if process == self.process && (1..BYTES_MAX).contains(&self.text.len()) {
+        if self.text.is_empty() {
+            if bytes == b"panic: " || bytes == b"fatal error: " {
+                *self = Self { process, text: bytes.to_vec() };
+            }
+        } else if process == self.process && self.text.len() < BYTES_MAX {
             self.text.extend_from_slice(bytes);
         }
     }
 
-    /// Returns the message, and the calls of the goroutine that has panicked, without those of the runtime.
-    pub(crate) fn read(&self) -> Option<(String, Vec<Frame>)> {
+    /// Returns the message, and the student's calls in the goroutine that has panicked, the innermost first.
+    pub(crate) fn read(&self) -> Option<(String, Vec<StackFrame>)> {
         let text = String::from_utf8_lossy(&self.text);
-        let (message, rest) = text.split_once("\ngoroutine ")?;
-        let lines = Vec::from_iter(rest.lines().skip(1).take_while(|line| {
-            !line.is_empty() && !line.starts_with("created by") && !line.contains(".raftboxHandle(")
-        }));
-        let frame = |[call, position]: &[&str; 2]| {
-            let ((function, arguments), (file, line)) = (call.rsplit_once('(')?, position.trim().rsplit_once(':')?);
-            let is_runtime =
-                ["panic", "runtime.", "sync.", "internal/", "reflect."].iter().any(|start| function.starts_with(start));
-            let (name, place) = place(function, file, line.split(' ').next()?.parse().ok().filter(|_| !is_runtime)?);
-            let first = arguments.split([',', ')', '?']).next()?.strip_prefix("0x");
-            Some(Frame { name, place, receiver: first.and_then(|first| u64::from_str_radix(first, 16).ok()) })
-        };
-        Some((message.lines().next()?.into(), lines.as_chunks().0.iter().filter_map(frame).collect()))
+        let (message, stacks) = text.split_once("\ngoroutine ")?;
+        // The calls from `raftboxHandle` on belong to the lab's network.
+        let ends = |line: &str| line.is_empty() || line.starts_with("created by") || line.contains(".raftboxHandle(");
+        let lines = Vec::from_iter(stacks.lines().skip(1).take_while(|line| !ends(line)));
+        let (pairs, _) = lines.as_chunks();
+        Some((message.lines().next()?.into(), pairs.iter().filter_map(StackFrame::read).collect()))
     }
 }

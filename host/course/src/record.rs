@@ -1,23 +1,63 @@
-//! Reads the records that `host/toolchain/go/course/record.go` writes: numbers of 8 bytes, and texts with their length before them.
+//! Reads the records that `host/toolchain/go/course/record.go` writes.
+//!
+//! A record is a row of numbers, with 8 bytes each, and of texts, each with its length before it. The first number is its kind.
+//! `watcher.rs` knows the fields of each kind.
 
-/// The kind of a record.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum RecordKind {
+use raftbox_event::NodeId;
+use std::borrow::Cow;
+use std::sync::Arc;
+
+/// A process, and a number that this process has given to something, such as a call or a server.
+pub(crate) type RecordKey = (u32, u64);
+
+/// A line in the student's sources, such as `raft.go:120 in AppendEntries`.
+pub(crate) type SourcePlace = Arc<str>;
+
+/// Returns the short name of a Go function such as `6.5840/raft.(*Raft).ticker`, and the place of a line in it.
+pub(crate) fn source_place(function: &str, path: &str, line: u64) -> (String, SourcePlace) {
+    let mut after_package = function.rsplit('/').next().unwrap_or_default().split('.').skip(1);
+    let name = after_package.find(|name| !name.starts_with('(')).unwrap_or_default();
+    let file = path.rsplit('/').next().unwrap_or(path);
+    (name.to_owned(), format!("{file}:{line} in {name}").into())
+}
+
+/// Defines the kinds, and the list that finds a kind by its number.
+macro_rules! kinds {
+    ($($(#[$doc:meta])* $name:ident,)+) => {
+        /// The kind of a record, in the order of the constants in `record.go`.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub(crate) enum RecordKind { $($(#[$doc])* $name,)+ }
+
+        const KINDS: &[RecordKind] = &[$(RecordKind::$name,)+];
+    };
+}
+
+kinds! {
+    /// Defines the number of a type of message.
     Shape,
+    /// Defines the number of a place in the sources.
     Place,
+    /// The tester calls `Connect`, `Enable`, `DeleteServer` or `Cleanup` of its network.
     Connect,
     Enable,
     Delete,
     Cleanup,
+    /// The tester starts a server.
     Make,
+    /// Only asks whether a server is alive.
     Alive,
+    /// A Raft gets `Kill`, or accepts a command in `Start`.
     Kill,
     Start,
+    /// An RPC begins or returns at its sender.
     Call,
     Return,
+    /// Its handler begins or returns.
     Handle,
     Reply,
+    /// A send on `applyCh` begins or ends.
     Send,
+    /// The service receives a message from `applyCh`.
     Apply,
     /// A server has the same `applyCh` as another one.
     Shared,
@@ -31,51 +71,19 @@ pub(crate) enum RecordKind {
     Refusal,
     /// Under raftbox's own faults, this server has applied the fewest commands when time is over.
     Stuck,
+    /// The RPC of a clerk begins or returns.
     ClerkCall,
     ClerkReturn,
     /// A handler of a service begins.
     Serve,
 }
 
-/// The rest of a record.
-pub(crate) struct Record<'a>(pub(crate) &'a [u8]);
+/// The unread bytes of a record. Each method reads one field, and returns `None` if the record has no such field.
+pub(crate) struct RecordReader<'a>(pub(crate) &'a [u8]);
 
-impl<'a> Record<'a> {
+impl<'a> RecordReader<'a> {
     pub(crate) fn kind(&mut self) -> Option<RecordKind> {
-        use RecordKind::{
-            Alive, Apply, Call, Cleanup, Connect, Delete, Enable, Handle, Kill, Make, Place, Reply, Return,
-        };
-        use RecordKind::{
-            ClerkCall, ClerkReturn, Made, Refusal, Send, Serve, Shape, Shared, Snapshot, Start, Stray, Stuck,
-        };
-        let all = [
-            Shape,
-            Place,
-            Connect,
-            Enable,
-            Delete,
-            Cleanup,
-            Make,
-            Alive,
-            Kill,
-            Start,
-            Call,
-            Return,
-            Handle,
-            Reply,
-            Send,
-            Apply,
-            Shared,
-            Stray,
-            Made,
-            Snapshot,
-            Refusal,
-            Stuck,
-            ClerkCall,
-            ClerkReturn,
-            Serve,
-        ];
-        all.get(self.size()?).copied()
+        KINDS.get(self.size()?).copied()
     }
 
     pub(crate) fn signed(&mut self) -> Option<i64> {
@@ -88,11 +96,16 @@ impl<'a> Record<'a> {
         self.signed().map(i64::cast_unsigned)
     }
 
-    pub(crate) fn size(&mut self) -> Option<usize> {
+    fn size(&mut self) -> Option<usize> {
         self.signed()?.try_into().ok()
     }
 
-    pub(crate) fn text(&mut self) -> Option<std::borrow::Cow<'a, str>> {
+    /// Reads the index of a server, which the lab counts from 0, and returns its ID.
+    pub(crate) fn server(&mut self) -> Option<NodeId> {
+        NodeId::try_from(self.signed()?).ok()?.checked_add(1)
+    }
+
+    pub(crate) fn text(&mut self) -> Option<Cow<'a, str>> {
         let size = self.size()?;
         let (text, rest) = self.0.split_at_checked(size)?;
         self.0 = rest;

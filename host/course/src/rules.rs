@@ -2,7 +2,7 @@
 
 use raftbox_check::Sight;
 
-/// The facts that a rule needs. Each level has those before it.
+/// How much the watcher understands of a lab's RPCs. Each level includes those before it, and each rule needs one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Level {
     Nothing,
@@ -27,7 +27,16 @@ impl Level {
     }
 }
 
-/// A rule.
+/// How much the watcher can check of the messages on `applyCh`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum ApplyChecks {
+    Nothing,
+    /// The commands, but not their order, because the indexes of the snapshots between them are unknown.
+    Commands,
+    All,
+}
+
+/// A rule, with the text that an account prints for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Rule {
     pub(crate) name: &'static str,

@@ -225,7 +225,14 @@ impl Lab {
     /// Returns the finding and the rules that are off, one on each line. A test that `has_failed` gets a diagnosis.
     fn result(mut self, has_failed: bool) -> String {
         let report = self.watcher.finish(self.now, has_failed);
-        Vec::from_iter(report.finding.map(|finding| finding.summary()).into_iter().chain(report.off)).join("\n")
+        Vec::from_iter(
+            report
+                .finding
+                .map(|finding| finding.summary())
+                .into_iter()
+                .chain(report.off.iter().map(ToString::to_string)),
+        )
+        .join("\n")
     }
 
     #[track_caller]

@@ -1,80 +1,88 @@
-//! Finds the cluster and the server of each record. A test can have several clusters, and several processes.
+//! Reads the records of a test, and passes each to its cluster. A test can have several clusters, and several processes.
+//!
+//! The lab's network has *ends*: a server calls a peer through an end that the tester has connected to that peer. So the ends that a
+//! server gets in `Make` show its cluster, and a disabled end is a cut link.
 
-use crate::clerks::{Clerks, Fields};
-use crate::cluster::{Cluster, Place, ReportedCall, Saved};
-use crate::fields::{Message, Shape};
-use crate::panics::{self, Panic};
-use crate::record::{Record, RecordKind};
-use crate::{Options, Report};
+use crate::clerks::{ClerkFields, Clerks};
+use crate::cluster::{Cluster, PersistedState, ReportedCall, ReportedHandler};
+use crate::fields::{Message, Names, Shape};
+use crate::logs::Tip;
+use crate::panics::PanicReport;
+use crate::record::{RecordKey, RecordKind, RecordReader, SourcePlace, source_place};
+use crate::report::{Report, RulesOff};
 use raftbox_event::{Micros, NodeId, SERVERS_MAX, printable};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// A number that one process has given out, with that process.
-pub(crate) type Key = (u32, u64);
+/// The options of a watcher.
+#[derive(Clone, Debug, Default)]
+#[non_exhaustive]
+pub struct Options {
+    /// The names of fields that the user has given.
+    pub names: Names,
+    /// Whether the report has all events.
+    pub records: bool,
+}
 
-/// One start of a server.
+/// One boot of a server.
 #[derive(Clone, Copy)]
-struct Instance {
+struct ServerBoot {
     cluster: usize,
     id: NodeId,
     boot: u32,
 }
 
-/// The end from which one server calls another.
+/// A server as the tester names it.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct ServerName {
+    network: u64,
+    name: String,
+}
+
+/// The lab's `ClientEnd`.
 #[derive(Default)]
-struct End {
-    /// The network and the name of the receiver.
-    target: (u64, String),
+struct ClientEnd {
+    target: ServerName,
     is_enabled: bool,
-    link: Option<(Instance, NodeId)>,
+    /// The server that got it in `Make`, and the ID of the target in that server's cluster.
+    link: Option<(ServerBoot, NodeId)>,
+}
+
+/// The types and places that later records name by a number.
+#[derive(Default)]
+struct Definitions {
+    shapes: BTreeMap<RecordKey, Shape>,
+    /// Each place has the name of its function before it.
+    places: BTreeMap<RecordKey, (String, SourcePlace)>,
 }
 
 /// Judges the clusters of one test.
+#[derive(Default)]
 pub struct Watcher {
     options: Options,
+    definitions: Definitions,
     clusters: Vec<Cluster>,
-    instances: BTreeMap<Key, Instance>,
-    ends: BTreeMap<String, End>,
-    /// The cluster and the number of each server, by its network and its name there.
-    names: BTreeMap<(u64, String), (usize, NodeId)>,
-    shapes: BTreeMap<Key, Shape>,
-    /// The name of each function, and its place.
-    places: BTreeMap<Key, (String, Place)>,
-    /// The server that has each address.
-    rafts: BTreeMap<Key, Instance>,
+    /// The S1 of each cluster.
+    first_servers: Vec<ServerName>,
+    /// The cluster and the ID of each server.
+    servers: BTreeMap<ServerName, (usize, NodeId)>,
+    /// The boots by their numbers, and by the addresses of their `Raft` values.
+    boots: BTreeMap<RecordKey, ServerBoot>,
+    boots_by_address: BTreeMap<RecordKey, ServerBoot>,
+    ends: BTreeMap<String, ClientEnd>,
     /// The operations of the clerks on each network, and the place of each method that serves them.
     clerks: BTreeMap<u64, Clerks>,
-    handlers: BTreeMap<String, Place>,
-    /// The name of each cluster's first server in its network.
-    groups: Vec<(u64, String)>,
-    panic: Panic,
+    service_methods: BTreeMap<String, SourcePlace>,
+    panic: PanicReport,
     has_found: bool,
     /// The reasons for which servers belong to no cluster.
-    strays: BTreeSet<&'static str>,
+    unwatched: BTreeSet<&'static str>,
 }
 
 impl Watcher {
     /// Creates a watcher. It does nothing until a program sends a record.
     #[must_use]
     pub fn new(options: Options) -> Self {
-        let (clusters, instances, ends, names, shapes, places, strays) = Default::default();
-        let (rafts, clerks, handlers, groups, panic, has_found) = Default::default();
-        Self {
-            options,
-            clusters,
-            instances,
-            ends,
-            names,
-            shapes,
-            places,
-            rafts,
-            clerks,
-            handlers,
-            groups,
-            panic,
-            has_found,
-            strays,
-        }
+        Self { options, ..Self::default() }
     }
 
     /// Whether it has seen a wrong step.
@@ -85,19 +93,23 @@ impl Watcher {
 
     /// Takes a record of a process, with the saved state of its server. Returns whether that server is alive.
     pub fn record(&mut self, now: Micros, process: u32, record: &[u8], saved: &[u8]) -> bool {
-        self.read(now, process, &mut Record(record), saved).is_some()
+        self.read(now, process, &mut RecordReader(record), saved).is_some()
     }
 
-    /// Takes output, from a goroutine of a server or from the tester.
-    pub fn printed(&mut self, now: Micros, server: Option<Key>, bytes: &[u8]) {
-        let instance = server.and_then(|key| self.instances.get(&key));
-        let place = instance.map(|instance| instance.cluster).or(self.clusters.len().checked_sub(1));
-        if let Some(cluster) = place.filter(|_| self.options.records).map(|place| &mut self.clusters[place]) {
-            cluster.advance(now, false);
-            let id =
-                instance.filter(|instance| cluster.is_alive(instance.id, instance.boot)).map(|instance| instance.id);
-            let lines = bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-            lines.filter(|_| id.is_some() || instance.is_none()).for_each(|line| cluster.printed(id, line));
+    /// Takes output, from a goroutine of a server or from the tester. The tester's output belongs to the newest cluster.
+    pub fn printed(&mut self, now: Micros, server: Option<RecordKey>, bytes: &[u8]) {
+        if !self.options.records || self.clusters.is_empty() {
+            return;
+        }
+        let server = server.and_then(|key| self.boots.get(&key));
+        let place = server.map_or(self.clusters.len() - 1, |server| server.cluster);
+        let cluster = &mut self.clusters[place];
+        cluster.advance(now);
+        if server.is_some_and(|server| !cluster.is_alive(server.id, server.boot)) {
+            return;
+        }
+        for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
+            cluster.printed(server.map(|server| server.id), line);
         }
     }
 
@@ -107,147 +119,197 @@ impl Watcher {
         self.panic.add(process, bytes);
     }
 
-    /// Gives a cluster the account of a panic in one of its servers, or of a wrong answer of their service.
-    fn explain(&mut self, now: Micros) -> Option<()> {
-        if let Some((message, calls)) = self.panic.read()
-            && let Some(server) = calls.iter().find_map(|call| self.rafts.get(&(self.panic.process, call.receiver?)))
-        {
-            self.clusters[server.cluster].advance(now, true);
-            self.clusters[server.cluster].panicked(server.id, &message, &calls);
-            return Some(());
-        }
-        let (cluster, account) = self.clerks.values_mut().find_map(|clerks| clerks.explain(&self.handlers))?;
-        self.clusters[cluster].finding = Some(account);
-        Some(())
-    }
-
     /// Returns the report at the end of a test.
     pub fn finish(&mut self, now: Micros, has_failed: bool) -> Report {
+        if has_failed && !self.has_found {
+            self.has_found = self.explain_panic(now) || self.explain_wrong_answer();
+        }
         let mut sum = Report::default();
-        sum.off.extend(self.strays.iter().map(|why| format!("all rules for some servers are off: {why}")));
-        self.has_found = self.has_found || has_failed && self.explain(now).is_some();
-        for (cluster, (network, name)) in std::mem::take(&mut self.clusters).into_iter().zip(&self.groups) {
+        sum.off.extend(self.unwatched.iter().map(|why| RulesOff::several("all rules for some servers", why)));
+        for (cluster, first) in std::mem::take(&mut self.clusters).into_iter().zip(&self.first_servers) {
             let mut report = cluster.report(now, has_failed && !self.has_found);
-            let has_others = self.groups.iter().any(|other| other.0 == *network && other.1 != *name);
-            if let Some(finding) = report.finding.as_mut().filter(|_| has_others) {
-                finding.broken += &format!(" (in the group whose S1 is {})", printable(name));
+            let has_others = self.first_servers.iter().any(|other| other.network == first.network && other != first);
+            if has_others && let Some(finding) = &mut report.finding {
+                finding.broken += &format!(" (in the group whose S1 is {})", printable(&first.name));
             }
             sum.add(report);
         }
         sum
     }
 
-    fn read(&mut self, now: Micros, process: u32, record: &mut Record<'_>, saved: &[u8]) -> Option<()> {
-        let (kind, key) = (record.kind()?, (process, record.number()?));
+    /// If a server has panicked, gives its cluster the account of that, and returns `true`.
+    fn explain_panic(&mut self, now: Micros) -> bool {
+        let Some((message, calls)) = self.panic.read() else { return false };
+        let mut receivers = calls.iter().filter_map(|call| call.receiver);
+        let Some(server) = receivers.find_map(|address| self.boots_by_address.get(&(self.panic.process, address)))
+        else {
+            return false;
+        };
+        let cluster = &mut self.clusters[server.cluster];
+        cluster.finish_network_change();
+        cluster.advance(now);
+        cluster.panicked(server.id, &message, &calls);
+        true
+    }
+
+    /// Does the same for a wrong answer of a key/value service.
+    fn explain_wrong_answer(&mut self) -> bool {
+        let found = self.clerks.values_mut().find_map(|clerks| clerks.explain(&self.service_methods));
+        let Some((cluster, account)) = found else { return false };
+        self.clusters[cluster].finding = Some(account);
+        true
+    }
+
+    /// Processes a record. Returns `None` if it is invalid, or belongs to a server or a cluster that has ended.
+    fn read(&mut self, now: Micros, process: u32, record: &mut RecordReader<'_>, saved: &[u8]) -> Option<()> {
+        let kind = record.kind()?;
+        // The meaning of this number depends on the kind: a network, a flag, or the key of a type, place, boot or call.
+        let number = record.number()?;
+        let key = (process, number);
         match kind {
             RecordKind::Shape => {
-                self.shapes.insert(key, Shape::new(&record.text()?, &record.text()?, &self.options.names));
+                self.definitions.shapes.insert(key, Shape::new(&record.text()?, &record.text()?, &self.options.names));
             }
             RecordKind::Place => {
                 let (line, function, file) = (record.number()?, record.text()?, record.text()?);
-                let (name, place) = panics::place(&function, &file, line);
+                let (name, place) = source_place(&function, &file, line);
                 let place = if function == "sync.(*Cond).Wait" { "the end of a Cond.Wait".into() } else { place };
-                self.places.insert(key, (name, place));
+                self.definitions.places.insert(key, (name, place));
             }
             RecordKind::Connect => {
                 let end = self.ends.entry(record.text()?.into()).or_default();
-                end.target = (key.1, record.text()?.into());
+                end.target = ServerName { network: number, name: record.text()?.into() };
             }
-            RecordKind::Enable => {
-                let end = self.ends.get_mut(&*record.text()?)?;
-                end.is_enabled = key.1 != 0;
-                let (from, to) = end.link?;
-                let cluster =
-                    Some(&mut self.clusters[from.cluster]).filter(|cluster| cluster.is_latest(from.id, from.boot))?;
-                cluster.advance(now, false);
-                cluster.link(from.id, to, end.is_enabled);
-            }
+            RecordKind::Enable => self.enable(now, &record.text()?, number != 0)?,
             RecordKind::Delete => {
-                let (cluster, id) = *self.names.get(&(key.1, record.text()?.into()))?;
-                let cluster = Some(&mut self.clusters[cluster]).filter(|cluster| !cluster.is_over)?;
-                cluster.advance(now, false);
+                let (cluster, id) = *self.servers.get(&ServerName { network: number, name: record.text()?.into() })?;
+                let cluster = &mut self.clusters[cluster];
+                if cluster.is_over {
+                    return None;
+                }
+                cluster.advance(now);
                 cluster.crash(id);
             }
             RecordKind::Cleanup => {
-                for (_, (cluster, _)) in self.names.extract_if(.., |(network, _), _| *network == key.1) {
-                    self.clusters[cluster].advance(now, false);
+                for (_, (cluster, _)) in self.servers.extract_if(.., |server, _| server.network == number) {
+                    self.clusters[cluster].advance(now);
                     self.clusters[cluster].end();
                 }
             }
             RecordKind::Make => {
-                if self.make(now, key, record, Saved::of(saved)).is_none() {
-                    self.strays.insert("a Raft has more than 9 peers, or its ends did not pass Network.Connect");
+                if self.make(now, key, record, PersistedState::of(saved)).is_none() {
+                    self.unwatched.insert("a Raft has more than 9 peers, or its ends did not pass Network.Connect");
                 }
             }
-            RecordKind::Stray => drop(self.strays.insert("another function than Make has created a Raft")),
+            RecordKind::Stray => _ = self.unwatched.insert("another function than Make has created a Raft"),
             RecordKind::Kill => {
-                let Instance { cluster, id, boot } = *self.instances.get(&key)?;
+                let ServerBoot { cluster, id, boot } = *self.boots.get(&key)?;
                 self.clusters[cluster].kill(now, id, boot);
             }
-            RecordKind::Made => _ = self.rafts.insert((process, record.number()?), *self.instances.get(&key)?),
-            RecordKind::Serve => self.handlers.extend(self.places.get(&key).cloned()),
-            RecordKind::ClerkCall | RecordKind::ClerkReturn => self.of_clerk(now, kind, key, record)?,
-            _ => self.of_server(now, kind, key, record, saved)?,
+            RecordKind::Made => _ = self.boots_by_address.insert((process, record.number()?), *self.boots.get(&key)?),
+            RecordKind::Serve => self.service_methods.extend(self.definitions.places.get(&key).cloned()),
+            RecordKind::ClerkCall | RecordKind::ClerkReturn => self.read_clerk(now, kind, key, record)?,
+            _ => self.read_server(now, kind, key, record, saved)?,
         }
         Some(())
     }
 
-    fn of_clerk(&mut self, now: Micros, kind: RecordKind, key: Key, record: &mut Record<'_>) -> Option<()> {
-        let target = &self.ends.get(&*record.text()?)?.target;
-        let (cluster, id) = *self.names.get(target)?;
-        let (server, clerks) =
-            (self.clusters[cluster].seen(now, cluster, id), self.clerks.entry(target.0).or_default());
-        match (kind, record.number()?) {
-            (RecordKind::ClerkCall, goroutine) => {
-                clerks.call(key, goroutine, &record.text()?, Fields::read(record), &server);
-            }
-            (_, has_reply) => clerks.returned(key, (has_reply != 0).then(|| Fields::read(record)), server),
+    fn enable(&mut self, now: Micros, end: &str, is_enabled: bool) -> Option<()> {
+        let end = self.ends.get_mut(end)?;
+        end.is_enabled = is_enabled;
+        let (from, to) = end.link?;
+        let cluster = &mut self.clusters[from.cluster];
+        // A restarted server has new ends, and only those are its links.
+        if !cluster.is_latest(from.id, from.boot) {
+            return None;
         }
+        cluster.advance(now);
+        cluster.link(from.id, to, is_enabled);
         Some(())
     }
 
-    fn make(&mut self, now: Micros, key: Key, record: &mut Record<'_>, saved: Saved) -> Option<()> {
-        let id = NodeId::try_from(record.size()?).ok()?.checked_add(1)?;
-        let count = NodeId::try_from(record.size()?).ok().filter(|count| (id..=SERVERS_MAX).contains(count))?;
-        let ends: Vec<_> = (0..count).map(|_| record.text()).collect::<Option<_>>()?;
-        let targets: Vec<_> =
-            ends.iter().map(|end| Some(self.ends.get(&**end)?.target.clone())).collect::<Option<_>>()?;
-        let known = self.names.get(&targets[0]).map(|(cluster, _)| *cluster);
-        let place = known.filter(|known| self.clusters[*known].continues(id, count, saved)).unwrap_or_else(|| {
-            known.into_iter().for_each(|known| self.clusters[known].end());
-            self.clusters.push(Cluster::new(count, &self.options));
-            self.groups.push(targets[0].clone());
-            self.names.extend(targets.into_iter().zip((1..).map(|id| (self.clusters.len() - 1, id))));
-            self.clusters.len() - 1
-        });
-        let cluster = &mut self.clusters[place];
-        cluster.advance(now, false);
-        let instance = Instance { cluster: place, id, boot: cluster.boot(id, saved) };
-        for (to, name) in (1..).zip(ends) {
-            let end = self.ends.get_mut(&*name)?;
-            end.link = Some((instance, to));
-            // The tester connects the servers only after their first start.
-            cluster.link(id, to, end.is_enabled || instance.boot == 1);
-        }
-        self.instances.insert(key, instance);
-        Some(())
-    }
-
-    fn of_server(
+    fn read_clerk(
         &mut self,
         now: Micros,
         kind: RecordKind,
-        key: Key,
-        record: &mut Record<'_>,
+        key: RecordKey,
+        record: &mut RecordReader<'_>,
+    ) -> Option<()> {
+        let target = &self.ends.get(&*record.text()?)?.target;
+        let (cluster, id) = *self.servers.get(target)?;
+        let server = self.clusters[cluster].status(now, cluster, id);
+        let clerks = self.clerks.entry(target.network).or_default();
+        if kind == RecordKind::ClerkCall {
+            let (goroutine, method) = (record.number()?, record.text()?);
+            clerks.call(key, goroutine, &method, ClerkFields::read(record), &server);
+        } else {
+            let has_reply = record.number()? != 0;
+            clerks.returned(key, has_reply.then(|| ClerkFields::read(record)), server);
+        }
+        Some(())
+    }
+
+    /// A server starts. The record has its ID, and its ends to all peers.
+    fn make(
+        &mut self,
+        now: Micros,
+        key: RecordKey,
+        record: &mut RecordReader<'_>,
+        saved: PersistedState,
+    ) -> Option<()> {
+        let id = record.server()?;
+        let count = NodeId::try_from(record.signed()?).ok()?;
+        if id > count || count > SERVERS_MAX {
+            return None;
+        }
+        let ends: Vec<_> = (0..count).map(|_| record.text()).collect::<Option<_>>()?;
+        let peers: Vec<_> =
+            ends.iter().map(|end| Some(self.ends.get(&**end)?.target.clone())).collect::<Option<_>>()?;
+        let place = match self.servers.get(&peers[0]) {
+            Some(&(known, _)) if self.clusters[known].continues(id, count, saved) => known,
+            Some(&(known, _)) => {
+                self.clusters[known].end();
+                self.add_cluster(count, peers)
+            }
+            None => self.add_cluster(count, peers),
+        };
+        let cluster = &mut self.clusters[place];
+        cluster.advance(now);
+        let server = ServerBoot { cluster: place, id, boot: cluster.boot(id, saved) };
+        for (to, name) in (1..).zip(ends) {
+            let end = self.ends.get_mut(&*name)?;
+            end.link = Some((server, to));
+            // The tester connects the servers only after their first start.
+            cluster.link(id, to, end.is_enabled || server.boot == 1);
+        }
+        self.boots.insert(key, server);
+        Some(())
+    }
+
+    fn add_cluster(&mut self, count: NodeId, servers: Vec<ServerName>) -> usize {
+        let place = self.clusters.len();
+        self.clusters.push(Cluster::new(count, self.options.records));
+        self.first_servers.push(servers[0].clone());
+        self.servers.extend(servers.into_iter().zip(1..).map(|(name, id)| (name, (place, id))));
+        place
+    }
+
+    /// Processes a step of the server whose boot has this key.
+    fn read_server(
+        &mut self,
+        now: Micros,
+        kind: RecordKind,
+        key: RecordKey,
+        record: &mut RecordReader<'_>,
         saved: &[u8],
     ) -> Option<()> {
-        let (Instance { cluster, id, boot }, process) = (*self.instances.get(&key)?, key.0);
+        let ServerBoot { cluster, id, boot } = *self.boots.get(&key)?;
         let cluster = &mut self.clusters[cluster];
+        if kind == RecordKind::Call && cluster.is_over {
+            cluster.calls_after_end(now, id);
+        }
         let counts = match kind {
-            RecordKind::Call if cluster.is_over => {
-                cluster.calls_after_end(now, id);
-                false
-            }
+            // The goroutines of a crashed server go on running, and their calls can still arrive.
             RecordKind::Call | RecordKind::Return | RecordKind::Refusal | RecordKind::Stuck => !cluster.is_over,
             // The tester cuts a server off before it copies its state, so a handler can still save something.
             RecordKind::Handle => cluster.is_latest(id, boot),
@@ -256,54 +318,80 @@ impl Watcher {
         if !counts {
             return None;
         }
-        cluster.advance(now, matches!(kind, RecordKind::Call | RecordKind::Handle));
-        let named = |record: &mut Record<'_>| {
-            record.number().filter(|site| *site != 0).and_then(|site| self.places.get(&(process, site)))
+        if matches!(kind, RecordKind::Call | RecordKind::Handle) {
+            cluster.finish_network_change();
+        }
+        cluster.advance(now);
+        let (process, _) = key;
+        let function = |record: &mut RecordReader<'_>| match record.number()? {
+            0 => None,
+            number => self.definitions.places.get(&(process, number)),
         };
-        let place = |record: &mut Record<'_>| named(record).map(|(_, place)| place.clone());
-        let message = |record: &mut Record<'_>| -> Option<(&Shape, Message)> {
-            let shape = self.shapes.get(&(process, record.number()?))?;
+        let place = |record: &mut RecordReader<'_>| function(record).map(|(_, place)| place.clone());
+        let message = |record: &mut RecordReader<'_>| -> Option<(&Shape, Message)> {
+            let shape = self.definitions.shapes.get(&(process, record.number()?))?;
             Some((shape, shape.read(record)?))
         };
         match kind {
             RecordKind::Shared => cluster.shares_channel(),
             RecordKind::Snapshot => cluster.compact(id, record.number()?, &place(record)?),
-            RecordKind::Refusal => cluster.refuse(id, &record.text()?),
+            RecordKind::Refusal => cluster.service_refuses(id, &record.text()?),
             RecordKind::Stuck => cluster.stuck = Some((id, record.number()?)),
             RecordKind::Start => {
-                cluster.start(id, [record.number()?, record.number()?, record.number()?], &record.text()?);
+                let (index, term, hash) = (record.number()?, record.number()?, record.number()?);
+                cluster.start(id, Tip { term, index }, hash, &record.text()?);
             }
             RecordKind::Call => {
-                let (key, to) = ((process, record.number()?), NodeId::try_from(record.size()?).ok()?.checked_add(1)?);
-                let (inner, outer, lock, method) = (named(record), named(record), place(record), record.text()?);
-                // The skeleton has a function around each call that does nothing else.
-                let is_wrapper = |name: &str| {
-                    name.to_lowercase()
-                        == format!("send{}", method.rsplit('.').next().unwrap_or_default().to_lowercase())
-                };
-                let outer =
-                    outer.filter(|(name, _)| inner.is_some_and(|(name, _)| is_wrapper(name)) && name != "goexit");
-                let (place, (shape, message)) =
-                    (outer.or(inner).map(|(_, place)| place.clone()).unwrap_or_default(), message(record)?);
-                cluster.has(to).then(|| {
-                    cluster.call(id, ReportedCall { key, to, boot, method: &method, place, lock }, shape, &message);
-                })?;
+                let (key, to) = ((process, record.number()?), record.server()?);
+                let (caller, outer, lock, method) = (function(record), function(record), place(record), record.text()?);
+                let (shape, message) = message(record)?;
+                if !cluster.has(to) {
+                    return None;
+                }
+                let place = place_of_call(&method, caller, outer);
+                cluster.call(id, ReportedCall { key, to, boot, method: &method, place, lock }, shape, &message);
             }
             RecordKind::Return => cluster.returned((process, record.number()?), record.number()? != 0),
             RecordKind::Handle => {
-                let (number, function, lock) = (record.number()?, named(record), place(record));
-                let function = function.map(|(name, place)| (name.as_str(), place.clone())).unwrap_or_default();
-                cluster.handle(id, number, function, lock, &message(record)?.1, Saved::of(saved));
+                let (number, function, lock) = (record.number()?, function(record), place(record));
+                let (method, place) = function.map(|(name, place)| (name.as_str(), place.clone())).unwrap_or_default();
+                let (_, message) = message(record)?;
+                cluster.handle(
+                    id,
+                    ReportedHandler { number, method, place, lock },
+                    &message,
+                    PersistedState::of(saved),
+                );
             }
             RecordKind::Reply => {
                 let (number, (shape, message)) = (record.number()?, message(record)?);
-                cluster.reply(id, number, shape, &message, Saved::of(saved));
+                cluster.reply(id, number, shape, &message, PersistedState::of(saved));
             }
             RecordKind::Send => cluster.send_on_channel(id, record.number()?, place(record), place(record)),
-            RecordKind::Apply => message(record).map(|(shape, message)| cluster.apply(id, shape, &message))?,
+            RecordKind::Apply => {
+                let (shape, message) = message(record)?;
+                cluster.apply(id, shape, &message);
+            }
             _ => {}
         }
         self.has_found |= cluster.finding.is_some();
         Some(())
+    }
+}
+
+/// Returns the place that the student would look at for an RPC. The lab's skeleton has wrappers such as `sendRequestVote` that only
+/// make the call. So the `outer` function that calls a wrapper counts, unless the wrapper is a goroutine of its own.
+fn place_of_call(
+    method: &str,
+    caller: Option<&(String, SourcePlace)>,
+    outer: Option<&(String, SourcePlace)>,
+) -> SourcePlace {
+    let Some((name, place)) = caller else { return SourcePlace::default() };
+    let wrapper = format!("send{}", method.rsplit('.').next().unwrap_or_default().to_lowercase());
+    match outer {
+        Some((outer_name, outer_place)) if name.to_lowercase() == wrapper && outer_name != "goexit" => {
+            outer_place.clone()
+        }
+        _ => place.clone(),
     }
 }

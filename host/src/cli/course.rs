@@ -81,9 +81,9 @@ impl Course {
 }
 
 /// Prints what the watcher has judged in all seeds.
-pub(super) fn tell(Report { counts, .. }: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+pub(super) fn tell(report: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
     let out = &mut notes(is_text, out);
-    let [rpcs, leaders, entries] = counts.map(grouped);
+    let [rpcs, leaders, entries] = [report.rpcs, report.leaders, report.committed].map(grouped);
     Ok(writeln!(out, "  {FAINT}watched: RPCs {rpcs}, leaders {leaders}, committed entries {entries}{FAINT:#}")?)
 }
 

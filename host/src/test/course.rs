@@ -46,14 +46,14 @@ impl Runner {
         let (mut settings, mut lab) = (self.settings(false), Lab::new(names, true));
         settings.args.push("-test.failfast".into());
         let failures = self.run_with(&mut lab, seed, &settings)?.failures;
-        let Some(film) = &lab.report.film else { return Ok(None) };
+        let Some(recording) = &lab.report.recording else { return Ok(None) };
         let of_tester = |failure: &Failure| {
-            let breach = Breach::new("test", film.end().unwrap_or_default(), failure.what.clone());
+            let breach = Breach::new("test", recording.end, failure.what.clone());
             FailureAccount::of_lines(breach, claim("test"), Vec::new(), Some(LabHints::default()))
         };
         let finding = lab.report.finding.clone().or_else(|| failures.first().map(of_tester));
         let name = failures.first().map_or("lab", |failure| &failure.property);
-        let (header, trace) = film.run(name, seed, finding.as_ref());
+        let (header, trace) = recording.run(name, seed, finding.as_ref());
         Ok(Some(RunFile::of(header.store(), &trace)))
     }
 }

@@ -146,14 +146,13 @@ impl Judge for Lab {
 
     /// Whether the lab has sent an RPC.
     fn has_worked(report: &Report) -> bool {
-        let [rpcs, ..] = report.counts;
-        rpcs > 0
+        report.rpcs > 0
     }
 
     fn review(&mut self, mut report: Report, run: &Run, test: &str, failed: &mut Failed) -> String {
         let account = explain(&mut report, run, test, failed);
         if !self.has_failed && !failed.is_empty() {
-            (self.report.film, self.has_failed) = (None, true);
+            (self.report.recording, self.has_failed) = (None, true);
         }
         self.report.add(report);
         account

@@ -11,7 +11,7 @@ use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
 use crate::inputs::Disks;
 use raftbox_check::reasons;
 use raftbox_check::{OWN_PROPERTIES, assertions};
-use raftbox_course::{Names, Report};
+use raftbox_course::{Names, Report, RulesOff};
 use raftbox_event::trace::Digest;
 use raftbox_programs::interrupt::{Choice, Plan, Step};
 use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
@@ -431,7 +431,7 @@ impl Runner {
             tests.add(census);
             tests.left_out.extend_from_slice(&runner.binary.left_out);
             // The sum of several seeds keeps one reason for each name.
-            for (rules, why) in watched.left_out() {
+            for RulesOff { rules, why, .. } in &watched.off {
                 outcome.tally.recorded.add(Topic::LeftOut, rules, Item::counted(1).because(why));
             }
             run.loops.iter().for_each(|place| outcome.tally.recorded.add_loop(place, "--loop-pause 0s"));

@@ -1,210 +1,203 @@
-//! The messages on `applyCh`.
+//! Checks the messages on `applyCh`: each service must get the committed commands, in order and once each (figure 2, All Servers).
+//!
+//! A snapshot can take the place of some commands, and a Raft need not deliver the empty entries that it has added itself.
 
-use super::partial::Applies;
-use super::snapshots::Compaction;
-use super::{Cluster, Place};
+use super::Cluster;
+use super::server::{LabService, SnapshotStep, WaitingSend};
 use crate::fields::{Meaning, Message, Shape};
-use crate::journal::{Told, Weight};
-use crate::rules::{APPLYING, Level};
+use crate::journal::LineKind;
+use crate::logs::Tip;
+use crate::record::SourcePlace;
+use crate::rules::{APPLYING, ApplyChecks, Level};
 use raftbox_abi::note::Body;
 use raftbox_check::Breach;
-use raftbox_event::{Micros, NodeId};
-use std::collections::BTreeMap;
-
-/// The service above a server, in one boot.
-#[derive(Debug, Default)]
-pub(super) struct Service {
-    /// The last index that it got, and the highest one.
-    last: u64,
-    pub(super) highest: u64,
-    /// The highest index in a message without a command, such as a snapshot.
-    snapshot: Option<u64>,
-    /// The line of the last such message. It is a wrong step if the service had later commands already.
-    pub(super) last_snapshot: Option<Told>,
-    /// The line of the last command.
-    last_command: Option<Told>,
-    /// Whether a message has come out of order, or is of no use to it.
-    pub(super) is_confused: bool,
-    /// Whether it got such a message after the last command.
-    has_new_snapshot: bool,
-    /// Whether it has got no command since a restart. It reads the saved snapshot itself, so any index can be next.
-    is_restarted: bool,
-    /// The line of its restart, and the number of messages since then.
-    pub(super) restart: Option<Told>,
-    messages: u64,
-    /// Whether a request with a snapshot has reached its Raft.
-    pub(super) was_offered_snapshot: bool,
-    /// The sends that wait, by goroutine.
-    pub(super) sends: BTreeMap<u64, WaitingSend>,
-    /// The place of the last send.
-    pub(super) place: Option<Place>,
-}
-
-/// A send on `applyCh` that the service has not received yet.
-#[derive(Debug)]
-pub(super) struct WaitingSend {
-    pub(super) at: Micros,
-    pub(super) place: Place,
-    /// The place where its goroutine took the lock, if it holds it.
-    pub(super) lock: Option<Place>,
-}
-
-impl Service {
-    pub(super) fn new(is_restarted: bool) -> Self {
-        Self { is_restarted, ..Self::default() }
-    }
-
-    /// Returns the last index that it has, if that is known.
-    pub(super) fn known(&self) -> Option<u64> {
-        (!self.has_new_snapshot && !self.is_restarted).then_some(self.highest)
-    }
-}
+use raftbox_event::{NodeId, place_of};
 
 impl Cluster {
-    /// A goroutine begins a send on `applyCh` at a place, or has ended one.
-    pub(crate) fn send_on_channel(&mut self, id: NodeId, goroutine: u64, place: Option<Place>, lock: Option<Place>) {
-        let (now, service) = (self.journal.now, &mut self.server(id).service);
-        match place {
-            Some(place) => {
-                service.place = Some(place.clone());
-                service.sends.insert(goroutine, WaitingSend { at: now, place, lock });
-            }
-            None => drop(service.sends.remove(&goroutine)),
+    /// A goroutine begins a send on `applyCh` at a place. Without a place, it has ended one.
+    pub(crate) fn send_on_channel(
+        &mut self,
+        id: NodeId,
+        goroutine: u64,
+        place: Option<SourcePlace>,
+        lock: Option<SourcePlace>,
+    ) {
+        let at = self.journal.now;
+        let service = &mut self.server_mut(id).service;
+        if let Some(place) = place {
+            service.last_send_place = Some(place.clone());
+            service.sends.insert(goroutine, WaitingSend { at, place, lock });
+        } else {
+            service.sends.remove(&goroutine);
         }
-    }
-
-    /// raftbox's own service cannot use the last message. That is a violation even if the watcher sees too little for its rules.
-    pub(crate) fn refuse(&mut self, id: NodeId, words: &str) {
-        self.server(id).service.is_confused = true;
-        let (service, moment) = (&self.get(id).service, self.journal.moment());
-        let place = service.place.clone().unwrap_or("applyCh".into());
-        let last = self.get(id).last_compaction();
-        let has_new_snapshot =
-            last.is_some_and(|last| service.restart.as_ref().is_none_or(|restart| last.told.is_after(restart)));
-        let restart =
-            service.restart.clone().filter(|_| service.messages <= 1 && !has_new_snapshot).map(Told::suspected);
-        // A snapshot that does not fit its index was taken or installed wrongly.
-        let is_wrong = service.has_new_snapshot && service.last_snapshot.as_ref().is_none_or(|last| !last.is_suspect);
-        let steps = last.into_iter().flat_map(Compaction::steps).cloned();
-        let steps = steps.map(|told| if is_wrong { told.suspected() } else { told });
-        let evidence = Vec::from_iter(steps.chain(restart).chain(service.last_snapshot.clone()));
-        let breach = Breach::new(APPLYING.name, moment, format!("S{id} {words}"));
-        let account = self.account(APPLYING, id, &place, breach, &evidence);
-        self.finding.get_or_insert(account);
-    }
-
-    /// Whether a service must get one of the entries after an index and up to another one. A Raft can keep its own empty entries.
-    pub(super) fn has_command(&self, after: u64, last: u64) -> bool {
-        let entries = self.logs.after(self.logs.up_to(self.decided, last), after);
-        last > self.decided.index.max(after) || !entries.iter().all(|entry| self.logs.is_empty_entry(*entry))
-    }
-
-    /// Whether the service can use the command with an index next.
-    fn is_in_order(&mut self, id: NodeId, shape: &Shape, index: u64) -> bool {
-        let Service { last, highest, snapshot, is_restarted, was_offered_snapshot, .. } = self.get(id).service;
-        let follows = |last: u64| index > last && !self.has_command(last, index - 1);
-        // Before 2022 a service refuses a stale snapshot, and ignores the commands that a snapshot has overtaken.
-        let follows_snapshot = |snapshot: u64| index <= snapshot.max(highest) || follows(snapshot.max(highest));
-        if follows(last) || is_restarted || snapshot.is_some_and(follows_snapshot) {
-            return true;
-        }
-        if was_offered_snapshot && !shape.has(Meaning::SnapshotIndex) {
-            self.narrow(Applies::Commands, "a snapshot may have reached a service without applyCh");
-        }
-        self.applies < Applies::All
-    }
-
-    /// Whether a command has an index if the committed entries without a command have none.
-    fn counts_commands(&mut self, index: u64, hash: Option<u64>) -> bool {
-        let entries = self.logs.after(self.decided, 0).into_iter();
-        let commands = entries.map(|entry| self.logs.command(entry).and_then(|command| command.sent));
-        (1..).zip(commands.filter(|sent| *sent != Some(0))).any(|command| command == (index, hash))
-    }
-
-    /// The service gets a message without a command. `index` is its index of a command, which an empty entry has.
-    fn deliver_other(&mut self, id: NodeId, shape: &Shape, message: &Message, index: u64) {
-        let own = message.index(Meaning::SnapshotIndex);
-        self.demand_field(shape, Meaning::SnapshotIndex, |cluster, why| cluster.narrow(Applies::Commands, why));
-        if own == 0 && message.has_bytes {
-            self.narrow(Applies::Commands, "a snapshot on applyCh has no index");
-        }
-        let service = &mut self.server(id).service;
-        (service.snapshot, service.has_new_snapshot) = (service.snapshot.max(Some(own.max(index))), true);
-        let text = format!("S{id} delivers a message without a command, such as a snapshot");
-        let text = if own > 0 { format!("S{id} delivers a snapshot up to index {own}") } else { text };
-        let Service { highest, place, .. } = &self.get(id).service;
-        let (is_old, place) = ((1..*highest).contains(&own), place.clone().unwrap_or_default());
-        let text = if is_old { format!("{text}, after index {highest}") } else { text };
-        let told = self.journal.tell(Weight::Rpc, [id, 0], &text).at(&place);
-        self.server(id).service.last_snapshot = Some(if is_old { told.suspected() } else { told });
     }
 
     /// The service gets a message.
     pub(crate) fn apply(&mut self, id: NodeId, shape: &Shape, message: &Message) {
-        self.demand_field(shape, Meaning::CommandIndex, |cluster, why| cluster.narrow(Applies::Nothing, why));
-        self.demand_for_part(shape, Meaning::Command, "the comparison of commands on applyCh");
-        self.server(id).service.messages += 1;
-        if self.applies == Applies::Nothing {
+        self.require_field(shape, Meaning::CommandIndex, |cluster, why| {
+            cluster.lower_apply_checks(ApplyChecks::Nothing, why)
+        });
+        self.require_for_check(shape, Meaning::Command, "the comparison of commands on applyCh");
+        self.server_mut(id).service.messages += 1;
+        if self.apply_checks == ApplyChecks::Nothing {
             return;
         }
-        let index = message.index(Meaning::CommandIndex);
+        let index = message.unsigned(Meaning::CommandIndex);
         if message.get(Meaning::CommandValid) == Some(0) || message.has_bytes || index == 0 {
-            return self.deliver_other(id, shape, message, index);
+            return self.apply_snapshot(id, shape, message);
         }
         let is_in_order = self.is_in_order(id, shape, index);
-        let service = &mut self.server(id).service;
-        let snapshot = service.snapshot.unwrap_or(0);
-        let (last, place) =
-            (std::mem::replace(&mut service.last, index), service.place.clone().unwrap_or("applyCh".into()));
-        (service.highest, service.has_new_snapshot, service.is_restarted) = (service.highest.max(index), false, false);
         self.applied = self.applied.max(index);
-        let told = (index <= self.decided.index || !is_in_order)
-            .then(|| self.journal.tell(Weight::Routine, [id, 0], &format!("S{id} applies index {index}")));
-        let before = std::mem::replace(&mut self.server(id).service.last_command, told);
+        // An index that is not committed gets its line from `commit`.
+        let has_line = index <= self.committed.index || !is_in_order;
+        let line =
+            has_line.then(|| self.journal.add_line(LineKind::Routine, id, &format!("S{id} applies index {index}")));
+        let service = &mut self.servers[place_of(id)].service;
+        let last_index = std::mem::replace(&mut service.last_index, index);
+        let last_command = std::mem::replace(&mut service.last_command, line);
+        service.highest_index = service.highest_index.max(index);
+        service.has_new_snapshot = false;
+        service.awaits_first_command = false;
         if self.level < Level::Logs {
             return;
         }
-        let hash = message.get(Meaning::Command).map(i64::cast_unsigned);
-        if !is_in_order {
-            let service = &mut self.server(id).service;
-            service.is_confused = true;
-            let evidence =
-                [service.last_snapshot.clone().filter(|_| last <= snapshot), before.filter(|_| index <= last)];
-            return self.doubt(
-                APPLYING,
-                id,
-                &place,
-                format!("S{id} applies index {index} after index {last}"),
-                &evidence,
-            );
+        let place = service.place();
+        if is_in_order {
+            return self.check_command(id, index, message.get(Meaning::Command).map(i64::cast_unsigned), &place);
         }
-        let (entry, own) = (self.logs.up_to(self.decided, index), self.logs.up_to(self.get(id).log, index));
-        if entry.index < index {
-            self.commit(id, own, index, &place, "applies index");
-            self.server(id).service.last_command = self.journal.last(id).cloned();
+        service.got_wrong_message = true;
+        let mut evidence = Vec::new();
+        if last_index <= service.snapshot_index.unwrap_or(0) {
+            evidence.extend(service.last_snapshot.clone());
+        }
+        if index <= last_index {
+            evidence.extend(last_command);
+        }
+        let broken = format!("S{id} applies index {index} after index {last_index}");
+        self.fail_on_indexes(APPLYING, id, &place, broken, &evidence);
+    }
+
+    /// Whether a service must get one of the entries after an index and up to another one.
+    pub(super) fn has_command_between(&self, after: u64, last: u64) -> bool {
+        let entries = self.logs.after(self.logs.up_to(self.committed, last), after);
+        let has_unknown_entries = last > self.committed.index.max(after);
+        has_unknown_entries || !entries.iter().all(|entry| self.logs.may_be_empty_entry(*entry))
+    }
+
+    /// Whether the service can use the command with this index next, or the watcher cannot tell.
+    fn is_in_order(&mut self, id: NodeId, shape: &Shape, index: u64) -> bool {
+        let service = &self.server(id).service;
+        let follows = |last: u64| index > last && !self.has_command_between(last, index - 1);
+        if service.awaits_first_command || follows(service.last_index) {
+            return true;
+        }
+        if let Some(snapshot) = service.snapshot_index {
+            // Before 2022 a service refuses a stale snapshot, and ignores the commands that a snapshot has overtaken.
+            let newest = snapshot.max(service.highest_index);
+            if index <= newest || follows(newest) {
+                return true;
+            }
+        }
+        if service.was_offered_snapshot && !shape.has(Meaning::SnapshotIndex) {
+            self.lower_apply_checks(ApplyChecks::Commands, "a snapshot may have reached a service without applyCh");
+        }
+        self.apply_checks < ApplyChecks::All
+    }
+
+    /// Checks that the command with a hash is the committed one at its index, and notes it as applied.
+    fn check_command(&mut self, id: NodeId, index: u64, hash: Option<u64>, place: &SourcePlace) {
+        let committed = self.logs.up_to(self.committed, index);
+        let own = self.logs.up_to(self.server(id).log, index);
+        // No majority has acknowledged this index yet, so the rules on commits decide.
+        if committed.index < index {
+            self.commit(id, own, index, place, "applies index");
+            self.server_mut(id).service.last_command = self.journal.last_line(id).cloned();
             return;
         }
-        let sent = self.logs.command(entry).and_then(|command| command.sent);
-        if hash.zip(sent).is_some_and(|(hash, sent)| hash != sent) {
-            if self.counts_commands(index, hash) {
-                self.numbering.is_confirmed = true;
-                return self
-                    .narrow(Applies::Nothing, "the indexes on applyCh do not count the entries without a command");
-            }
-            let is_own =
-                own.index == index && self.logs.command(own).is_some_and(|one| one.sent.or(Some(one.noted)) == hash);
-            let applied = if is_own { format!("its own {own}") } else { format!("another command at index {index}") };
-            return self.doubt(APPLYING, id, &place, format!("S{id} applies {applied}, but {entry} is committed"), &[]);
+        if let Some(hash) = hash
+            && self.logs.hash_in_rpcs(committed).is_some_and(|sent| sent != hash)
+        {
+            return self.wrong_command(id, committed, own, hash, place);
         }
         self.numbering.is_confirmed = true;
-        self.merge_log(id, entry);
-        self.commit(id, entry, index, &place, "applies index");
+        self.merge_log(id, committed);
+        self.commit(id, committed, index, place, "applies index");
         // The entries in a snapshot count as applied one by one.
-        for entry in self.logs.after(self.logs.up_to(entry, self.get(id).commit), self.get(id).applied) {
-            let command = self.logs.command(entry).map_or(0, |command| command.noted);
+        for entry in self.logs.after(self.logs.up_to(committed, self.server(id).commit), self.server(id).applied) {
+            let command = self.logs.hash_in_notes(entry);
             self.journal.note(id, Body::Apply { index: entry.index, term: entry.term, command, result: 0 });
-            self.server(id).applied = entry.index;
+            self.server_mut(id).applied = entry.index;
         }
-        self.consult(id, &place, &[]);
+        self.ask_judge(id, place, &[]);
+    }
+
+    /// A service gets another command than the `committed` entry has. The log of its server has `own` there.
+    fn wrong_command(&mut self, id: NodeId, committed: Tip, own: Tip, hash: u64, place: &SourcePlace) {
+        let index = committed.index;
+        // Some correct Rafts give the service indexes that skip their own empty entries, whose hash is 0.
+        let hashes = self.logs.after(self.committed, 0).into_iter().map(|entry| self.logs.hash_in_rpcs(entry));
+        if (1..).zip(hashes.filter(|sent| *sent != Some(0))).any(|command| command == (index, Some(hash))) {
+            self.numbering.is_confirmed = true;
+            let why = "the indexes on applyCh do not count the entries without a command";
+            return self.lower_apply_checks(ApplyChecks::Nothing, why);
+        }
+        let own_hash = self.logs.command(own).map(|command| command.in_rpcs.unwrap_or(command.in_notes));
+        let is_own = own.index == index && own_hash == Some(hash);
+        let applied = if is_own { format!("its own {own}") } else { format!("another command at index {index}") };
+        self.fail_on_indexes(
+            APPLYING,
+            id,
+            place,
+            format!("S{id} applies {applied}, but {committed} is committed"),
+            &[],
+        );
+    }
+
+    /// The service gets a message without a command: a snapshot, or an empty entry.
+    fn apply_snapshot(&mut self, id: NodeId, shape: &Shape, message: &Message) {
+        let index = message.unsigned(Meaning::SnapshotIndex);
+        self.require_field(shape, Meaning::SnapshotIndex, |cluster, why| {
+            cluster.lower_apply_checks(ApplyChecks::Commands, why)
+        });
+        if index == 0 && message.has_bytes {
+            self.lower_apply_checks(ApplyChecks::Commands, "a snapshot on applyCh has no index");
+        }
+        let service = &mut self.servers[place_of(id)].service;
+        // An empty entry has its index in the field for commands.
+        service.snapshot_index = service.snapshot_index.max(Some(index.max(message.unsigned(Meaning::CommandIndex))));
+        service.has_new_snapshot = true;
+        let highest = service.highest_index;
+        let is_stale = 0 < index && index < highest;
+        let text = match index {
+            0 => format!("S{id} delivers a message without a command, such as a snapshot"),
+            _ if is_stale => format!("S{id} delivers a snapshot up to index {index}, after index {highest}"),
+            _ => format!("S{id} delivers a snapshot up to index {index}"),
+        };
+        let place = service.last_send_place.clone().unwrap_or_default();
+        service.last_snapshot =
+            Some(self.journal.add_line(LineKind::Step, id, &text).at(&place).suspected_if(is_stale));
+    }
+
+    /// raftbox's own service cannot use the last message, for a reason. That is a violation even if the watcher's rules are off.
+    pub(crate) fn service_refuses(&mut self, id: NodeId, reason: &str) {
+        self.server_mut(id).service.got_wrong_message = true;
+        let server = self.server(id);
+        let LabService { last_snapshot, restart, has_new_snapshot, messages, .. } = &server.service;
+        let snapshot = server.newest_snapshot();
+        // If the service refuses a snapshot that is not stale, then that snapshot was taken or installed wrongly.
+        let is_wrong = *has_new_snapshot && last_snapshot.as_ref().is_none_or(|line| !line.is_suspect);
+        let snapshot_lines = snapshot.into_iter().flat_map(SnapshotStep::lines);
+        let mut evidence = Vec::from_iter(snapshot_lines.map(|line| line.clone().suspected_if(is_wrong)));
+        // If it refuses the first message after a restart, and no snapshot came between, the restart is the suspect.
+        if let Some(restart) = restart
+            && *messages <= 1
+            && !snapshot.is_some_and(|snapshot| snapshot.line.is_after(restart))
+        {
+            evidence.push(restart.clone().suspected_if(true));
+        }
+        evidence.extend(last_snapshot.clone());
+        let breach = Breach::new(APPLYING.name, self.journal.last_event(), format!("S{id} {reason}"));
+        let account = self.account(APPLYING, id, &server.service.place(), breach, &evidence);
+        self.finding.get_or_insert(account);
     }
 }

@@ -1,115 +1,138 @@
-//! Switches off the rules for which the watcher sees too little. The report names each such rule, and the reason.
+//! Switches off the rules for which the watcher sees too little, so that an unusual but correct Raft never fails.
+//!
+//! For example, if no field of a reply looks like `success`, the watcher cannot follow the logs. The report names each rule that is
+//! off, with the reason.
 
 use super::Cluster;
-use super::calls::RpcKind;
-use super::diagnosis::LONG;
-use crate::Names;
-use crate::fields::{Meaning, Shape};
-use crate::rules::{APPLYING, Level, Rule};
+use super::progress::LONG_WAIT;
+use super::rpcs::RpcKind;
+use crate::fields::{Meaning, Message, Names, Shape};
+use crate::report::RulesOff;
+use crate::rules::{APPLYING, ApplyChecks, Level, Rule};
 use raftbox_event::{Micros, NodeId};
 
-/// The part of the deliveries to the services that the watcher sees.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Applies {
-    Nothing,
-    /// The commands, but not the indexes of the snapshots between them.
-    Commands,
-    All,
-}
-
 impl Cluster {
+    /// Whether a rule is on.
     pub(super) fn checks(&self, rule: &Rule) -> bool {
-        rule.needs <= self.level && (*rule != APPLYING || self.applies > Applies::Nothing)
+        rule.needs <= self.level && (*rule != APPLYING || self.apply_checks > ApplyChecks::Nothing)
     }
 
     /// Switches off the rules above a level.
-    pub(super) fn lower(&mut self, level: Level, why: &str) {
-        if level < self.level {
-            let off = ["all rules", "the rules on votes and logs", "the rules on logs"][level as usize];
-            self.off.insert(format!("{off} are off: {why}"));
-            self.level = level;
-            self.journal.judge.promise(level.sight());
-        }
-    }
-
-    /// Switches off a part of a rule on logs, unless all of these are off.
-    fn skip(&mut self, part: &str, why: &str) {
-        if self.level == Level::Logs {
-            self.off.insert(format!("{part} is off: {why}"));
-        }
-    }
-
-    /// Switches off the checks of `applyCh` that need more than a part of the deliveries.
-    pub(super) fn narrow(&mut self, applies: Applies, why: &str) {
-        if applies < self.applies {
-            self.skip([APPLYING.name, "the check of the order on applyCh"][applies as usize], why);
-            self.applies = applies;
-        }
-    }
-
-    /// Switches off checks if a message lacks a field. The report names it even if they are off already, so one run shows all such fields.
-    pub(super) fn demand_field(&mut self, shape: &Shape, meaning: Meaning, switch_off: impl FnOnce(&mut Self, &str)) {
-        if shape.has(meaning) || !self.unknown.insert((shape.name.clone(), meaning)) {
+    pub(super) fn lower_level(&mut self, level: Level, why: &str) {
+        if level >= self.level {
             return;
         }
-        let (key, named) = (meaning.key(), self.off.len());
+        let rules = match level {
+            Level::Nothing => "all rules",
+            Level::Terms => "the rules on votes and logs",
+            Level::Votes | Level::Logs => "the rules on logs",
+        };
+        self.off.insert(RulesOff::several(rules, why));
+        self.level = level;
+        self.journal.judge.promise(level.sight());
+    }
+
+    /// Reports that one check of logs is off, unless all of them are.
+    fn skip_check(&mut self, check: &str, why: &str) {
+        if self.level == Level::Logs {
+            self.off.insert(RulesOff::one(check, why));
+        }
+    }
+
+    /// Switches off some or all checks of `applyCh`.
+    pub(super) fn lower_apply_checks(&mut self, checks: ApplyChecks, why: &str) {
+        if checks < self.apply_checks {
+            let check =
+                if checks == ApplyChecks::Nothing { APPLYING.name } else { "the check of the order on applyCh" };
+            self.skip_check(check, why);
+            self.apply_checks = checks;
+        }
+    }
+
+    /// Calls `switch_off` with the reason, if a message lacks a field.
+    pub(super) fn require_field(&mut self, shape: &Shape, meaning: Meaning, switch_off: impl FnOnce(&mut Self, &str)) {
+        if shape.has(meaning) {
+            return;
+        }
+        let is_new = self.missing_fields.insert((shape.name.clone(), meaning));
+        if !is_new {
+            return;
+        }
+        let key = meaning.key();
         let form = if matches!(meaning, Meaning::Success | Meaning::VoteGranted) { "FIELD == VALUE" } else { "FIELD" };
         let why =
             format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE);
+        let reported = self.off.len();
         switch_off(self, &why);
-        if self.off.len() == named {
-            self.off.insert(format!("the check of {key} in {} is off: {why}", shape.name));
+        // If its rules were off already, the report still names the field. So one run shows all fields that need a name.
+        if self.off.len() == reported {
+            self.off.insert(RulesOff::one(&format!("the check of {key} in {}", shape.name), &why));
         }
     }
 
-    /// Switches off the rules that need a field which a message lacks.
-    pub(super) fn demand(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
+    /// Switches off the rules above a level, if a message lacks one of these fields.
+    pub(super) fn require_fields(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
         for meaning in meanings {
-            self.demand_field(shape, *meaning, |cluster, why| cluster.lower(level, why));
+            self.require_field(shape, *meaning, |cluster, why| cluster.lower_level(level, why));
         }
     }
 
-    /// Reports that a part of a rule is off, if a message lacks its field.
-    pub(super) fn demand_for_part(&mut self, shape: &Shape, meaning: Meaning, part: &str) {
-        self.demand_field(shape, meaning, |cluster, why| cluster.skip(part, why));
+    /// Reports that one check is off, if a message lacks its field.
+    pub(super) fn require_for_check(&mut self, shape: &Shape, meaning: Meaning, check: &str) {
+        self.require_field(shape, meaning, |cluster, why| cluster.skip_check(check, why));
     }
 
-    /// Demands all fields of a request.
-    pub(super) fn demand_request(&mut self, kind: RpcKind, shape: &Shape) {
+    /// Switches off rules if a request does not look like figure 2.
+    pub(super) fn require_request(&mut self, kind: RpcKind, method: &str, shape: &Shape, message: &Message) {
         if kind != RpcKind::Other {
-            self.demand(shape, Level::Nothing, &[Meaning::Term]);
+            self.require_fields(shape, Level::Nothing, &[Meaning::Term]);
         }
         if kind == RpcKind::Vote {
-            self.demand(shape, Level::Votes, &[Meaning::LastLogIndex, Meaning::LastLogTerm]);
+            self.require_fields(shape, Level::Votes, &[Meaning::LastLogIndex, Meaning::LastLogTerm]);
+            if message.unsigned(Meaning::Term) == 0 && self.logs.leaders.is_empty() {
+                self.lower_level(Level::Nothing, "the first election is not for a term above 0");
+            }
         }
+        // Some Rafts have a separate RPC for heartbeats, without the fields of the log.
         let has_log = shape.has(Meaning::PrevLogIndex) || shape.has(Meaning::Entries);
         if kind == RpcKind::Append && (has_log || !shape.name.to_lowercase().contains("beat")) {
-            self.demand(
-                shape,
+            let of_log = [Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm];
+            self.require_fields(shape, Level::Votes, &of_log);
+            self.require_for_check(shape, Meaning::LeaderCommit, "the check of commit indexes in requests");
+            self.require_for_check(shape, Meaning::EntryCommand, "the comparison of commands");
+        }
+        if kind != RpcKind::Append && !message.entries.is_empty() {
+            self.lower_level(Level::Votes, &format!("{method} has entries, but no known field for prev_log_index"));
+        }
+        if message.has_bytes && !message.entries.is_empty() {
+            self.lower_level(
                 Level::Votes,
-                &[Meaning::PrevLogIndex, Meaning::PrevLogTerm, Meaning::Entries, Meaning::EntryTerm],
+                &format!("{method} has a snapshot, so the indexes of its entries are unknown"),
             );
-            self.demand_for_part(shape, Meaning::LeaderCommit, "the check of commit indexes in requests");
-            self.demand_for_part(shape, Meaning::EntryCommand, "the comparison of commands");
         }
     }
 
     /// A request that can change a Raft has a handler which the watcher does not see.
     pub(super) fn misses_handler(&mut self, method: &str) {
-        self.lower(Level::Nothing, &format!("the handler of {method} is no method of the value that Make returns"));
+        self.lower_level(
+            Level::Nothing,
+            &format!("the handler of {method} is no method of the value that Make returns"),
+        );
     }
 
     /// A server has the `applyCh` of another one, or of its own earlier boot. So the sender of a message is unknown.
     pub(crate) fn shares_channel(&mut self) {
-        self.narrow(Applies::Nothing, "two calls of Make got the same applyCh");
+        self.lower_apply_checks(ApplyChecks::Nothing, "two calls of Make got the same applyCh");
     }
 
-    /// A server calls another one after the end of the cluster. A cleanup kills all servers at once, so this can show that there was none.
+    /// A server calls another one after the end of the cluster. A cleanup kills all servers at once. So if this one lives on, the
+    /// `Kill` that ended the cluster was no cleanup, and the watcher has missed the rest of the test.
     pub(crate) fn calls_after_end(&mut self, now: Micros, id: NodeId) {
-        let goes_on = self.get(id).is_up && !self.get(id).is_killed;
-        if let Some((killed, _)) = self.ended_by.take_if(|(_, at)| goes_on && now > *at + LONG) {
+        let Some((killed, at)) = self.ended_by else { return };
+        if self.server(id).is_up && !self.server(id).is_killed && now > at + LONG_WAIT {
+            self.ended_by = None;
             let why = format!("S{killed} got Kill without Network.DeleteServer, and other servers went on");
-            self.lower(Level::Nothing, &why);
+            self.lower_level(Level::Nothing, &why);
         }
     }
 }

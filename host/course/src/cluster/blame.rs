@@ -1,0 +1,139 @@
+//! Turns a violation into an account for the student: the lines that lead to it, the code to look at, and a lesson to read.
+
+use super::Cluster;
+use super::server::SnapshotStep;
+use crate::journal::{JournalLine, LineKind};
+use crate::panics::StackFrame;
+use crate::record::SourcePlace;
+use crate::rules::{self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, Level, ONE_VOTE, PANIC, Rule};
+use raftbox_check::Breach;
+use raftbox_event::NodeId;
+use raftbox_explain::failure::{FailureAccount, LabHints};
+use raftbox_observe::EventRef;
+
+impl Cluster {
+    /// Reports that the server's present step, at `place`, breaks a rule. `evidence` has the earlier lines that prove it.
+    pub(super) fn fail(
+        &mut self,
+        rule: Rule,
+        id: NodeId,
+        place: &SourcePlace,
+        broken: String,
+        evidence: &[JournalLine],
+    ) {
+        self.report_breach(rule, id, place, Breach::new(rule.name, self.journal.last_event(), broken), evidence);
+    }
+
+    /// Does the same for a step that is wrong only if the watcher reads the lab's indexes rightly. Until that is confirmed, it
+    /// switches the rules on logs off instead.
+    pub(super) fn fail_on_indexes(
+        &mut self,
+        rule: Rule,
+        id: NodeId,
+        place: &SourcePlace,
+        broken: String,
+        evidence: &[JournalLine],
+    ) {
+        if self.numbering.is_confirmed {
+            self.fail(rule, id, place, broken, evidence);
+        } else {
+            self.lower_level(Level::Votes, &format!("the first entries do not fit figure 2: {broken}"));
+        }
+    }
+
+    /// Reports a violation that the judge has found in the notes of the server's present step.
+    pub(super) fn ask_judge(&mut self, id: NodeId, place: &SourcePlace, evidence: &[JournalLine]) {
+        for rule in rules::OF_JUDGE {
+            if let Some(breach) = self.journal.judge.breach_of(rule.name).cloned() {
+                // A step has several notes, and the account ends with the last one. The rule names the section of the paper.
+                let EventRef { event, at } = self.journal.last_event();
+                self.report_breach(rule, id, place, Breach { event, at, section: None, ..breach }, evidence);
+            }
+        }
+    }
+
+    /// A goroutine of a server has panicked in these calls, the innermost first.
+    pub(crate) fn panicked(&mut self, id: NodeId, message: &str, calls: &[StackFrame]) {
+        let mut requests = self.server(id).handlers.values().rev().map(|handler| &handler.request);
+        let text = match requests.find(|request| calls.iter().any(|call| call.function == request.method)) {
+            Some(request) => {
+                format!("S{} → S{id} {}: the handler panics", request.from, request.text(self.level == Level::Logs))
+            }
+            None => format!("S{id} panics"),
+        };
+        // Go takes time to print the stack, so the line has the time of the last event.
+        self.journal.add_line_at(self.journal.last_event(), LineKind::Step, Some(id), &text);
+        // Most panics are indexes that a snapshot has shifted.
+        let evidence = Vec::from_iter(self.server(id).snapshots().map(|snapshot| snapshot.line.clone()));
+        let place = Vec::from_iter(calls.iter().take(3).map(|call| &*call.place)).join(" ← ");
+        self.fail(PANIC, id, &place.into(), format!("S{id} ends with {message}"), &evidence);
+    }
+
+    /// Only the first violation counts, and only if its rule is on.
+    fn report_breach(&mut self, rule: Rule, id: NodeId, place: &SourcePlace, breach: Breach, evidence: &[JournalLine]) {
+        if self.finding.is_none() && self.checks(&rule) {
+            self.finding = Some(self.account(rule, id, place, breach, evidence));
+        }
+    }
+
+    /// Returns the account of a violation that shows in the server's last line.
+    pub(super) fn account(
+        &self,
+        rule: Rule,
+        id: NodeId,
+        place: &SourcePlace,
+        breach: Breach,
+        evidence: &[JournalLine],
+    ) -> FailureAccount {
+        // A lost entry or a wrong command shows long after its cause, so an earlier suspicious step belongs to the account.
+        let suspicious = match rule {
+            KEEPS | APPLYING => self.journal.suspicious_step(id, evidence),
+            _ => None,
+        };
+        // These rules are about saved state, so a restart explains how the server has lost it.
+        let restart = match rule {
+            KEEPS | ONE_VOTE | DURABLE_TERM => self.journal.restart_after(id, evidence),
+            _ => None,
+        };
+        // Of two suspects the earlier one counts, because the later one can be its result.
+        let suspect_in_evidence = evidence.iter().find(|line| line.is_suspect);
+        let suspect = suspicious.into_iter().chain(suspect_in_evidence).min_by_key(|line| line.number);
+
+        let mut lines = Vec::new();
+        if let Some(mut last) = self.journal.last_line(id).cloned() {
+            // A server that has lost its vote in a restart votes again by the rules, so that step is only the harm.
+            last.line = last.line.showing(rules::OF_STEPS.contains(&rule) && restart.is_none());
+            lines.push(last);
+        }
+        lines.extend(restart.into_iter().chain(suspicious).chain(evidence).cloned());
+
+        let lesson = if rule == ONE_VOTE && restart.is_none() {
+            // The rule's own lesson is about a crash.
+            HAS_VOTES.lesson
+        } else {
+            self.lesson(rule, id, suspect, evidence)
+        };
+        let suspect_place = suspect.and_then(|line| line.place.as_deref()).unwrap_or_default();
+        let hints = LabHints::new(place, suspect_place, lesson);
+        FailureAccount::of_lines(breach.by(id), rule.text, self.journal.choose_lines(id, &lines), Some(hints))
+    }
+
+    /// Returns the lesson about the probable cause, or else the one about the rule.
+    fn lesson(&self, rule: Rule, id: NodeId, suspect: Option<&JournalLine>, evidence: &[JournalLine]) -> &'static str {
+        let server = self.server(id);
+        if let Some(suspect) = suspect
+            && server.snapshots().flat_map(SnapshotStep::lines).any(|line| line.number == suspect.number)
+        {
+            return "snapshot-race";
+        }
+        if rule != APPLYING {
+            return rule.lesson;
+        }
+        if let Some(snapshot) = &server.service.last_snapshot
+            && evidence.iter().any(|line| line.number == snapshot.number)
+        {
+            return "snapshot-race";
+        }
+        if server.service.got_wrong_message { "log-replication" } else { rule.lesson }
+    }
+}
