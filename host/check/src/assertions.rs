@@ -60,7 +60,12 @@ pub fn take(output: &mut Vec<u8>, counts: &mut Counts) -> Option<String> {
     for line in std::mem::take(output).split_inclusive(|byte| *byte == b'\n') {
         for assertion in all_in(&String::from_utf8_lossy(line)) {
             assertion.iter().for_each(|assertion| assertion.count(counts));
-            first = first.or_else(|| assertion.map_or_else(|| Some(UNREADABLE.into()), |one| one.violation()));
+            if first.is_none() {
+                first = match assertion {
+                    Some(assertion) => assertion.violation(),
+                    None => Some(UNREADABLE.into()),
+                };
+            }
         }
         output.extend(shown(line).as_ref());
     }

@@ -104,7 +104,7 @@ const TIMEOUTS: Assumption = Assumption {
 
 /// The first event that broke an assumption.
 #[derive(Clone, Debug)]
-struct Fault {
+struct BrokenAssumption {
     event: u64,
     machines: Vec<Endpoint>,
     what: String,
@@ -115,9 +115,9 @@ struct Fault {
 pub(super) struct Assumptions {
     /// The disks, from S1 on.
     disks: Vec<Unsynced>,
-    lost: Option<Fault>,
+    lost: Option<BrokenAssumption>,
     numbers: Numbers,
-    altered: Option<Fault>,
+    altered: Option<BrokenAssumption>,
     /// The nodes with a damaged disk, each with the time of the first damage.
     damaged: Vec<(NodeId, Micros)>,
 }
@@ -157,7 +157,7 @@ impl Assumptions {
                     && [message.from, message.to].iter().any(|end| matches!(end, Endpoint::Client(_))) =>
             {
                 let what = format!("message {message} was changed at {}", seconds(observed.at));
-                self.altered.get_or_insert(Fault {
+                self.altered.get_or_insert(BrokenAssumption {
                     event: observed.index,
                     machines: vec![message.from, message.to],
                     what,
@@ -196,7 +196,7 @@ impl Assumptions {
                 _ => None,
             };
             let machines = observed.event.node().into_iter().chain(other).map(Endpoint::Node).collect();
-            self.lost = Some(Fault { event: observed.index, machines, what });
+            self.lost = Some(BrokenAssumption { event: observed.index, machines, what });
         }
     }
 
@@ -226,7 +226,7 @@ impl Assumptions {
         // The rules on steps compare a node with others, so they need the disks as Election Safety does.
         let property = if crate::is_step_rule(&breach.property) { "election-safety" } else { &*breach.property };
         let needs = |assumption: Assumption| assumption.properties.contains(&property);
-        let before = |fault: &Option<Fault>, assumption| {
+        let before = |fault: &Option<BrokenAssumption>, assumption| {
             fault.clone().filter(|fault| fault.event <= breach.event && needs(assumption))
         };
         let faults = [(&self.lost, DISKS), (&self.numbers.broken, NUMBERS), (&self.altered, CLIENTS)];
@@ -234,9 +234,14 @@ impl Assumptions {
             faults.into_iter().filter_map(|(fault, needs)| before(fault, needs)).min_by_key(|fault| fault.event);
         let (machines, what) = if let Some(fault) = first {
             (fault.machines, fault.what)
-        } else if let Some(what) = self.majority().filter(|_| needs(MAJORITY) && self.is_damaged(model)) {
+        } else if needs(MAJORITY)
+            && self.is_damaged(model)
+            && let Some(what) = self.majority()
+        {
             (self.damaged.iter().map(|(node, _)| Endpoint::Node(*node)).collect(), what)
-        } else if let Some(what) = slow.filter(|_| needs(TIMEOUTS)) {
+        } else if needs(TIMEOUTS)
+            && let Some(what) = slow
+        {
             (Vec::new(), what.clone())
         } else {
             return;

@@ -87,7 +87,7 @@ impl Calm {
         match observed.event {
             Event::Effect(Effect::Sent { message, .. }) => self.sent(at, *message),
             Event::Effect(Effect::Sync { node, sync, .. }) => self.sync_requested(at, *node, *sync),
-            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.goes(at, *node, false),
+            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.set_up(at, *node, false),
             Event::Effect(_) => {}
             Event::Cause(cause) => self.cause(at, cause),
         }
@@ -98,23 +98,23 @@ impl Calm {
             Input::Deliver { message, alterations, .. } => self.arrives(at, message, !alterations.is_empty()),
             Input::Lose { message, .. } => self.arrives(at, message, true),
             Input::Synced { node, sync, status, .. } => self.synced(at, node, sync, status),
-            Input::Boot { node, .. } => self.goes(at, node, true),
-            Input::Crash { node } => self.goes(at, node, false),
-            Input::Pause { node } => self.becomes(at, node, |node| node.paused = true),
+            Input::Boot { node, .. } => self.set_up(at, node, true),
+            Input::Crash { node } => self.set_up(at, node, false),
+            Input::Pause { node } => self.fault(at, node, |node| node.paused = true),
             // Only programs get it, and they have other checks.
             Input::Signal { .. } | Input::Operate { .. } => {}
-            Input::Resume { node } => self.becomes(at, node, |node| node.paused = false),
+            Input::Resume { node } => self.fault(at, node, |node| node.paused = false),
             Input::Clock { node, ppm, .. } => {
                 let wrong = ppm.unsigned_abs() > DRIFT_MAX;
-                self.becomes(at, node, |node| node.wrong_clock = wrong);
+                self.fault(at, node, |node| node.wrong_clock = wrong);
             }
             Input::Disk { fault: DiskFault::BackedUp, .. } => {}
             Input::Disk { node, fault } => {
                 let lies = matches!(fault, DiskFault::Lies { lies: true });
-                self.becomes(at, node, |node| node.lies = lies);
+                self.fault(at, node, |node| node.lies = lies);
             }
             Input::Decide { node, decision, .. } => match decision {
-                raftbox_event::Decision::Crash => self.goes(at, node, false),
+                raftbox_event::Decision::Crash => self.set_up(at, node, false),
                 _ => self.since = at,
             },
             Input::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up } => {
@@ -177,23 +177,25 @@ impl Calm {
         let to_node = matches!(message.to, Endpoint::Node(node) if self.is_up(node));
         let Some(place) = self.place(message) else { return };
         let (Some(link), Some(delay)) = (self.messages.get_mut(place), self.delays.get_mut(place)) else { return };
-        let late = link.filter(|(number, _)| *number == message.n).map(|(_, since)| since + LATE < at);
-        if let Some((_, since)) = link.take_if(|_| late.is_some()) {
-            *delay = at - since;
+        let mut is_late = false;
+        if let Some((_, sent)) = link.take_if(|(number, _)| *number == message.n) {
+            *delay = at - sent;
+            is_late = *delay > LATE;
         }
-        if to_node && (broken || late == Some(true)) {
+        if to_node && (broken || is_late) {
             self.since = at;
         }
     }
 
-    fn becomes(&mut self, at: Micros, node: NodeId, change: impl FnOnce(&mut Health)) {
+    /// Changes the health of a node. Each change, also a repair, begins a new time without faults.
+    fn fault(&mut self, at: Micros, node: NodeId, change: impl FnOnce(&mut Health)) {
         if let Some(node) = self.node(node) {
             change(node);
             self.since = at;
         }
     }
 
-    fn goes(&mut self, at: Micros, node: NodeId, up: bool) {
-        self.becomes(at, node, |node| (node.up, node.paused, node.sync) = (up, false, None));
+    fn set_up(&mut self, at: Micros, node: NodeId, up: bool) {
+        self.fault(at, node, |node| (node.up, node.paused, node.sync) = (up, false, None));
     }
 }

@@ -1,4 +1,7 @@
-//! The facts that a checker has read for a violation, and those that it has missed. The account follows each of them back.
+//! The pieces of state that a checker has compared for a violation.
+//!
+//! The account of a failure follows each clue back to the events that made it. For example, a violation of Log Matching has a
+//! [`Clue::Entry`] for each of the two nodes, and the account shows how each got its entry.
 
 use raftbox_event::{ClientId, NodeId};
 use serde::{Deserialize, Serialize};

@@ -38,15 +38,16 @@ fn may_commit(model: &Model, led: &Leadership, voters: &Configuration, entry: Id
         return false;
     }
     let index = model.tree.index(entry);
-    // A leader can note its first entry before its role.
-    let (last, term) = model.tree.end(led.log);
-    let of_own_term = match model.tree.entry(entry).term == led.term {
-        true => index,
-        false => last + u64::from(term < led.term),
-    };
-    let has_quorum = voters.is_quorum(|node| counts(model, led, node, of_own_term));
-    has_quorum && of_own_term <= model.tree.index(led.tip)
-        || voters.voters().all(|node| counts(model, led, node, index))
+    // An entry of an earlier term is committed only with the first entry of the leader's own term (5.4.2). A leader can note that
+    // entry before its role, so it may be the last one of `led.log` already.
+    let (last, last_term) = model.tree.end(led.log);
+    let first_own = if last_term < led.term { last + 1 } else { last };
+    let needed = if model.tree.entry(entry).term == led.term { index } else { first_own };
+    if needed <= model.tree.index(led.tip) && voters.is_quorum(|node| counts(model, led, node, needed)) {
+        return true;
+    }
+    // An entry on all voters is safe too.
+    voters.voters().all(|node| counts(model, led, node, index))
 }
 
 impl CommitRule {
@@ -59,7 +60,7 @@ impl CommitRule {
             return;
         }
         let own = node.leads().and_then(|term| model.leadership(term)).filter(|led| led.node == step.node);
-        let leaders = model.leaderships.iter().rev().take_while(|led| led.term >= term);
+        let mut leaders = model.leaderships.iter().rev().take_while(|led| led.term >= term);
         let is_right = match own {
             Some(led) if led.acknowledged.is_none() => led.term == term || may_commit(model, led, voters, entry),
             // The leader that has decided can have crashed before it wrote its note.
@@ -69,7 +70,7 @@ impl CommitRule {
                     // In figure 8, the leader in between gets no reply. It lacks the entry, so it has not committed it.
                     None => own.is_none() || led.term == term || model.tree.holds(led.tip, entry),
                 };
-                model.leadership(term).is_none() || leaders.into_iter().any(is_possible)
+                model.leadership(term).is_none() || leaders.any(is_possible)
             }
         };
         if !is_right {

@@ -161,8 +161,8 @@ impl DurableIsSynced {
         self.noted = true;
         let node = model.node(step.node);
         let covered = self.node(step.node).log;
-        let Some(claimed) = node.at(node.durable).filter(|_| node.known) else { return };
-        if model.tree.holds(covered, claimed) {
+        let Some(claimed) = node.at(node.durable) else { return };
+        if !node.known || model.tree.holds(covered, claimed) {
             return;
         }
         let breach = || {

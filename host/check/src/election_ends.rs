@@ -67,13 +67,13 @@ impl ElectionEnds {
                 if let Some(Body::Role { role, .. }) = observed.note.map(|note| &note.body) {
                     self.has_roles = true;
                     self.elected |= *role == Role::Leader;
-                    self.look(at, model);
+                    self.follow_leader(at, model);
                 }
             }
             Event::Effect(Effect::WakeAt { node, at: local, .. }) => self.alarm(at, *node, *local, model),
             Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. })
             | Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. }) => {
-                self.look(at, model);
+                self.follow_leader(at, model);
             }
             _ => {}
         }
@@ -98,7 +98,7 @@ impl ElectionEnds {
         }
     }
 
-    fn look(&mut self, at: Micros, model: &Model) {
+    fn follow_leader(&mut self, at: Micros, model: &Model) {
         if model.leader().is_some() {
             self.timeout = self.timeout.max(self.alarm);
             (self.leaderless, self.alarm) = (None, 0);

@@ -31,7 +31,7 @@ impl ElectionRestriction {
         match step.transition {
             Transition::Ballot(ballot) => self.compare(step, model, ballot),
             Transition::Campaigns | Transition::TurnEnded
-                if let (true, Some((Role::Candidate, term))) = (has_log, node.role) =>
+                if has_log && let Some((Role::Candidate, term)) = node.role =>
             {
                 let (index, of) = model.tree.end(node.end());
                 let last = self.candidates.or_default((term, step.node));

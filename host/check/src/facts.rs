@@ -5,6 +5,7 @@
 //! | file | contents |
 //! |---|---|
 //! | `machines` | the syncs and the packets of each machine |
+//! | `step` | a fact, with the life of its node |
 //! | `groups` | sorts the facts into Raft groups, and numbers their nodes |
 //! | `replies` | finds the event in which a reply has left its node |
 //! | `source` | turns the facts of a group into notes for its [`RaftJudge`](crate::RaftJudge) |
@@ -19,6 +20,7 @@ mod replies;
 mod rulings;
 mod saved;
 mod source;
+mod step;
 #[cfg(test)]
 mod tests;
 
@@ -34,7 +36,7 @@ pub(crate) const NAME: &str = "raft-facts";
 
 /// A fact as text.
 #[derive(Clone, Debug)]
-struct Line {
+struct FactLine {
     moment: EventRef,
     machine: NodeId,
     boot: usize,
@@ -58,7 +60,7 @@ pub struct RaftFacts {
     /// A test has none: all its nodes share one machine.
     servers: Option<Servers>,
     machines: Machines,
-    lines: Vec<Line>,
+    lines: Vec<FactLine>,
 }
 
 /// The result for all Raft groups of a run.
@@ -82,7 +84,7 @@ impl RaftFacts {
         match facts::text(observed.event) {
             Some((machine @ ..=SERVERS_MAX, text)) => {
                 let boot = self.machines.of(machine).boots();
-                self.lines.push(Line { moment: observed.moment(), machine, boot, text: text.into() });
+                self.lines.push(FactLine { moment: observed.moment(), machine, boot, text: text.into() });
             }
             _ => self.machines.observe(observed, !self.lines.is_empty()),
         }
@@ -92,7 +94,7 @@ impl RaftFacts {
     pub fn add(&mut self, at: u64, process: u32, text: &str) {
         // The departure of a reply needs a place between two facts.
         let moment = EventRef { event: 2 * self.lines.len() as u64 + 2, at };
-        self.lines.push(Line { moment, machine: 1, boot: process as usize, text: text.into() });
+        self.lines.push(FactLine { moment, machine: 1, boot: process as usize, text: text.into() });
     }
 
     /// Judges the facts so far.
@@ -101,7 +103,7 @@ impl RaftFacts {
         let mut judged = JudgedFacts::default();
         match groups::split(self) {
             Ok(groups) => groups.iter().for_each(|group| rulings::add(&mut judged, self, group)),
-            Err((Line { machine, text, .. }, why)) => {
+            Err((FactLine { machine, text, .. }, why)) => {
                 let text = printable(&text[..text.floor_char_boundary(120)]);
                 let why = format!("S{machine} prints an unreadable fact, because {}: @raft {text}", printable(&why));
                 judged.rulings.push(Ruling::new(NAME, Status::Unknown(why)));

@@ -10,7 +10,8 @@
 //! | `recorder` | the history of a run |
 //! | `edn` | histories as text, read and written |
 //! | `form` | values in EDN and JSON |
-//! | `entry` | entries of processes, in each of the formats |
+//! | `entry` | the entries of processes |
+//! | `maps`, `log_lines` | read entries from EDN or JSON, and from a log |
 //! | `porcupine` | operations of Porcupine, as entries |
 //! | `collections` | sets, lists, queues and locks, as operations on registers |
 //! | `pairing` | entries joined to operations |
@@ -27,6 +28,8 @@ pub(crate) mod form;
 #[doc(hidden)]
 pub mod judgement;
 pub mod linearizability;
+mod log_lines;
+mod maps;
 mod pairing;
 mod porcupine;
 #[cfg(test)]

@@ -8,7 +8,7 @@
 use crate::finding::Finding;
 use crate::model::{Model, NodeStep, Transition};
 use crate::released::violation::Kept;
-use crate::{Breach, Missing, Ruling, Sight, Status, Wording};
+use crate::{Breach, Missing, Ruling, Sight, Sighting, Status, Wording};
 use raftbox_event::NodeId;
 use raftbox_observe::{EventRef, Observed};
 
@@ -87,6 +87,11 @@ pub fn is_step_rule(property: &str) -> bool {
 }
 
 impl Rules {
+    /// Returns the name of each rule, and the kinds of notes that it needs.
+    fn all() -> impl Iterator<Item = (&'static str, Sight)> {
+        Self::CLAIMS.iter().zip(Self::NEEDS).map(|((name, _), needs)| (*name, *needs))
+    }
+
     /// Passes a transition to the rules that need it, which are few for the most frequent transitions. `tests/sim/check.rs` compares the
     /// verdicts with those of [`observe_all`](Self::observe_all).
     #[inline]
@@ -111,39 +116,6 @@ impl Rules {
             _ => self.observe_all(step, model),
         }
     }
-}
-
-/// A fact that is in no event, because its source sees less than a guest notes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sighting {
-    /// The node has this term now.
-    Term(u64),
-    /// The node has won this term, now or earlier.
-    Leads(u64),
-    /// The node grants a vote. A source without [`Sight::EXACT_LOGS`] names the two logs.
-    Votes(Ballot),
-    /// The node can know by now that a follower has acknowledged an index in a term.
-    Acknowledged {
-        /// The follower.
-        follower: NodeId,
-        /// The term.
-        term: u64,
-        /// The index.
-        index: u64,
-    },
-}
-
-/// A vote, with the logs that the voter must compare. Each is the index and the term of a last entry.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Ballot {
-    /// The term of the election.
-    pub term: u64,
-    /// The node that gets the vote.
-    pub candidate: NodeId,
-    /// The most that the candidate can have.
-    pub theirs: (u64, u64),
-    /// The least that the voter must have.
-    pub own: (u64, u64),
 }
 
 /// The model of one Raft group, and all rules of Raft.
@@ -232,8 +204,8 @@ impl RaftJudge {
 
     /// Returns the name and the finding of each rule that has the notes that it needs.
     pub(crate) fn findings(&self) -> impl Iterator<Item = (&'static str, &Finding)> {
-        let all = Rules::CLAIMS.iter().zip(Rules::NEEDS).zip(self.rules.findings());
-        all.filter(|((_, needs), _)| self.model.sight.covers(**needs)).map(|(((name, _), _), finding)| (*name, finding))
+        let all = Rules::all().zip(self.rules.findings());
+        all.filter(|((_, needs), _)| self.model.sight.covers(*needs)).map(|((name, _), finding)| (name, finding))
     }
 
     pub(crate) fn finding(&self, property: &str) -> Option<&Finding> {
@@ -257,14 +229,12 @@ impl RaftJudge {
 
     /// Returns the rules that are off, each with the first kind of note that it lacks.
     pub(crate) fn off(&self) -> impl Iterator<Item = (&'static str, &'static str)> {
-        let all = Rules::CLAIMS.iter().zip(Rules::NEEDS);
-        all.filter_map(|((name, _), needs)| Some((*name, self.model.sight.first_missing(*needs)?)))
+        Rules::all().filter_map(|(name, needs)| Some((name, self.model.sight.first_missing(needs)?)))
     }
 
     /// Returns each rule with the kinds of notes that it needs, and its result if it has them.
     pub(crate) fn statuses(&self) -> impl Iterator<Item = (&'static str, Sight, Status)> {
-        let all = Rules::CLAIMS.iter().zip(Rules::NEEDS).zip(self.rules.statuses(&self.model));
-        all.map(|(((name, _), needs), status)| (*name, *needs, status))
+        Rules::all().zip(self.rules.statuses(&self.model)).map(|((name, needs), status)| (name, needs, status))
     }
 
     /// Returns the ruling on each rule. The notes about messages are optional, so without them their rules have none.

@@ -131,7 +131,7 @@ impl Liveness {
             |what| Breach::new(NAME, self.last, what).kind(BreachKind::Standstill).with(expected.core.iter().copied());
         let core = expected.core.iter().map(|node| format!("S{node}")).collect::<Vec<_>>().join(", ");
         if answered < expected.keys {
-            let elected = self.led.filter(|_| self.elections > 0);
+            let elected = if self.elections > 0 { self.led } else { None };
             let led = match elected {
                 Some((node, term)) => {
                     format!("elections since then: {}, the last won by S{node} in term {term}", self.elections)
@@ -178,6 +178,9 @@ impl Liveness {
         {
             return Some(Unsettled::Joint(leader, term));
         }
+        if !expected.agree {
+            return None;
+        }
         let leader = self.led.map_or(0, |(node, _)| node);
         let reaches = |from, to| !self.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
         let behind = |node: &&NodeId| {
@@ -186,7 +189,6 @@ impl Liveness {
                 && reaches(leader, **node)
                 && reaches(**node, leader)
         };
-        let behind = expected.core.iter().filter(|_| expected.agree).find(behind);
-        behind.map(|node| Unsettled::Behind(*node))
+        expected.core.iter().find(behind).map(|node| Unsettled::Behind(*node))
     }
 }

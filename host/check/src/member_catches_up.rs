@@ -33,10 +33,10 @@ const MUCH: u64 = 16 << 10;
 #[derive(Clone, Debug, Default)]
 pub(super) struct MemberCatchesUp {
     pub(super) finding: Finding,
-    watch: Option<CatchUpWindow>,
-    /// The bytes that other nodes sent to each node in the watch, from S1 on.
+    window: Option<CatchUpWindow>,
+    /// The bytes that other nodes sent to each node in the window, from S1 on.
     sent: Vec<u64>,
-    /// The members that only these bytes have excused in the last watch, each with the time since which that is so.
+    /// The members that only these bytes have excused in the last window, each with the time since which that is so.
     excused: Vec<(NodeId, Micros)>,
     /// The longest time of that excuse: the scenario's time to settle.
     pub(super) patience: Option<Micros>,
@@ -46,12 +46,22 @@ pub(super) struct MemberCatchesUp {
 #[derive(Clone, Debug)]
 struct CatchUpWindow {
     since: Micros,
-    /// The numbers of leaders and of configurations so far. A new one restarts the watch.
+    /// The numbers of leaders and of configurations at its start.
     leaders: usize,
     configurations: usize,
-    /// The commit index of the leader when the watch began, and that of each node, from S1 on.
+    /// The commit index of the leader when the window began, and that of each node, from S1 on.
     committed: u64,
     commits: Vec<u64>,
+}
+
+impl CatchUpWindow {
+    /// Whether a fault, a new leader or new members have ended it early.
+    #[inline]
+    fn is_interrupted(&self, model: &Model, calm: &Calm) -> bool {
+        self.since < calm.since()
+            || self.leaders != model.leaderships.len()
+            || self.configurations != model.configurations()
+    }
 }
 
 impl MemberCatchesUp {
@@ -67,35 +77,34 @@ impl MemberCatchesUp {
 
     /// Whether a member gets much data, and has not learned of a commit since that began.
     pub(super) fn is_waiting(&self, model: &Model) -> bool {
-        let is_still = |watch: &CatchUpWindow, node| watch.commits[place_of(node)] == model.commit_of(node);
-        let waits = |watch: &CatchUpWindow| self.excused.iter().any(|(node, _)| is_still(watch, *node));
-        !self.finding.is_violated() && self.watch.as_ref().is_some_and(waits)
+        let is_still = |window: &CatchUpWindow, node| window.commits[place_of(node)] == model.commit_of(node);
+        let waits = |window: &CatchUpWindow| self.excused.iter().any(|(node, _)| is_still(window, *node));
+        !self.finding.is_violated() && self.window.as_ref().is_some_and(waits)
     }
 
     /// Checks the time limit after an event of any kind.
     #[inline]
     pub(super) fn check(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
-        let is_over = |watch: &CatchUpWindow| {
-            watch.since < calm.since()
-                || watch.leaders != model.leaderships.len()
-                || watch.configurations != model.configurations()
-                || observed.at >= watch.since + STILL
-        };
-        if self.watch.as_ref().is_none_or(is_over) {
+        let is_over =
+            |window: &CatchUpWindow| window.is_interrupted(model, calm) || observed.at >= window.since + STILL;
+        if self.window.as_ref().is_none_or(is_over) {
             self.restart(observed, model, calm);
         }
     }
 
-    /// Ends the watch, and begins the next one. Each lost message does this, so it allocates nothing.
+    /// Ends the window, and begins the next one. Each lost message does this, so it allocates nothing.
     #[inline(never)]
     fn restart(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
-        let before = self.watch.take().inspect(|before| self.judge(before, observed, model, calm));
-        let mut commits = before.map(|before| before.commits).unwrap_or_default();
+        let mut commits = Vec::new();
+        if let Some(before) = self.window.take() {
+            self.judge(&before, observed, model, calm);
+            commits = before.commits;
+        }
         commits.clear();
         commits.extend(model.commits());
         self.sent.clear();
         self.sent.resize(commits.len(), 0);
-        self.watch = Some(CatchUpWindow {
+        self.window = Some(CatchUpWindow {
             since: observed.at,
             leaders: model.leaderships.len(),
             configurations: model.configurations(),
@@ -104,13 +113,10 @@ impl MemberCatchesUp {
         });
     }
 
+    /// Judges a window that is interrupted, or whose time is over.
     fn judge(&mut self, before: &CatchUpWindow, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let excused = std::mem::take(&mut self.excused);
-        let whole = observed.at >= before.since + STILL
-            && before.since >= calm.since()
-            && before.leaders == model.leaderships.len()
-            && before.configurations == model.configurations();
-        if !whole || !calm.is_now(observed.at) {
+        if before.is_interrupted(model, calm) || !calm.is_now(observed.at) {
             return;
         }
         let (Some(leader), Some(members)) = (model.leader(), model.members()) else { return };

@@ -61,13 +61,13 @@ impl MembersFollowLog {
     fn report(&mut self, step: &NodeStep, model: &Model, entry: Id, right: &Configuration) {
         self.finding.violated(|| {
             let (id, index) = (step.node, model.tree.index(entry));
-            let [own, right] = [&model.node(id).configuration, right].map(Configuration::with_learners);
+            let [used, in_log] = [&model.node(id).configuration, right].map(Configuration::with_learners);
             let source = match entry {
                 ROOT => String::new(),
                 _ => format!(", from {}", model.tree.name(entry)),
             };
-            let what = format!("S{id} uses the members {own}, but its log or snapshot has {right}{source}");
-            let breach = step.breach(NAME, what).with(model.node(id).configuration.voters()).quoting(&right);
+            let what = format!("S{id} uses the members {used}, but its log or snapshot has {in_log}{source}");
+            let breach = step.breach(NAME, what).with(model.node(id).configuration.voters()).with(right.nodes());
             breach.entry((entry != ROOT).then_some(index)).clues(&[Clue::Members(id)]).section("thesis, 4.1")
         });
     }

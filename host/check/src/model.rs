@@ -1,7 +1,7 @@
 //! The state of the cluster according to the notes: each node's log, durable state and role, and the committed log.
 //!
 //! The model trusts the nodes; only the checkers judge. It processes each event once, and turns it into a [`Transition`]: the
-//! change, with the old state that a checker needs. If a note contradicts earlier notes, an [`NoteError`] remark says how.
+//! change, with the old state that a checker needs. If a note contradicts earlier notes, a [`NoteError`] says how.
 //!
 //! A node has one log here, the one in memory. The part up to [`Node::durable`] is also on its disk. A crash changes
 //! neither: while a node is down, only its durable part counts. After the restart, the note `Recovered` has the log
@@ -174,7 +174,9 @@ impl Node {
     }
 
     fn cut(&mut self, last: u64) {
-        self.earlier_logs.extend(self.at(self.durable).filter(|_| last < self.durable));
+        if last < self.durable {
+            self.earlier_logs.extend(self.at(self.durable));
+        }
         self.log.truncate(usize::try_from(last.saturating_sub(self.base)).unwrap_or(usize::MAX));
         self.durable = self.durable.min(last);
         self.commit = self.commit.min(last);
@@ -226,10 +228,11 @@ pub(super) struct Model {
     pub(super) followers_commit: bool,
 }
 
-type Change = (Transition, Option<NoteError>);
+/// The result of a note: the change of the model, and the contradiction in the note, if there is one.
+type NoteResult = (Transition, Option<NoteError>);
 
 /// The result of a valid note that no rule needs.
-const NO_CHANGE: Change = (Transition::Other, None);
+const NO_CHANGE: NoteResult = (Transition::Other, None);
 
 impl Model {
     pub(super) fn new(nodes: u32) -> Self {
@@ -362,7 +365,7 @@ impl Model {
 
     /// Returns `None` for a note of the guest's own, or about another group.
     #[inline]
-    fn read_note(&mut self, observed: &Observed<'_>, node: NodeId, kind: u32, bytes: &[u8]) -> Option<Change> {
+    fn read_note(&mut self, observed: &Observed<'_>, node: NodeId, kind: u32, bytes: &[u8]) -> Option<NoteResult> {
         let change = match observed.note {
             Some(note) if note.group != self.group => return None,
             Some(_) if !self.node(node).up => (Transition::Other, Some(NoteError::WhileDown)),
@@ -466,12 +469,17 @@ impl Model {
         if node.up {
             return None;
         }
-        (node.up, node.recovered, node.role) = (true, false, None);
+        node.up = true;
         node.boots += 1;
         node.resumes = node.resumes.max(node.applied);
+        // The volatile state is lost (figure 2).
+        node.recovered = false;
+        node.role = None;
         (node.term, node.commit, node.applied, node.installed) = (0, 0, 0, 0);
         node.configuration.clear();
-        (node.early_configuration, node.received_votes, node.notes_acknowledgements) = (None, None, false);
+        node.early_configuration = None;
+        node.received_votes = None;
+        node.notes_acknowledgements = false;
         Some(Transition::Booted)
     }
 
@@ -485,15 +493,13 @@ impl Model {
     }
 
     #[inline]
-    fn noted(&mut self, event: u64, node: NodeId, body: &Body) -> Change {
+    fn noted(&mut self, event: u64, node: NodeId, body: &Body) -> NoteResult {
         match *body {
             Body::Recovered { term, vote, snapshot, last, prefix } => {
                 let change = self.recovered(node, HardState { term, vote }, snapshot, last, prefix);
-                self.node_mut(node)
-                    .early_configuration
-                    .take()
-                    .into_iter()
-                    .for_each(|index| self.configured(node, index));
+                if let Some(index) = self.node_mut(node).early_configuration.take() {
+                    self.configured(node, index);
+                }
                 return change;
             }
             Body::Role { role, term, .. } => return self.role(event, node, role, term),
@@ -548,7 +554,7 @@ impl Model {
     }
 
     #[cold]
-    fn role(&mut self, event: u64, id: NodeId, role: Role, term: u64) -> Change {
+    fn role(&mut self, event: u64, id: NodeId, role: Role, term: u64) -> NoteResult {
         let node = self.node_mut(id);
         let (before, current) = (node.role.replace((role, term)), node.term);
         node.term = current.max(term);
@@ -582,15 +588,16 @@ impl Model {
     #[cold]
     fn hard_state(&mut self, node: NodeId, now: HardState) -> HardChange {
         let place = self.leaderships.partition_point(|led| led.term < now.term);
-        let leaders = self.leaderships[place..].iter().take_while(|led| led.term == now.term);
-        let follows = leaders.into_iter().any(|led| led.node == now.vote);
+        let mut leaders = self.leaderships[place..].iter().take_while(|led| led.term == now.term);
+        let follows = leaders.any(|led| led.node == now.vote);
         let node = self.node_mut(node);
         let before = std::mem::replace(&mut node.hard, now);
         node.term = node.term.max(now.term);
         let mut other = None;
         if now.vote != 0 && now != before {
             match node.votes.binary_search_by_key(&now.term, |(term, _)| *term) {
-                Ok(place) => other = Some(node.votes[place].1).filter(|vote| *vote != now.vote && !follows),
+                Ok(place) if node.votes[place].1 != now.vote && !follows => other = Some(node.votes[place].1),
+                Ok(_) => {}
                 Err(place) => node.votes.insert(place, (now.term, now.vote)),
             }
         }

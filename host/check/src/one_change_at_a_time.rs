@@ -25,7 +25,9 @@ impl OneChangeAtATime {
         match step.transition {
             // The first append of an entry is that of its leader.
             Transition::Appended { id, .. } if model.tree.last_change(id) == id => {
-                self.appended = self.appended.filter(|(_, known)| *known == id).or(Some((*step, id)));
+                if self.appended.is_none_or(|(_, known)| known != id) {
+                    self.appended = Some((*step, id));
+                }
             }
             Transition::Down | Transition::Trapped => self.appended = None,
             Transition::TurnEnded if let Some((append, entry)) = self.appended.take() => {
@@ -45,25 +47,24 @@ impl OneChangeAtATime {
         if node.leads() != Some(term) || repeats {
             return;
         }
-        let mut report = |why: String, section| {
-            let breach =
-                step.breach(NAME, format!("S{id} appended the change {} {why}", tree.name(entry))).quoting(&why);
-            self.finding.violated(|| breach.entry(index).clues(&[Clue::Commit(id, node.commit)]).section(section));
+        let breach = |why: String, section| {
+            let breach = step.breach(NAME, format!("S{id} appended the change {} {why}", tree.name(entry)));
+            breach.entry(index).clues(&[Clue::Commit(id, node.commit)]).section(section)
         };
         if tree.index(previous) > node.commit {
-            return report(format!("before it had committed the previous one, {}", tree.name(previous)), "thesis, 4.1");
+            let why = format!("before it had committed the previous one, {}", tree.name(previous));
+            return self.finding.violated(|| breach(why, "thesis, 4.1"));
         }
         let (Some(old), Some(new)) = (old, new) else { return };
         if let Some((some, others)) = old.apart_from(new) {
-            return report(
-                format!("from {old} to {new}: their quorums {some}, and {others}, share no node"),
-                "thesis, 4.1",
-            );
+            let why = format!("from {old} to {new}: their quorums {some}, and {others}, share no node");
+            return self.finding.violated(|| breach(why, "thesis, 4.1").with(old.voters()).with(new.voters()));
         }
         let changes_one_voter = !old.is_joint() && !new.is_joint() && !old.voters().eq(new.voters());
         let has_own_commit = node.at(node.commit).is_some_and(|committed| tree.end(committed).1 == term);
         if changes_one_voter && !has_own_commit && node.commit + 1 < index {
-            report(format!("before it had committed an entry of its term {term}"), "thesis, 4.1, as corrected in 2015");
+            let why = format!("before it had committed an entry of its term {term}");
+            self.finding.violated(|| breach(why, "thesis, 4.1, as corrected in 2015").term(term));
         }
     }
 

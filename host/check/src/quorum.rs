@@ -82,6 +82,11 @@ impl Configuration {
         self.voters.iter().chain(outgoing).copied()
     }
 
+    /// The voters, and then the learners.
+    pub(super) fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.voters().chain(self.learners.iter().copied())
+    }
+
     /// Describes the voters and the learners.
     pub(super) fn with_learners(&self) -> String {
         if self.learners.is_empty() {

@@ -91,7 +91,9 @@ impl ReadIsConfirmed {
             if voters.is_quorum(|voter| confirms(*node, voter)) {
                 return;
             }
-            older.extend((*event < asked.event).then_some(*node));
+            if *event < asked.event {
+                older.push(*node);
+            }
         }
         self.finding.violated(|| {
             let id = step.node;

@@ -166,8 +166,12 @@ pub fn failed_tests(output: &str, is_log: IsLog<'_>) -> Vec<(String, String)> {
         let start = lines[..number].iter().rposition(|line| line.strip_prefix("=== RUN   ") == Some(test));
         let own = &lines[start.unwrap_or(from)..end];
         let has_panicked = lines.get(end).is_some_and(|line| begins_crash(line));
-        let message = crash.clone().filter(|_| has_panicked).or_else(|| error(own, is_log)).or_else(|| crash.clone());
-        let message = wrong_output(&lines[end..]).or(message);
+        // A crash that does not follow this failure can be that of another test, so the test's own error comes first.
+        let message = match wrong_output(&lines[end..]) {
+            Some(difference) => Some(difference),
+            None if has_panicked && crash.is_some() => crash.clone(),
+            None => error(own, is_log).or_else(|| crash.clone()),
+        };
         failed.push((test.to_owned(), message.unwrap_or_else(|| "it failed".into())));
         from = end;
     }
@@ -220,11 +224,16 @@ fn error(lines: &[&str], is_log: IsLog<'_>) -> Option<String> {
     };
     // The trace of testify names a file too.
     let messages: Vec<_> = (0..lines.len()).filter(|place| !lines[*place].contains('\t')).filter_map(message).collect();
-    let known = messages.iter().find(|(is_log, _)| *is_log == Some(false));
-    let likely = known.or_else(|| messages.iter().rfind(|(is_log, _)| is_log.is_none()));
+    // The first message of a call such as `t.Error` is certain. A test often ends after its error, so else the last message that is not
+    // from `t.Log` is the best guess.
+    let certain = messages.iter().find(|(is_log, _)| *is_log == Some(false));
+    if let Some((_, text)) = certain.or_else(|| messages.iter().rfind(|(is_log, _)| is_log.is_none())) {
+        return Some(text.clone());
+    }
+    // A test that only calls `t.Fail` may have printed its reason, or logged it.
     let is_printed = |line: &&&str| !["    ", "--- ", "=== "].iter().any(|start| line.starts_with(start));
-    let printed = || lines.iter().rev().filter(is_printed).find_map(|line| last_line(line));
-    likely.map(|(_, text)| text.clone()).or_else(printed).or_else(|| Some(messages.last()?.1.clone()))
+    let printed = lines.iter().rev().filter(is_printed).find_map(|line| last_line(line));
+    printed.or_else(|| messages.last().map(|(_, text)| text.clone()))
 }
 
 /// Returns the test in a line of a stack, such as `TestA` in `example.com/a.TestA.func1()`.

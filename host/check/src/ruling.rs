@@ -85,3 +85,18 @@ impl From<Option<Breach>> for Status {
         breach.map_or(Self::Held, Self::from)
     }
 }
+
+/// Adds the ruling of a further group or source. The earliest violation of a rule counts, and a rule has held if any of them has tested it.
+pub(crate) fn add_ruling(rulings: &mut Vec<Ruling>, ruling: Ruling) {
+    let Some(known) = rulings.iter_mut().find(|known| known.property == ruling.property) else {
+        return rulings.push(ruling);
+    };
+    let is_stronger = match (&ruling.status, &known.status) {
+        (Status::Violated(new), Status::Violated(old)) => new.event < old.event,
+        (Status::Violated(_), _) | (Status::Held, Status::Unobserved(_)) => true,
+        _ => false,
+    };
+    if is_stronger {
+        *known = ruling;
+    }
+}

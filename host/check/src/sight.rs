@@ -1,6 +1,10 @@
-//! The kinds of notes that a source promises, and that a rule needs.
+//! How much of a Raft group a source of notes can see.
+//!
+//! A guest can note everything, but the log of a server shows only terms and leaders. A [`Sight`] has the kinds of notes that a source
+//! promises, or that a rule needs. A [`Sighting`] is a piece of information for which there is no note.
 
 use raftbox_abi::note::{kind, rpc};
+use raftbox_event::NodeId;
 
 /// The name of the notes about sent messages, for the author of a guest.
 pub(crate) const SENDS_NAME: &str = "rpc::sends";
@@ -88,4 +92,37 @@ impl Sight {
     pub(crate) fn first_missing(self, needs: Self) -> Option<&'static str> {
         Self::NAMES.into_iter().find(|(kind, _)| needs.covers(*kind) && !self.covers(*kind)).map(|(_, name)| name)
     }
+}
+
+/// A fact that is in no event, because its source sees less than a guest notes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Sighting {
+    /// The node has this term now.
+    Term(u64),
+    /// The node has won this term, now or earlier.
+    Leads(u64),
+    /// The node grants a vote. A source without [`Sight::EXACT_LOGS`] names the two logs.
+    Votes(Ballot),
+    /// The node can know by now that a follower has acknowledged an index in a term.
+    Acknowledged {
+        /// The follower.
+        follower: NodeId,
+        /// The term.
+        term: u64,
+        /// The index.
+        index: u64,
+    },
+}
+
+/// A vote, with the logs that the voter must compare. Each is the index and the term of a last entry.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Ballot {
+    /// The term of the election.
+    pub term: u64,
+    /// The node that gets the vote.
+    pub candidate: NodeId,
+    /// The most that the candidate can have.
+    pub theirs: (u64, u64),
+    /// The least that the voter must have.
+    pub own: (u64, u64),
 }

@@ -1,4 +1,4 @@
-//! Detects that a number which is used again has given a quorum back to an outdated configuration.
+//! Detects that a reused node ID has given a quorum back to an outdated configuration.
 //!
 //! A removed node may get an empty disk. Raft stays safe as long as no quorum counts the new node in place of the old one. So the wipe
 //! alone breaks nothing. The assumption is broken when a node wins an election, commits an entry or confirms its leadership, and:
@@ -9,7 +9,7 @@
 //!
 //! A vote for a candidate with an older log is a bug of the voter, so it counts for no quorum here.
 
-use super::Fault;
+use super::BrokenAssumption;
 use crate::model::{HardState, Model, NodeStep, Transition};
 use crate::tree::{Id, ROOT};
 use raftbox_event::{Endpoint, NodeId};
@@ -33,7 +33,7 @@ pub(super) struct Numbers {
     old: Vec<OldDisk>,
     /// The votes for a candidate with an older log, each as its voter and its term.
     wrong_votes: Vec<(NodeId, u64)>,
-    pub(super) broken: Option<Fault>,
+    pub(super) broken: Option<BrokenAssumption>,
 }
 
 impl Numbers {
@@ -76,7 +76,7 @@ impl Numbers {
     }
 
     /// Returns the wipe without which a node would not have won this term.
-    fn election(&self, step: &NodeStep, term: u64, model: &Model) -> Option<Fault> {
+    fn election(&self, step: &NodeStep, term: u64, model: &Model) -> Option<BrokenAssumption> {
         let has_voted = |node| model.find(node).is_some_and(|voter| voter.voted(term) == Some(step.node));
         let votes = |node| node == step.node || has_voted(node) && !self.wrong_votes.contains(&(node, term));
         let refuses = |old: &OldDisk| {
@@ -96,7 +96,7 @@ impl Numbers {
         term: u64,
         confirms: &dyn Fn(NodeId) -> bool,
         model: &Model,
-    ) -> Option<Fault> {
+    ) -> Option<BrokenAssumption> {
         let refuses = |old: &OldDisk| old.hard.term > term && model.node(old.node).term == term;
         self.needed(step, &|node| node == step.node || confirms(node), &refuses, model)
     }
@@ -108,14 +108,14 @@ impl Numbers {
         agree: &dyn Fn(NodeId) -> bool,
         refuses: &dyn Fn(&OldDisk) -> bool,
         model: &Model,
-    ) -> Option<Fault> {
+    ) -> Option<BrokenAssumption> {
         let leader = model.node(step.node);
         let lacks = |entry| leader.known && leader.at(model.tree.index(entry)) != Some(entry);
         let forgotten = |node| self.old.iter().rfind(|old| old.node == node && lacks(old.removal) && refuses(old));
         let members = &leader.configuration;
         let old = members.voters().filter_map(forgotten).find(|old| agree(old.node))?;
         let is_needed = members.is_quorum(agree) && !members.is_quorum(|node| agree(node) && forgotten(node).is_none());
-        is_needed.then(|| Fault {
+        is_needed.then(|| BrokenAssumption {
             event: step.event,
             machines: Vec::from_iter([old.node].into_iter().chain(members.voters()).map(Endpoint::Node)),
             what: format!(

@@ -1,7 +1,8 @@
 //! Finds the facts behind the clues of a violation, for its account.
 
 use super::RaftFacts;
-use super::groups::{Group, Step};
+use super::groups::FactGroup;
+use super::step::FactStep;
 use crate::{Breach, Clue};
 use raftbox_abi::note::Role;
 use raftbox_event::NodeId;
@@ -26,9 +27,9 @@ fn can_change_members(change: &Change<'_>) -> bool {
 }
 
 /// Returns the facts of a violation, its own first. If data was not durable, the first sync that came too late follows.
-pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<Clue> {
+pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> Vec<Clue> {
     let steps = &group.steps[..group.steps.partition_point(|step| step.moment.event <= breach.event)];
-    let number = |step: &Step<'_>| group.nodes[step.life.id].0;
+    let number = |step: &FactStep<'_>| group.nodes[step.life.id];
     let facts = || steps.iter().filter(|step| step.decided.is_none());
     let last = |node: NodeId, is_it: &dyn Fn(&Change<'_>) -> bool| {
         facts().rfind(|step| number(step) == node && is_it(&step.change))
@@ -37,7 +38,7 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<C
         last(node, &|change| matches!(*change, Change::Role { role, term, .. } if (role, term) == (wanted, of)))
     };
     let replies = |is_it: &dyn Fn(&Change<'_>) -> bool| {
-        Vec::from_iter(group.nodes.values().filter_map(|(node, _)| last(*node, is_it)))
+        Vec::from_iter(group.nodes.values().filter_map(|node| last(*node, is_it)))
     };
     let own = steps.last().filter(|step| step.moment.event == breach.event);
     let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.event) == own.and_then(|own| own.decided)));
@@ -64,7 +65,7 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<C
                 found.extend(last(node, &|change| matches!(*change, Change::Apply { index, .. } | Change::Install { index, .. } if index == at)));
             }
             Clue::Vote(node) => {
-                let saves = |step: &&Step<'_>| {
+                let saves = |step: &&FactStep<'_>| {
                     number(step) == node && matches!(step.change, Change::Term { .. } | Change::Start(_))
                 };
                 found.extend(facts().rev().filter(saves).take(2));
@@ -82,11 +83,11 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &Group<'_>) -> Vec<C
         }
     }
     let mut clues = Vec::from_iter(found.iter().map(|step| Clue::Fact(step.life.machine, step.moment.event)));
-    if let Some(Step { life, .. }) = own {
+    if let Some(FactStep { life, .. }) = own {
         clues.insert(0, Clue::Fact(life.machine, breach.event));
     }
     // The second fact is the data, after the reply.
-    if let (Some(Step { life, .. }), "saved-before-reply") = (own, &*breach.property) {
+    if let (Some(FactStep { life, .. }), "saved-before-reply") = (own, &*breach.property) {
         let data = found.iter().find(|step| !matches!(step.change, Change::Vote { .. } | Change::Ack { .. }));
         let sync = data.and_then(|data| all.machines.of(life.machine).sync_after(data.moment.event));
         clues.extend(

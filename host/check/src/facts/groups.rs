@@ -3,41 +3,19 @@
 //! A fact can name its group. Otherwise the cluster file does, unless a process has several nodes. Then the nodes that name each other are one
 //! group. If two nodes with the same ID can be different ones, raftbox does not guess: it judges each node of that group alone.
 
-use super::{Line, RaftFacts, replies};
+use super::step::{FactStep, Life};
+use super::{FactLine, RaftFacts, replies};
 use raftbox_event::{NodeId, place_of};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, ids};
 use std::collections::BTreeMap;
 
-/// A Raft node, from a start to its end.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Life<'a> {
-    pub(super) id: &'a str,
-    pub(super) machine: NodeId,
-    pub(super) boot: usize,
-    pub(super) began: EventRef,
-    pub(super) start: Start<'a>,
-    /// The event of its last fact, and its last term.
-    last: u64,
-    term: u64,
-}
-
-/// A fact of a node, or the departure of its reply.
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Step<'a> {
-    pub(super) moment: EventRef,
-    pub(super) life: Life<'a>,
-    pub(super) change: Change<'a>,
-    /// For a departure, the event of its fact.
-    pub(super) decided: Option<u64>,
-}
-
 /// The steps of nodes that share a judge.
-pub(super) struct Group<'a> {
+pub(super) struct FactGroup<'a> {
     pub(super) name: Option<&'a str>,
-    pub(super) steps: Vec<Step<'a>>,
-    /// The number of each ID for the judge, and the first machine that it ran on.
-    pub(super) nodes: BTreeMap<&'a str, (NodeId, Option<NodeId>)>,
+    pub(super) steps: Vec<FactStep<'a>>,
+    /// The number of each ID for the judge.
+    pub(super) nodes: BTreeMap<&'a str, NodeId>,
     /// If it is one node of a larger group, the thing that raftbox lacks to judge them together.
     pub(super) alone: Option<&'static str>,
 }
@@ -45,15 +23,17 @@ pub(super) struct Group<'a> {
 /// The servers of a group by the cluster file, and its name in the facts.
 type Space<'a> = (usize, Option<&'a str>);
 
-/// The facts in a space, each with the place of its life.
+/// The facts of one [`Space`], which can be several Raft groups.
 #[derive(Default)]
-struct Facts<'a> {
+struct SpaceFacts<'a> {
     lives: Vec<Life<'a>>,
+    /// Each has the position of its life in `lives`.
     facts: Vec<(EventRef, usize, Change<'a>)>,
+    /// The IDs by their other names. Some libraries name a candidate by its address.
     aliases: BTreeMap<&'a str, &'a str>,
 }
 
-impl<'a> Facts<'a> {
+impl<'a> SpaceFacts<'a> {
     fn add(&mut self, moment: EventRef, place: usize, mut change: Change<'a>) {
         let life = &mut self.lives[place];
         life.last = moment.event;
@@ -71,15 +51,19 @@ impl<'a> Facts<'a> {
     }
 
     /// Returns the steps of each group.
-    fn groups(&self, is_named: bool) -> Vec<Vec<Step<'a>>> {
-        let step =
-            |&(moment, life, change): &(_, usize, _)| Step { moment, life: self.lives[life], change, decided: None };
+    fn groups(&self, is_named: bool) -> Vec<Vec<FactStep<'a>>> {
+        let step = |&(moment, life, change): &(_, usize, _)| FactStep {
+            moment,
+            life: self.lives[life],
+            change,
+            decided: None,
+        };
         let mut processes = BTreeMap::new();
         let shares = |life: &Life<'a>| *processes.entry((life.machine, life.boot)).or_insert(life.id) != life.id;
         if is_named || !self.lives.iter().any(shares) {
             return vec![self.facts.iter().map(step).collect()];
         }
-        // Each ID points to another one of its group, up to the first.
+        // A union-find: each ID points to a lower one of its group, up to the first.
         let mut parents = BTreeMap::new();
         let first = |parents: &BTreeMap<&'a str, &'a str>, id| {
             std::iter::successors(Some(id), |id| parents.get(id).copied()).last().unwrap_or(id)
@@ -87,14 +71,15 @@ impl<'a> Facts<'a> {
         for (_, life, change) in &self.facts {
             for other in named(change) {
                 let [one, other] = [self.lives[*life].id, other].map(|id| first(&parents, id));
-                parents.extend((one != other).then_some((one.max(other), one.min(other))));
+                if one != other {
+                    parents.insert(one.max(other), one.min(other));
+                }
             }
         }
-        let mut groups: BTreeMap<&str, Vec<Step<'a>>> = BTreeMap::new();
-        self.facts
-            .iter()
-            .map(step)
-            .for_each(|step| groups.entry(first(&parents, step.life.id)).or_default().push(step));
+        let mut groups: BTreeMap<&str, Vec<FactStep<'a>>> = BTreeMap::new();
+        for step in self.facts.iter().map(step) {
+            groups.entry(first(&parents, step.life.id)).or_default().push(step);
+        }
         groups.into_values().collect()
     }
 }
@@ -112,12 +97,12 @@ fn named<'a>(change: &Change<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
     lists.into_iter().flat_map(ids)
 }
 
-fn lives<'a>(steps: &[Step<'a>]) -> impl Iterator<Item = Life<'a>> {
+fn lives<'a>(steps: &[FactStep<'a>]) -> impl Iterator<Item = Life<'a>> {
     steps.iter().filter(|step| matches!(step.change, Change::Start(_))).map(|step| step.life)
 }
 
 /// Whether two lives with one ID can belong to different nodes: they overlap, or one process starts the second with less than the first had.
-fn has_twins(steps: &[Step<'_>]) -> bool {
+fn has_twins(steps: &[FactStep<'_>]) -> bool {
     let mut last = BTreeMap::new();
     lives(steps).any(|life| {
         last.insert(life.id, life).is_some_and(|before| {
@@ -128,24 +113,25 @@ fn has_twins(steps: &[Step<'_>]) -> bool {
 }
 
 /// A node has the number of its machine, and ten more for each earlier node there. In a test, the nodes count from 1.
-fn numbers<'a>(steps: &[Step<'a>], has_machines: bool) -> BTreeMap<&'a str, (NodeId, Option<NodeId>)> {
-    let started = lives(steps).map(|life| (life.id, Some(life.machine).filter(|_| has_machines)));
+fn numbers<'a>(steps: &[FactStep<'a>], has_machines: bool) -> BTreeMap<&'a str, NodeId> {
+    let started = lives(steps).map(|life| (life.id, has_machines.then_some(life.machine)));
     let others = steps.iter().flat_map(|step| named(&step.change)).map(|id| (id, None));
     let (mut nodes, mut counts) = (BTreeMap::new(), BTreeMap::<_, NodeId>::new());
     for (id, machine) in started.chain(others) {
         nodes.entry(id).or_insert_with(|| {
             let count = counts.entry(machine).or_default();
             *count += 1;
-            (if has_machines { machine.unwrap_or(10) + 10 * (*count - 1) } else { *count }, machine)
+            // A node that is only named by others counts as one on machine 10, which does not exist.
+            if has_machines { machine.unwrap_or(10) + 10 * (*count - 1) } else { *count }
         });
     }
     nodes
 }
 
 /// Returns the groups of a run, or its first wrong line with the reason.
-pub(super) fn split(all: &RaftFacts) -> Result<Vec<Group<'_>>, (&Line, String)> {
-    let (mut spaces, mut running) = (BTreeMap::<Space<'_>, Facts<'_>>::new(), BTreeMap::new());
-    for line @ &Line { moment, machine, boot, .. } in &all.lines {
+pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, String)> {
+    let (mut spaces, mut running) = (BTreeMap::<Space<'_>, SpaceFacts<'_>>::new(), BTreeMap::new());
+    for line @ &FactLine { moment, machine, boot, .. } in &all.lines {
         let fact = RaftFact::read(&line.text).map_err(|why| (line, why))?;
         let servers = all.servers.as_ref().and_then(|servers| servers.groups.get(place_of(machine)));
         let facts = spaces.entry((servers.copied().unwrap_or(0), fact.group_name())).or_default();
@@ -166,11 +152,14 @@ pub(super) fn split(all: &RaftFacts) -> Result<Vec<Group<'_>>, (&Line, String)> 
                 Some(servers) if servers.are_mixed && replies::lack_a_node(&steps) => Some("facts from each member"),
                 _ => None,
             };
-            let mut parts: BTreeMap<_, Vec<Step<'_>>> = BTreeMap::new();
-            steps.into_iter().for_each(|step| parts.entry(alone.and(Some(step.life.began))).or_default().push(step));
+            let mut parts: BTreeMap<_, Vec<FactStep<'_>>> = BTreeMap::new();
+            for step in steps {
+                let life = if alone.is_some() { Some(step.life.began) } else { None };
+                parts.entry(life).or_default().push(step);
+            }
             for mut steps in parts.into_values() {
                 replies::add_departures(&mut steps, &all.machines);
-                groups.push(Group { name, steps, nodes: nodes.clone(), alone });
+                groups.push(FactGroup { name, steps, nodes: nodes.clone(), alone });
             }
         }
     }

@@ -7,26 +7,27 @@ use std::collections::BTreeMap;
 
 /// A sync that has succeeded.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Sync {
+pub(super) struct FinishedSync {
     pub(super) began: EventRef,
     pub(super) ended: u64,
     pub(super) boot: usize,
 }
 
 #[derive(Clone, Debug, Default)]
-pub(super) struct Machine {
+pub(super) struct MachineHistory {
     boots: usize,
     pub(super) writes_files: bool,
+    /// The syncs that have begun, by their numbers.
     pending: BTreeMap<u64, EventRef>,
     /// In the order of their ends, without those that a later one has overtaken.
-    syncs: Vec<Sync>,
+    syncs: Vec<FinishedSync>,
     /// The arrivals of its packets with data at other servers, each with the event that sent it. Overtaken ones are left out.
     packets: Vec<(u64, EventRef)>,
     /// The events in which raftbox has changed its disk.
     damages: Vec<u64>,
 }
 
-impl Machine {
+impl MachineHistory {
     pub(super) fn boots(&self) -> usize {
         self.boots
     }
@@ -38,7 +39,7 @@ impl Machine {
     }
 
     /// Returns the first sync that has begun after an event.
-    pub(super) fn sync_after(&self, event: u64) -> Option<Sync> {
+    pub(super) fn sync_after(&self, event: u64) -> Option<FinishedSync> {
         self.syncs.get(self.syncs.partition_point(|sync| sync.began.event <= event)).copied()
     }
 
@@ -47,7 +48,7 @@ impl Machine {
         self.packets[..self.packets.partition_point(|(arrived, _)| *arrived < event)].last().map(|(_, sent)| *sent)
     }
 
-    /// Whether raftbox has changed its disk before an event.
+    /// Whether raftbox has changed its disk in one of these events.
     pub(super) fn is_damaged(&self, events: std::ops::Range<u64>) -> bool {
         self.damages.iter().any(|event| events.contains(event))
     }
@@ -55,12 +56,12 @@ impl Machine {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Machines {
-    all: [Machine; SERVERS_MAX as usize],
+    all: [MachineHistory; SERVERS_MAX as usize],
     in_flight: BTreeMap<MessageName, EventRef>,
 }
 
 impl Machines {
-    pub(super) fn of(&self, server: NodeId) -> &Machine {
+    pub(super) fn of(&self, server: NodeId) -> &MachineHistory {
         &self.all[place_of(server)]
     }
 
@@ -87,21 +88,27 @@ impl Machines {
     }
 
     fn observe_disk(&mut self, observed: &Observed<'_>) {
-        if let Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) = *observed.event {
-            self.all.get_mut(place_of(with)).into_iter().for_each(|other| other.damages.push(observed.index));
+        if let Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) = *observed.event
+            && let Some(other) = self.all.get_mut(place_of(with))
+        {
+            other.damages.push(observed.index);
         }
         let Some(machine) = observed.event.node().and_then(|node| self.all.get_mut(place_of(node))) else { return };
         match *observed.event {
-            Event::Cause(Cause::Boot { .. }) => (machine.boots, machine.pending) = (machine.boots + 1, BTreeMap::new()),
+            Event::Cause(Cause::Boot { .. }) => {
+                machine.boots += 1;
+                machine.pending.clear();
+            }
             Event::Effect(Effect::Write { file, .. }) => machine.writes_files |= file != raftbox_event::NAMES_FILE,
             Event::Effect(Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. }) => {
                 machine.pending.insert(sync, observed.moment());
             }
             Event::Cause(Cause::Synced { sync, status, .. }) => {
-                if let Some(began) = machine.pending.remove(&sync).filter(|_| status >= 0)
+                if let Some(began) = machine.pending.remove(&sync)
+                    && status >= 0
                     && machine.syncs.last().is_none_or(|last| last.began < began)
                 {
-                    machine.syncs.push(Sync { began, ended: observed.index, boot: machine.boots });
+                    machine.syncs.push(FinishedSync { began, ended: observed.index, boot: machine.boots });
                 }
             }
             _ if let Some((_, Operation::Installs { .. })) = Operation::of(observed.event) => {

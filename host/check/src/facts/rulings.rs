@@ -1,8 +1,9 @@
 //! Chooses the rules that the facts of a group can show, and names its nodes in their violations.
 
-use super::groups::Group;
+use super::groups::FactGroup;
 use super::{JudgedFacts, RaftFacts, clues, source};
-use crate::{Breach, Caveat, Ruling, Sight, Status, add_ruling};
+use crate::ruling::add_ruling;
+use crate::{Breach, Caveat, Ruling, Sight, Status};
 use raftbox_event::{Endpoint, printable};
 use raftbox_observe::facts::Change;
 use std::collections::BTreeSet;
@@ -12,11 +13,13 @@ const OF_GUESTS: [&str; 6] =
     ["read-safety", "lease-safety", "exactly-once", "guest-trap", "durable-is-synced", "read-is-confirmed"];
 /// Facts have no states of state machines, and of some libraries no members of entries. So they can break these rules, but not show them.
 const IN_PART: [&str; 4] = ["state-machine-safety", "snapshot-safety", "members-follow-log", "notes"];
+/// The rules that need only the facts of one node.
 const OF_ONE_NODE: [&str; 4] = ["term-monotonic", "leader-append-only", "commit-monotonic", "saved-before-reply"];
+/// The rules that need the syncs of a disk.
 const OF_DISKS: [&str; 3] = ["saved-before-reply", "commit-is-durable", "durable-state-monotonic"];
 
 /// The facts that stand for each kind of note.
-const NEEDS: [(Sight, &str); 6] = [
+const FACTS_OF_NOTES: [(Sight, &str); 6] = [
     (Sight::ROLE, "the facts `leader`, `candidate` and `follower`"),
     (Sight::HARD_STATE, "the facts `term` and `vote`"),
     (Sight::CONFIG, "the fact `members`"),
@@ -26,7 +29,7 @@ const NEEDS: [(Sight, &str); 6] = [
 ];
 
 /// Returns the kinds of notes that the facts of a group stand for. A node promises a kind by printing one.
-fn sight(group: &Group<'_>) -> Sight {
+fn sight(group: &FactGroup<'_>) -> Sight {
     let has = |is_it: fn(&Change<'_>) -> bool| {
         let is_tap = |change: &Change<'_>| matches!(change, Change::Start(start) if start.is_tap);
         group.steps.iter().any(|step| is_it(&step.change) || is_tap(&step.change))
@@ -51,60 +54,87 @@ fn sight(group: &Group<'_>) -> Sight {
 }
 
 /// Adds the result of a group.
-pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &Group<'_>) {
+pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'_>) {
     let sight = sight(group);
     let judge = source::judge(all, group, sight);
     let mut starts = group.steps.iter().filter(|step| matches!(step.change, Change::Start(_)));
     let without_disk = starts.find_map(|step| all.without_durability(step.life.machine));
-    let [is_overridden, has_large_ids] =
-        [false, true].map(|is_for_id| group.steps.iter().any(|step| step.change == Change::Override { is_for_id }));
+    let has_override = |is_for_id| group.steps.iter().any(|step| step.change == Change::Override { is_for_id });
+    let (is_overridden, has_large_ids) = (has_override(false), has_override(true));
     let has_members = group.steps.iter().any(|step| matches!(step.change, Change::Append { voters: Some(_), .. }));
     for (property, needs, status) in judge.statuses() {
-        let lacking = NEEDS.iter().find(|(kinds, _)| needs.overlaps(*kinds) && !sight.covers(*kinds));
+        if OF_GUESTS.contains(&property) || (property == "members-follow-log" && !has_members) {
+            continue;
+        }
+        let lacking = FACTS_OF_NOTES.iter().find(|(kinds, _)| needs.overlaps(*kinds) && !sight.covers(*kinds));
+        let lacking = lacking.map(|(_, facts)| *facts);
         // Votes alone can break the rule on replies.
-        let (lacking, has_votes) = (lacking.map(|(_, facts)| *facts), sight.covers(Sight::HARD_STATE));
-        let off = lacking.filter(|_| property != "saved-before-reply" || !has_votes);
-        let off = has_large_ids.then_some("IDs below 1000 for openraft, or its feature `single-term-leader`").or(off);
-        let off = off.or(group.alone.filter(|_| !OF_ONE_NODE.contains(&property)));
-        let in_part = lacking.or(without_disk.as_deref().filter(|_| OF_DISKS.contains(&property)));
-        let in_part = in_part.or(is_overridden.then_some("a run in which no user replaces the state of a node"));
-        match (status, off.or(in_part)) {
-            _ if OF_GUESTS.contains(&property) || property == "members-follow-log" && !has_members => {}
-            (Status::Violated(breach), _) if off.is_none() => {
+        let needs_only_votes = property == "saved-before-reply" && sight.covers(Sight::HARD_STATE);
+        // Without this, even a violation proves nothing.
+        let needed_to_fail = if has_large_ids {
+            Some("IDs below 1000 for openraft, or its feature `single-term-leader`")
+        } else if lacking.is_some() && !needs_only_votes {
+            lacking
+        } else if !OF_ONE_NODE.contains(&property) {
+            group.alone
+        } else {
+            None
+        };
+        // Without this, the rule has seen only a part of the run.
+        let needed_to_hold = if lacking.is_some() {
+            lacking
+        } else if without_disk.is_some() && OF_DISKS.contains(&property) {
+            without_disk.as_deref()
+        } else if is_overridden {
+            Some("a run in which no user replaces the state of a node")
+        } else {
+            None
+        };
+        match (status, needed_to_fail.or(needed_to_hold)) {
+            (Status::Violated(breach), _) if needed_to_fail.is_none() => {
                 add_ruling(&mut judged.rulings, Ruling::new(property, named(*breach, all, group).into()));
             }
             _ if IN_PART.contains(&property) => {}
             (_, Some(_)) if judged.off.iter().any(|(known, _)| *known == property) => {}
-            (_, Some(needs)) => judged.off.push((property, needs.to_owned())),
+            (_, Some(needed)) => judged.off.push((property, needed.to_owned())),
             (status, None) => add_ruling(&mut judged.rulings, Ruling::new(property, status)),
         }
     }
 }
 
-/// Gives a violation the machines of its nodes, and the facts behind it.
-fn named(mut breach: Breach, all: &RaftFacts, group: &Group<'_>) -> Breach {
-    let node = |number| group.nodes.iter().find(|(_, (own, _))| *own == number);
-    let machine = |endpoint: Endpoint| {
-        let id = *node(endpoint.program())?.0;
-        let own = group.steps.iter().rfind(|step| step.life.id == id && step.moment.event <= breach.event);
-        own.map(|step| step.life.machine).filter(|_| all.servers.is_some())
+/// The judge knows nodes by its own numbers. This gives a violation their machines instead, says which ID each number has, and adds the
+/// facts behind the violation.
+fn named(mut breach: Breach, all: &RaftFacts, group: &FactGroup<'_>) -> Breach {
+    let is_cluster = all.servers.is_some();
+    let id_of = |number| group.nodes.iter().find(|(_, own)| **own == number).map(|(id, _)| *id);
+    let event = breach.event;
+    let machine_of = |node: Endpoint| {
+        let id = id_of(node.program())?;
+        let last_step = group.steps.iter().rfind(|step| step.life.id == id && step.moment.event <= event)?;
+        // The nodes of a test have no machines of their own.
+        is_cluster.then_some(last_step.life.machine)
     };
-    let names = BTreeSet::from_iter(breach.machines().map(Endpoint::program)).into_iter().filter_map(|number| {
-        let id = printable(node(number)?.0);
-        match machine(Endpoint::Node(number)) {
-            Some(machine) if machine != number => Some(format!("S{number} is the node {id} on S{machine}")),
-            None if number.to_string() != id && (number > 9 || all.servers.is_none()) => {
-                Some(format!("S{number} is the node {id}"))
+    let mut names = Vec::new();
+    for number in BTreeSet::from_iter(breach.machines().map(Endpoint::program)) {
+        let Some(id) = id_of(number).map(printable) else { continue };
+        match machine_of(Endpoint::Node(number)) {
+            Some(machine) if machine != number => names.push(format!("S{number} is the node {id} on S{machine}")),
+            None if number.to_string() != id && (number > 9 || !is_cluster) => {
+                names.push(format!("S{number} is the node {id}"));
             }
-            _ => None,
+            _ => {}
         }
-    });
-    let mut names = Vec::from_iter(names);
+    }
     names.extend(group.name.map(|name| format!("the group is {}", printable(name))));
-    let clues = clues::find(&breach, all, group);
-    let (culprit, others) =
-        (breach.culprit.and_then(machine), Vec::from_iter(breach.others.iter().filter_map(|one| machine(*one))));
-    (breach.culprit, breach.others, breach.clues) = (culprit.map(Endpoint::Node), Vec::new(), clues);
-    let no_sync = (breach.property == "saved-before-reply").then_some(Caveat::NoSync);
-    breach.with(others).caveat((!names.is_empty()).then(|| Caveat::Names(names.join(", ")))).caveat(no_sync)
+    breach.clues = clues::find(&breach, all, group);
+    breach.culprit = breach.culprit.and_then(machine_of).map(Endpoint::Node);
+    let others = std::mem::take(&mut breach.others);
+    let mut breach = breach.with(others.into_iter().filter_map(machine_of));
+    if !names.is_empty() {
+        breach.caveats.push(Caveat::Names(names.join(", ")));
+    }
+    if breach.property == "saved-before-reply" {
+        breach.caveats.push(Caveat::NoSync);
+    }
+    breach
 }

@@ -1,10 +1,10 @@
-//! The data of a node, with the event from which it existed. A sync that began later can have saved it.
+//! Answers whether a term, a vote or an entry of a node can be durable: only if a sync has begun after the node got it, and has ended.
 
 use raftbox_event::NodeId;
 
 /// A term with its vote. The vote is `None` if it is unknown, and 0 if there is none.
 #[derive(Clone, Copy, Debug)]
-struct Term {
+struct TimedTerm {
     since: u64,
     term: u64,
     vote: Option<NodeId>,
@@ -13,7 +13,7 @@ struct Term {
 /// The data of one life. Each question has `synced`, the event in which the newest finished sync began.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SavedTimes {
-    terms: Vec<Term>,
+    terms: Vec<TimedTerm>,
     /// The last index of the log from an event on. Both grow.
     log: Vec<(u64, u64)>,
 }
@@ -21,23 +21,27 @@ pub(super) struct SavedTimes {
 impl SavedTimes {
     /// The state at a start has come from the disk.
     pub(super) fn new(term: u64, vote: Option<NodeId>, last: u64) -> Self {
-        Self { terms: vec![Term { since: 0, term, vote }], log: vec![(0, last)] }
+        Self { terms: vec![TimedTerm { since: 0, term, vote }], log: vec![(0, last)] }
     }
 
     pub(super) fn add_term(&mut self, since: u64, term: u64, vote: NodeId) {
-        self.terms.push(Term { since, term, vote: Some(vote) });
+        self.terms.push(TimedTerm { since, term, vote: Some(vote) });
     }
 
     /// Removes the entries after an index.
     pub(super) fn cut(&mut self, last: u64) {
         let place = self.log.partition_point(|(_, index)| *index < last);
         self.log.truncate(place + 1);
-        self.log.get_mut(place).into_iter().for_each(|(_, index)| *index = last);
+        if let Some((_, index)) = self.log.get_mut(place) {
+            *index = last;
+        }
     }
 
     /// Adds the entries up to an index. With the event 0 they are saved already.
     pub(super) fn add_entries(&mut self, since: u64, last: u64) {
-        self.log.retain(|_| since > 0);
+        if since == 0 {
+            self.log.clear();
+        }
         if self.log.last().is_none_or(|(_, index)| *index < last) {
             self.log.push((since, last));
         }
@@ -50,7 +54,8 @@ impl SavedTimes {
 
     /// Whether a term can be durable, with a vote if one is given. A later term replaces both.
     pub(super) fn has_term(&self, synced: u64, term: u64, vote: Option<NodeId>) -> bool {
-        let fits = |one: &Term| one.term > term || one.term == term && (vote.is_none() || one.vote.or(vote) == vote);
+        let has_vote = |one: &TimedTerm| vote.is_none() || one.vote.is_none() || one.vote == vote;
+        let fits = |one: &TimedTerm| one.term > term || (one.term == term && has_vote(one));
         self.terms.iter().rev().any(|one| one.since < synced && fits(one))
     }
 }

@@ -4,8 +4,9 @@
 //! only when a node promises it: with a reply, or by counting its own copy. A restart must keep exactly that.
 
 use super::RaftFacts;
-use super::groups::{Group, Life, Step};
+use super::groups::FactGroup;
 use super::saved::SavedTimes;
+use super::step::{FactStep, Life};
 use crate::model::{HardState, NodeStep, Transition};
 use crate::quorum::Configuration;
 use crate::tree::ROOT;
@@ -17,7 +18,7 @@ use raftbox_observe::{EventRef, Observed};
 
 /// The state of a node that the model lacks.
 #[derive(Clone, Debug, Default)]
-struct State {
+struct FactNodeState {
     /// The event of its last start.
     began: u64,
     saved: SavedTimes,
@@ -25,15 +26,15 @@ struct State {
     commit: u64,
     /// Its earlier members as a leader, each with the last index of its log at their end.
     earlier_members: Vec<(u64, Configuration)>,
-    /// Whether the rest of its life leaves no trace.
-    is_void: bool,
+    /// Whether its facts are ignored until its next start, because they have no lasting effect.
+    is_ignored: bool,
 }
 
-pub(super) struct Source<'a> {
+pub(super) struct FactSource<'a> {
     all: &'a RaftFacts,
-    group: &'a Group<'a>,
+    group: &'a FactGroup<'a>,
     judge: RaftJudge,
-    states: Vec<State>,
+    states: Vec<FactNodeState>,
     /// The event and the node of the current step.
     now: EventRef,
     node: NodeId,
@@ -42,22 +43,23 @@ pub(super) struct Source<'a> {
 }
 
 /// Returns the judge of a group after its steps.
-pub(super) fn judge(all: &RaftFacts, group: &Group<'_>, sight: Sight) -> RaftJudge {
-    let count = group.nodes.values().map(|(number, _)| *number).max().unwrap_or(0);
+pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, sight: Sight) -> RaftJudge {
+    let count = group.nodes.values().copied().max().unwrap_or(0);
     let mut judge = RaftJudge::new(count, sight, Wording::Facts);
     judge.model.has_turns = false;
     judge.rules.members_follow_log.counts_appended = true;
-    let states = vec![State::default(); count as usize + 1];
-    let mut source = Source { all, group, judge, states, now: EventRef::default(), node: 0, synced: 0 };
+    let states = vec![FactNodeState::default(); count as usize + 1];
+    let mut source = FactSource { all, group, judge, states, now: EventRef::default(), node: 0, synced: 0 };
+    // After a user has replaced the state of a node, the rules of Raft need not hold.
     let steps = group.steps.iter().take_while(|step| !matches!(step.change, Change::Override { .. }));
     steps.enumerate().for_each(|(place, step)| source.step(step, &group.steps[place..]));
     source.judge
 }
 
-impl Source<'_> {
+impl FactSource<'_> {
     /// Returns the number of an ID, or 0 if no member has it.
     fn number(&self, id: &str) -> NodeId {
-        self.group.nodes.get(id).map_or(0, |(number, _)| *number)
+        self.group.nodes.get(id).copied().unwrap_or(0)
     }
 
     fn configuration(&self, voters: &str, outgoing: &str) -> Configuration {
@@ -67,7 +69,7 @@ impl Source<'_> {
         configuration
     }
 
-    fn state(&mut self) -> &mut State {
+    fn state(&mut self) -> &mut FactNodeState {
         &mut self.states[self.node as usize]
     }
 
@@ -97,13 +99,13 @@ impl Source<'_> {
     }
 
     /// Processes a step. `rest` has it, and all later ones.
-    fn step(&mut self, &Step { moment, life, change, decided }: &Step<'_>, rest: &[Step<'_>]) {
+    fn step(&mut self, &FactStep { moment, life, change, decided }: &FactStep<'_>, rest: &[FactStep<'_>]) {
         (self.now, self.node) = (moment, self.number(life.id));
         let is_judged = self.all.without_durability(life.machine).is_none();
         self.synced = if is_judged { self.all.machines.of(life.machine).synced_from(moment.event) } else { u64::MAX };
         match change {
             Change::Start(start) => self.start(life, start, is_judged),
-            _ if self.state().is_void => {}
+            _ if self.state().is_ignored => {}
             Change::Term { term, vote } => {
                 let vote = self.number(vote);
                 self.state().saved.add_term(moment.event, term, vote);
@@ -111,12 +113,16 @@ impl Source<'_> {
             Change::Role { role: Role::Leader, term, .. } => self.lead(life, term, rest),
             Change::Role { role, term, .. } => {
                 self.note(Body::Role { role, term, leader: 0 });
-                (role == Role::Candidate).then(|| self.judge(Transition::TurnEnded));
+                if role == Role::Candidate {
+                    self.judge(Transition::TurnEnded);
+                }
             }
             Change::Append { index, term, kind, hash, voters } => self.append(index, term, kind, hash, voters),
             Change::Truncate { from } => {
                 self.state().saved.cut(from.saturating_sub(1));
-                (from <= self.judge.model.node(self.node).last()).then(|| self.note(Body::Truncate { from }));
+                if from <= self.judge.model.node(self.node).last() {
+                    self.note(Body::Truncate { from });
+                }
             }
             Change::Snapshot { index, term } => self.snapshot(index, term),
             Change::Install { index, term, is_saved } => self.install(index, term, is_saved),
@@ -133,7 +139,9 @@ impl Source<'_> {
             }
             Change::Commit { index } => {
                 let before = std::mem::replace(&mut self.state().commit, index);
-                (index < before || index > self.judge.model.commit_of(self.node)).then(|| self.commit(index));
+                if index < before || index > self.judge.model.commit_of(self.node) {
+                    self.commit(index);
+                }
             }
             Change::Apply { index, hash } => {
                 let model = &self.judge.model;
@@ -147,10 +155,15 @@ impl Source<'_> {
 
     fn start(&mut self, life: Life<'_>, Start { term, vote, last, snapshot, voters, .. }: Start<'_>, is_judged: bool) {
         let (node, began, vote) = (self.node, self.state().began, vote.map(|id| self.number(id)));
-        *self.state() = State { began: self.now.event, saved: SavedTimes::new(term, vote, last.0), ..State::default() };
+        *self.state() = FactNodeState {
+            began: self.now.event,
+            saved: SavedTimes::new(term, vote, last.0),
+            ..FactNodeState::default()
+        };
         self.observe(&Event::Cause(Cause::Crash { node }), None);
         self.observe(&Event::Cause(Cause::Boot { node, survivors: Vec::new() }), None);
-        let first = voters.filter(|_| last.0 == 1).map(|voters| self.configuration(voters, ""));
+        // A log with one entry has the first members of its group there.
+        let first = if last.0 == 1 { voters.map(|voters| self.configuration(voters, "")) } else { None };
         let may_forget = !is_judged || self.all.machines.of(life.machine).is_damaged(began..self.now.event);
         let model = &mut self.judge.model;
         let log = model.find_recovered(last, first);
@@ -181,10 +194,12 @@ impl Source<'_> {
     fn promise_entries(&mut self, index: u64) {
         let node = self.judge.model.node(self.node);
         let last = index.min(self.states[self.node as usize].saved.entries(self.synced)).min(node.last());
-        (last > node.durable).then(|| self.note(Body::Durable { last }));
+        if last > node.durable {
+            self.note(Body::Durable { last });
+        }
     }
 
-    fn lead(&mut self, life: Life<'_>, term: u64, rest: &[Step<'_>]) {
+    fn lead(&mut self, life: Life<'_>, term: u64, rest: &[FactStep<'_>]) {
         let (id, node) = (self.node, self.judge.model.node(self.node));
         if node.leads() == Some(term) {
             return;
@@ -195,10 +210,10 @@ impl Source<'_> {
         {
             let sync = self.all.machines.of(life.machine).sync_after(self.now.event);
             let commits =
-                |step: &Step<'_>| step.life.began == life.began && matches!(step.change, Change::Commit { .. });
+                |step: &FactStep<'_>| step.life.began == life.began && matches!(step.change, Change::Commit { .. });
             match sync.filter(|sync| sync.boot == life.boot) {
                 Some(sync) => self.synced = sync.began.event,
-                None if !rest.iter().any(commits) => return self.state().is_void = true,
+                None if !rest.iter().any(commits) => return self.state().is_ignored = true,
                 None => {}
             }
         }
@@ -214,7 +229,10 @@ impl Source<'_> {
         let (members, model) = (voters.map(|voters| self.configuration(voters, "")), &self.judge.model);
         // A witness has entries without their data.
         let known = model.tree.twin(index, term, ROOT).map(|id| model.tree.entry(id).hash);
-        let hash = members.as_ref().map(Configuration::hash).or(hash).or(known).unwrap_or(0);
+        let hash = match &members {
+            Some(members) => members.hash(),
+            None => hash.or(known).unwrap_or(0),
+        };
         let (before, own_term) = (model.node(self.node).at(index), model.node(self.node).term);
         self.note(Body::Append { index, term, kind: if members.is_some() { EntryKind::Config } else { kind }, hash });
         // The reported term counts, not that of the entry: a deposed leader of hashicorp/raft can pass on the entries of its successor.
@@ -229,8 +247,8 @@ impl Source<'_> {
         if let Some((entry, members)) = entry.zip(members) {
             self.judge.model.name_members(entry, members);
             // The node can report its members later, so only this rule sees the end of the step.
-            let seen = self.end_of_step();
-            self.judge.rules.one_change_at_a_time.observe(&seen, &self.judge.model);
+            let end = self.end_of_step();
+            self.judge.rules.one_change_at_a_time.observe(&end, &self.judge.model);
         }
     }
 
@@ -265,7 +283,9 @@ impl Source<'_> {
             self.state().saved.add_entries(since.max(1), last);
         }
         self.judge.model.node_mut(self.node).applied = index;
-        (index > self.judge.model.commit_of(self.node)).then(|| self.commit(index));
+        if index > self.judge.model.commit_of(self.node) {
+            self.commit(index);
+        }
     }
 
     fn vote(&mut self, term: u64, candidate: NodeId, leaves: bool) {
@@ -286,15 +306,21 @@ impl Source<'_> {
         let (model, node) = (&self.judge.model, self.judge.model.node(self.node));
         // While the reply waited, a later leader can have replaced its entry.
         let is_replaced = node.term > term && node.at(index).is_some_and(|entry| model.tree.end(entry).1 > term);
-        (term > node.hard.term).then(|| self.promise_term(term, None));
-        (!is_replaced).then(|| self.promise_entries(index));
+        if term > node.hard.term {
+            self.promise_term(term, None);
+        }
+        if !is_replaced {
+            self.promise_entries(index);
+        }
         self.judge(Transition::Acknowledges { term, index });
     }
 
     fn commit(&mut self, index: u64) {
         let (id, model) = (self.node, &self.judge.model);
-        let Some(entry) = model.node(id).at(index).filter(|_| index > model.committed_to()) else {
-            return self.note(Body::Commit { index });
+        let entry = match model.node(id).at(index) {
+            Some(entry) if index > model.committed_to() => entry,
+            // Only the first commit of an entry needs a quorum.
+            _ => return self.note(Body::Commit { index }),
         };
         // Each founder of a group writes the first members into its log, and commits them alone.
         if model.tree.end(entry).1 <= 1 && model.leadership(model.tree.end(entry).1).is_none() {
@@ -312,13 +338,16 @@ impl Source<'_> {
         let earlier = earlier.take_while(|(last, _)| *last >= index).map(|(_, members)| members);
         let mut all = std::iter::once(&present).chain(earlier);
         let members = all.find(|members| members.is_quorum(counts)).unwrap_or(&present).clone();
-        (!members.is_quorum(has_copy)).then(|| self.promise_entries(index));
+        // If the quorum needs the node's own copy, this commit promises that copy.
+        if !members.is_quorum(has_copy) {
+            self.promise_entries(index);
+        }
         self.judge.model.node_mut(id).configuration = members;
         self.note(Body::Commit { index });
         // Once the earlier members have committed the change, they can elect no leader without it. So the present ones succeed them.
         if self.judge.model.members() == Some(&present) {
-            let seen = self.end_of_step();
-            self.judge.rules.configuration_safety.decide(&seen, index, &present);
+            let end = self.end_of_step();
+            self.judge.rules.configuration_safety.decide(&end, index, &present);
         }
         self.judge.model.node_mut(id).configuration = present;
     }

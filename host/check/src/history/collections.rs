@@ -14,10 +14,9 @@ mod queue;
 #[cfg(test)]
 mod tests;
 
-use super::edn::Mistake;
 use super::entry::{Entry, EntryType};
-use super::form::{Form, quoted};
-use super::pairing::{Pair, text};
+use super::form::{Form, Mistake, quoted, text};
+use super::pairing::Pair;
 use super::scope::{Model, Object};
 use super::{Answer, Call, Operation};
 use raftbox_event::sorted::SharedSort as _;
@@ -243,14 +242,19 @@ impl<'a> Collection<'a, '_> {
         let is_silent = |(pair, answer): (&Pair, &Entry<'_>)| {
             answer.value == Form::Nil || !answer.is_read() && answer.value == self.entries[pair.asked].value
         };
-        let model = match () {
-            () if has(operations(Model::Lock)) => Model::Lock,
-            () if has(operations(Model::Queue)) => Model::Queue,
-            () if has(&["write", "put", "cas"]) => return Ok(None),
-            () if holds_lists && !has(&["add", "append"]) => return Ok(None),
-            () if answers().any(|(_, answer)| shows_elements(answer)) => growing,
-            () if has_elements && foreign(growing).is_none() && answers().all(is_silent) => growing,
-            () => return Ok(None),
+        let model = if has(operations(Model::Lock)) {
+            Model::Lock
+        } else if has(operations(Model::Queue)) {
+            Model::Queue
+        } else if has(&["write", "put", "cas"]) || (holds_lists && !has(&["add", "append"])) {
+            // A register can have a list as its value.
+            return Ok(None);
+        } else if answers().any(|(_, answer)| shows_elements(answer))
+            || (has_elements && foreign(growing).is_none() && answers().all(is_silent))
+        {
+            growing
+        } else {
+            return Ok(None);
         };
         let Some(request) = foreign(model) else { return Ok(Some(model)) };
         let (kind, known) = (model.name(), operations(model).join(", "));

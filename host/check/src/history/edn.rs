@@ -12,10 +12,11 @@
 use super::collections::Collections;
 use super::linearizability::Initial;
 use super::scope::{LeftOut, Model};
-use super::{Answer, Call, History, Operation, collections, entry, form, pairing, times};
+use super::{Answer, Call, History, Operation, collections, entry, form, log_lines, maps, pairing, porcupine, times};
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
+pub use super::form::Mistake;
 pub use super::times::Order;
 
 /// A history, with the lines of its places.
@@ -108,15 +109,6 @@ impl Recorded {
 /// The beginning of each history that [`write()`] returns.
 pub const MARK: &str = "{:source :raftbox, ";
 
-/// A mistake in a text, and its place.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mistake {
-    /// The line, from 1.
-    pub line: u64,
-    /// The mistake, and what is valid there.
-    pub what: String,
-}
-
 /// Whether a text begins like a history that [`write()`] returned, in this release or in 0.1.0. The latter began with
 /// `{:index 0, :time 0, :process 0, `; Jepsen writes the type before the process.
 #[must_use]
@@ -144,7 +136,7 @@ pub fn value(text: &str) -> Result<Option<Vec<u8>>, String> {
 /// # Errors
 /// The first mistake.
 pub fn parse(text: &str) -> Result<Recorded, Mistake> {
-    read(entry::entries(text)?, is_written_by_raftbox(text), Order::AsWritten)
+    read(entries(text)?, is_written_by_raftbox(text), Order::AsWritten)
 }
 
 /// Reads a history, and sorts its entries if their times contradict their [order](Recorded::order).
@@ -152,8 +144,8 @@ pub fn parse(text: &str) -> Result<Recorded, Mistake> {
 /// # Errors
 /// The first mistake.
 pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
-    let mut found = entry::entries(text)?;
-    if let Some([_, (line, time)]) = found.odd_times.windows(2).find(|two| two[1].1 < two[0].1) {
+    let mut found = entries(text)?;
+    if let Some([_, (line, time)]) = found.unreadable_times.windows(2).find(|two| two[1].1 < two[0].1) {
         let what = "expected a number from 0, or a time in UTC such as \"2026-01-01T10:00:00.25Z\"";
         return Err(Mistake { line: *line, what: format!("the time seems to go back to {time}; {what}") });
     }
@@ -163,7 +155,17 @@ pub fn parse_by_time(text: &str) -> Result<Recorded, Mistake> {
 
 /// Reads the lines of JSON that programs have printed. The page calls only this reader, and so does not load the others.
 pub(crate) fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
-    read(entry::values(text, form::Syntax::Json)?, false, Order::AsWritten)
+    read(maps::values(text, form::Syntax::Json)?, false, Order::AsWritten)
+}
+
+/// Reads all entries of a text, in any format.
+fn entries(text: &str) -> Result<entry::Entries<'_>, Mistake> {
+    let Some(syntax) = maps::syntax(text) else { return log_lines::lines(text) };
+    let mut found = maps::values(text, syntax)?;
+    if !found.operations.is_empty() {
+        porcupine::convert(&mut found)?;
+    }
+    Ok(found)
 }
 
 fn read(found: entry::Entries<'_>, is_ours: bool, order: Order) -> Result<Recorded, Mistake> {

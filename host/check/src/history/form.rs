@@ -4,10 +4,18 @@
 //! readers round large numbers. This reader keeps all digits, knows the line of each value, and rejects values that are
 //! nested too deeply.
 
-use super::edn::Mistake;
 use raftbox_event::sorted::SharedSort as _;
 use std::borrow::Cow;
 use std::fmt;
+
+/// A mistake in a text, and its place.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Mistake {
+    /// The line, from 1.
+    pub line: u64,
+    /// The mistake, and what is valid there.
+    pub what: String,
+}
 
 /// The most levels of brackets, tags and discards inside one another.
 pub(super) const DEPTH_MAX: u32 = 100;
@@ -264,12 +272,15 @@ impl<'a> Reader<'a> {
         }
         self.token();
         let word = &self.text[start..self.at];
-        if let Some((letter, name, plain)) = replaced(word).filter(|_| first != '\\') {
+        if first != '\\'
+            && let Some((letter, name, plain)) = replaced(word)
+        {
             return self.mistake(start, format!("{letter} is {name}: write {plain} instead"));
         }
-        let number = number(word);
+        if let Some(number) = number(word) {
+            return Ok(Form::Number(number));
+        }
         match (self.syntax, word) {
-            _ if number.is_some() => Ok(number.map_or(Form::Nil, Form::Number)),
             (Syntax::Edn, "nil") | (Syntax::Json, "null") => Ok(Form::Nil),
             (Syntax::Edn, _) if first == ':' && word.len() > 1 => Ok(Form::Keyword(&word[1..])),
             (Syntax::Edn, _) if first != ':' => Ok(Form::Word(word)),
@@ -326,7 +337,8 @@ fn unescape(raw: &str) -> Result<String, String> {
                 let first = unit(rest).ok_or("u without four digits")?;
                 rest = &rest[4..];
                 // Letters beyond the first 65,536 are two units.
-                let second = rest.strip_prefix("\\u").and_then(unit).filter(|_| (0xd800..0xdc00).contains(&first));
+                let is_half = (0xd800..0xdc00).contains(&first);
+                let second = if is_half { rest.strip_prefix("\\u").and_then(unit) } else { None };
                 let decoded = char::decode_utf16([first].into_iter().chain(second)).next();
                 if second.is_some() && matches!(decoded, Some(Ok(_))) {
                     rest = &rest[6..];
@@ -486,5 +498,14 @@ impl fmt::Display for Form<'_> {
                 f.write_str("}")
             }
         }
+    }
+}
+
+/// The text that a store has for a value: numbers and texts that look alike are equal, and so are objects with their fields in any order.
+pub(super) fn text(form: &Form<'_>) -> String {
+    match form {
+        Form::Text(text) | Form::Number(text) => String::from(&**text),
+        Form::List(_) | Form::Set(_) | Form::Map(_) => form.normal().to_string(),
+        _ => form.to_string(),
     }
 }

@@ -117,7 +117,10 @@ impl Recorded {
                 },
             }
         }
-        let initial = given.filter(|_| !self.has_versions).unwrap_or(self.initial());
+        let initial = match given {
+            Some(given) if !self.has_versions => given,
+            _ => self.initial(),
+        };
         let mut all = judge_keys(history, &registers, self.failed(), initial, options, is_over);
         for (initial, keys) in &fixed {
             all.checked
@@ -169,11 +172,11 @@ fn judge_keys<'a>(
     options: Options,
     is_over: &dyn Fn() -> bool,
 ) -> Judgement<'a> {
-    let unknown = Some(keys).filter(|_| *initial == Initial::Unknown);
-    let first_values = unknown.map(|keys| first_values(history, keys)).unwrap_or_default();
+    let is_unknown = *initial == Initial::Unknown;
+    let first_values = if is_unknown { first_values(history, keys) } else { Vec::new() };
     let check = |keys: &[_], initial: &Initial| check_until(history, keys, initial, options, is_over);
     let hidden = |found: &Counterexample| Doubt::HiddenValue { key: history.operations[found.culprit].key.clone() };
-    let (checked, guess) = if unknown.is_some() && first_values.is_empty() {
+    let (checked, guess) = if is_unknown && first_values.is_empty() {
         // Most stores are empty at first, and then no value need be guessed.
         let absent = check(keys, &Initial::Absent);
         match &absent.report.verdict {
@@ -182,25 +185,25 @@ fn judge_keys<'a>(
         }
     } else {
         let mut checked = check(keys, initial);
-        let is_guess = unknown.is_some() && checked.report.verdict == Verdict::Linearizable;
-        let guess = is_guess.then(|| {
-            own_value(history, failed, &first_values).or_else(|| {
-                let is_unknown =
+        let mut guess = None;
+        // With unknown first values, a pass may rest on a guess.
+        if is_unknown && checked.report.verdict == Verdict::Linearizable {
+            guess = own_value(history, failed, &first_values);
+            if guess.is_none() {
+                // The keys that show no first value must also pass if they were absent.
+                let shows_none =
                     |key: &&(&[u8], _)| first_values.binary_search_by_key(&key.0, |(key, _)| *key).is_err();
-                let others: Vec<_> = keys.iter().filter(is_unknown).cloned().collect();
+                let others: Vec<_> = keys.iter().filter(shows_none).cloned().collect();
                 match check(&others, &Initial::Absent).report.verdict {
-                    Verdict::Not(found) => Some(hidden(&found)),
-                    verdict => {
-                        checked.report.verdict = verdict;
-                        None
-                    }
+                    Verdict::Not(found) => guess = Some(hidden(&found)),
+                    verdict => checked.report.verdict = verdict,
                 }
-            })
-        });
-        (checked, guess.flatten())
+            }
+        }
+        (checked, guess)
     };
     let is_well = checked.report.verdict == Verdict::Linearizable;
-    let doubt = if is_well { guess.or_else(|| missing(history, unknown)) } else { None };
+    let doubt = if is_well { guess.or_else(|| missing(history, is_unknown.then_some(keys))) } else { None };
     Judgement { checked, doubt, first_values, objects: Vec::new() }
 }
 

@@ -7,9 +7,9 @@
 //!
 //! | file | concept |
 //! |---|---|
-//! | `machine` | the effect of an operation on a key |
+//! | `values` | the values of a key, and the effect of an operation on them |
+//! | `machine` | operations, prepared for the search |
 //! | `explanation`, `drawing` | a counterexample as text, and as a picture |
-//! | `first` | partial knowledge of an unknown first value |
 //! | `index` | numbers for items, found by their hash |
 //! | `search` | the search for an order |
 //! | `pieces` | the search of a long history, piece by piece |
@@ -20,9 +20,9 @@
 mod demand;
 #[doc(hidden)]
 pub mod drawing;
+mod effort;
 mod entries;
 mod explanation;
-mod first;
 mod index;
 #[cfg(test)]
 mod initial_tests;
@@ -39,6 +39,7 @@ mod states;
 #[cfg(test)]
 mod tests;
 mod unanswered;
+mod values;
 
 use crate::history::{Answer, History, by_key};
 use part::Part;

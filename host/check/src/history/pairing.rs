@@ -1,13 +1,10 @@
 //! Joins the entries of a history to operations: a request of a process with its result.
 
-use super::edn::Mistake;
-use super::entry::{Entry, EntryType, Process};
-use super::form::Form;
+use super::entry::{Entry, EntryType, KNOWN, Process};
+use super::form::{Form, Mistake, text};
 use super::scope::LeftOut;
 use super::{Answer, Call, History, Operation};
 use std::collections::BTreeMap;
-
-pub(super) const KNOWN: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
 
 const PAIR_AS_VALUE: &str = "if such a pair is a value, give each entry the field key";
 
@@ -131,15 +128,6 @@ pub(super) fn drop_echoes(operations: &mut [Operation], left_out: &mut LeftOut) 
                 }
             }
         }
-    }
-}
-
-/// The text that a store has for a value: numbers and texts that look alike are equal, and so are objects with their fields in any order.
-pub(super) fn text(form: &Form<'_>) -> String {
-    match form {
-        Form::Text(text) | Form::Number(text) => String::from(&**text),
-        Form::List(_) | Form::Set(_) | Form::Map(_) => form.normal().to_string(),
-        _ => form.to_string(),
     }
 }
 

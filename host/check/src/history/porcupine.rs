@@ -5,11 +5,9 @@
 //! In MIT's course 6.5840, a put succeeds only if it names the version of its key. Each version has one value, so such a put becomes a
 //! compare-and-set from one version with its value to the next.
 
-use super::edn::Mistake;
-use super::entry::{Entries, Entry, EntryType, Process, named, word};
-use super::form::Form;
-use super::pairing::text;
-use super::times::{Time, sort};
+use super::entry::{Entries, Entry, EntryType, Process, Time, named, word};
+use super::form::{Form, Mistake, text};
+use super::times::sort;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -145,7 +143,8 @@ impl<'a> Operation<'a> {
         let answer = match reply {
             // The time of an `info` means nothing, and its client may continue.
             Reply::Unknown => entry(EntryType::Info, None, call),
-            _ => entry(EntryType::Ok, value.filter(|_| !is_unset), end),
+            _ if is_unset => entry(EntryType::Ok, None, end),
+            _ => entry(EntryType::Ok, value, end),
         };
         let (expected, found) = (expected.map(version).transpose()?, found.map(version).transpose()?);
         Ok(Self { request: entry(EntryType::Invoke, argument, call), answer, reply, expected, found })

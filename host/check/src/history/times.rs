@@ -1,32 +1,8 @@
 //! Puts the entries of a history in the order of their times, for example after the logs of several clients were joined.
 
 use super::entry::{Entry, EntryType};
-use super::form::Form;
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
-
-/// A time in any unit: its whole part, and 18 decimals.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Time(u128, u64);
-
-impl Time {
-    /// The end of an operation that timed out: Go's `math.MaxInt64`.
-    pub(super) const NEVER: Self = Self((1 << 63) - 1, 0);
-
-    /// Reads a number from 0, or a time of UTC such as `2026-01-01T10:00:00.25Z`.
-    pub(super) fn of(form: &Form<'_>) -> Option<Self> {
-        let text = match form {
-            Form::Number(number) => number.to_string(),
-            Form::Text(text) if text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') => text.to_string(),
-            Form::Text(text) => {
-                text.strip_suffix('Z').or(text.strip_suffix("+00:00"))?.replace(['-', ':', 'T', ' '], "")
-            }
-            _ => return None,
-        };
-        let (whole, part) = text.split_once('.').unwrap_or((&text, ""));
-        Some(Self(whole.parse().ok()?, format!("{part:0<18.18}").parse().ok()?))
-    }
-}
 
 /// The order in which the entries of a text were read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]

@@ -1,6 +1,6 @@
 //! How notes about logs change the model.
 
-use super::{Change, Clash, HardState, Image, Model, NO_CHANGE, Node, NoteError, Removed, Transition};
+use super::{Clash, HardState, Image, Model, NO_CHANGE, Node, NoteError, NoteResult, Removed, Transition};
 use crate::Missing;
 use crate::tree::{Id, ROOT};
 use raftbox_abi::note::EntryKind;
@@ -32,7 +32,7 @@ impl Model {
         snapshot: (u64, u64),
         last: (u64, u64),
         prefix: u64,
-    ) -> Change {
+    ) -> NoteResult {
         if self.node(id).boots == 1 && (1..=last.0).contains(&snapshot.0) && self.tree.begin_at(last, prefix) {
             self.nodes.iter_mut().for_each(|node| node.base = last.0);
         }
@@ -68,7 +68,7 @@ impl Model {
         (Transition::Recovered { change, lost, clash: None }, error)
     }
 
-    pub(super) fn append(&mut self, id: NodeId, index: u64, term: u64, kind: EntryKind, hash: u64) -> Change {
+    pub(super) fn append(&mut self, id: NodeId, index: u64, term: u64, kind: EntryKind, hash: u64) -> NoteResult {
         let Self { nodes, tree, leaderships, .. } = self;
         let node = &mut nodes[id as usize - 1];
         let (last, current) = (node.last(), node.term);
@@ -107,7 +107,7 @@ impl Model {
         (Transition::Appended { id: entry, clash, replaced }, None)
     }
 
-    pub(super) fn truncate(&mut self, id: NodeId, from: u64) -> Change {
+    pub(super) fn truncate(&mut self, id: NodeId, from: u64) -> NoteResult {
         let node = self.node_mut(id);
         let (last, removed) = (node.last(), node.removal(from));
         if from == last + 1 {
@@ -124,7 +124,7 @@ impl Model {
         (Transition::Truncated(removed), None)
     }
 
-    pub(super) fn durable(&mut self, id: NodeId, durable: u64) -> Change {
+    pub(super) fn durable(&mut self, id: NodeId, durable: u64) -> NoteResult {
         let node = self.node_mut(id);
         let last = node.last();
         let error = (durable > last).then_some(NoteError::DurableBeyond { durable, last });
@@ -133,7 +133,7 @@ impl Model {
         (Transition::Durable, error)
     }
 
-    pub(crate) fn commit(&mut self, id: NodeId, index: u64) -> Change {
+    pub(crate) fn commit(&mut self, id: NodeId, index: u64) -> NoteResult {
         let Self { nodes, tree, committed, followers_commit, .. } = self;
         let node = &mut nodes[id as usize - 1];
         let (last, before) = (node.last(), node.commit);
@@ -177,7 +177,7 @@ impl Model {
         from + (from + 1..=node.last()).take_while(has_no_command).count() as u64
     }
 
-    pub(super) fn snapshot(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> Change {
+    pub(super) fn snapshot(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> NoteResult {
         let found = self.tree.find(index, term, prefix);
         let applied = if self.applies { self.applied_to(id) } else { index };
         let node = self.node_mut(id);
@@ -191,7 +191,7 @@ impl Model {
         (Transition::Snapshot { index, term, image, own, applied }, error)
     }
 
-    pub(super) fn install(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> Change {
+    pub(super) fn install(&mut self, id: NodeId, index: u64, term: u64, prefix: u64, state: u64) -> NoteResult {
         let Some(found) = self.tree.find(index, term, prefix) else {
             let clash = self.tree.twin(index, term, ROOT);
             self.lose(id, || Missing::The(format!("log behind the snapshot that S{id} installed")));

@@ -1,4 +1,7 @@
-//! The changes of the model for a source that knows only which data a node has promised, and not all that is durable.
+//! The changes of the model for the facts of real servers (`facts`).
+//!
+//! Facts do not say when data becomes durable. But a node that sends a vote or an acknowledgement *promises* that it is. So only
+//! promised data counts as durable here, and a restart must keep that.
 
 use super::{HardChange, HardState, Model, Transition};
 use crate::Missing;
@@ -20,7 +23,9 @@ impl Model {
 
     /// Returns the log that ends with an entry. If that is the first one, it has these members. The first unknown log becomes the base.
     pub(crate) fn find_recovered(&mut self, last: (u64, u64), first: Option<Configuration>) -> Option<Id> {
-        if let Some(members) = first.filter(|_| self.tree.base() == 0) {
+        if self.tree.base() == 0
+            && let Some(members) = first
+        {
             let (entry, _) = self.tree.append(ROOT, last.1, EntryKind::Config, members.hash());
             self.name_members(entry, members);
             return Some(entry);
@@ -37,15 +42,18 @@ impl Model {
 
     /// Before a node reports the log that it has recovered, drops the promises that need not hold any more. Returns the others.
     ///
-    /// A crash can come between the removal of an entry that a leader contradicts, and the fact about that.
+    /// With `may_forget`, its disk was damaged or is not judged. Also, a crash can come between the removal of an entry that a leader contradicts, and the fact about that.
     pub(crate) fn limit_promises(&mut self, id: NodeId, recovered: Option<Id>, may_forget: bool) -> (HardState, u64) {
         let node = self.node(id);
-        let leaders = self.leaderships.iter().rev().take_while(|led| led.term >= node.hard.term).map(|led| led.tip);
-        let limits = leaders.chain(may_forget.then_some(recovered.unwrap_or(ROOT)));
         let promised = node.at(node.durable).unwrap_or(ROOT);
-        let durable = limits.map(|log| self.tree.common(promised, log)).fold(node.durable, u64::min);
+        let leaders = self.leaderships.iter().rev().take_while(|led| led.term >= node.hard.term);
+        let mut durable = leaders.map(|led| self.tree.common(promised, led.tip)).fold(node.durable, u64::min);
+        if may_forget {
+            durable = durable.min(self.tree.common(promised, recovered.unwrap_or(ROOT)));
+            self.node_mut(id).hard = HardState::default();
+        }
         let node = self.node_mut(id);
-        (node.hard, node.durable) = (if may_forget { HardState::default() } else { node.hard }, durable);
+        node.durable = durable;
         (node.hard, durable)
     }
 

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 /// A Raft group: its servers by the cluster file, and its name in their logs.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Group {
+struct LoggedGroup {
     servers: Option<usize>,
     name: String,
 }
@@ -22,7 +22,7 @@ struct Group {
 pub(super) struct Groups {
     /// The group of each server, by the cluster file.
     pub(super) of_servers: Vec<usize>,
-    judges: BTreeMap<Group, RaftJudge>,
+    judges: BTreeMap<LoggedGroup, RaftJudge>,
     /// For each group of the cluster file, a judge that takes all its lines for one Raft group.
     merged: BTreeMap<Option<usize>, RaftJudge>,
     /// Whether the line of a leader has come from an unknown logger, and the names of the known ones.
@@ -48,12 +48,14 @@ impl Groups {
     }
 
     fn judge_of(&mut self, node: NodeId, name: &str) -> &mut RaftJudge {
-        self.judges.entry(Group { servers: self.of(node), name: name.into() }).or_insert_with(judge)
+        self.judges.entry(LoggedGroup { servers: self.of(node), name: name.into() }).or_insert_with(judge)
     }
 
     pub(super) fn restart(&mut self, node: NodeId) {
         self.judges.values_mut().for_each(|judge| judge.restart(node));
-        self.terms.iter_mut().for_each(|terms| terms.retain(|(server, _)| *server != node));
+        if let Some(terms) = &mut self.terms {
+            terms.retain(|(server, _)| *server != node);
+        }
     }
 
     /// A server has a term in the group with this name.
@@ -87,7 +89,9 @@ impl Groups {
         if let Some(breach) = self.breach(election_safety::NAME, "as their logs say") {
             return ruling(disks.qualify(breach).into());
         }
-        self.merged.first_key_value()?;
+        if self.merged.is_empty() {
+            return None;
+        }
         let is_private = |name: &String| !name.is_empty() && logs.servers_in(name) < 2;
         let is_unsure = self.has_unknown_logger || self.loggers.iter().any(is_private);
         match self.merged.values().find_map(|judge| judge.breach_of(election_safety::NAME)) {

@@ -71,20 +71,28 @@ impl Majority {
             _ if let Some((_, operation)) = Operation::of(observed.event) => match operation {
                 Operation::Installs { .. } => drop(self.hindered.remove(&node)),
                 _ if operation.is_change() => {
-                    self.rosters.retain(|_| observed.at > 0);
-                    self.rosters.iter_mut().for_each(|(_, until)| *until = until.or(Some(observed.at)));
+                    // A change at the start gives the first members, so no server believes in earlier ones.
+                    if observed.at == 0 {
+                        self.rosters.clear();
+                    }
+                    for (_, until) in &mut self.rosters {
+                        until.get_or_insert(observed.at);
+                    }
                     self.rosters.push((*roster, None));
                 }
                 _ => return,
             },
             _ => return,
         }
-        self.since = self.since.map(|_| observed.at);
+        if self.since.is_some() {
+            self.since = Some(observed.at);
+        }
     }
 
     fn printed(&mut self, observed: &Observed<'_>, line: &str) {
         let at = observed.at;
-        match (is_entry(line).then(|| word(line, "type")).flatten(), self.since) {
+        let entry_type = if is_entry(line) { word(line, "type") } else { None };
+        match (entry_type, self.since) {
             (Some("ok"), _) => {
                 self.since = Some(at);
                 self.rosters.retain(|(_, until)| until.is_none_or(|until| at < until + SPREAD));

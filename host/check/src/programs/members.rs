@@ -69,14 +69,15 @@ impl Members {
         let waited = seconds(now.at.max(calm.end) - calm.start);
         let breach = |property, what: String| Breach::new(property, now, format!("{waited} after the faults, {what}"));
         // The run goes on while the operator has work, unless the clients have ended before the faults.
-        let running = running.filter(|_| now.at >= calm.end || self.is_content(running.unwrap_or_default()));
-        let has_changes = self.pending.is_some() || !self.confirmed.is_empty();
-        let changes = has_changes.then(|| Ruling::new(CHANGE_COMPLETES, self.completion(calm, running, &breach)));
-        let has_lists = self.operating.has_lists;
-        changes
-            .into_iter()
-            .chain(has_lists.then(|| Ruling::new(MEMBERS_AGREE, self.agreement(calm, running, &breach))))
-            .collect()
+        let running = running.filter(|running| now.at >= calm.end || self.is_content(*running));
+        let mut rulings = Vec::new();
+        if self.pending.is_some() || !self.confirmed.is_empty() {
+            rulings.push(Ruling::new(CHANGE_COMPLETES, self.completion(calm, running, &breach)));
+        }
+        if self.operating.has_lists {
+            rulings.push(Ruling::new(MEMBERS_AGREE, self.agreement(calm, running, &breach)));
+        }
+        rulings
     }
 
     /// Whether the operator has nothing left to wait for.

@@ -1,8 +1,9 @@
 //! The values that remaining operations can still read. If no operation can read a value before it is overwritten, the
 //! value does not matter.
 
-use super::machine::{Op, Step, ValueId, Values};
+use super::machine::Op;
 use super::starts::Starts;
+use super::values::{Ranges, Step, ValueId, Values};
 use raftbox_event::sorted::SharedSort as _;
 
 /// The values that operations expect, each with the number of such operations that remain.
@@ -22,15 +23,6 @@ pub(super) struct Demand {
     ranges: Ranges,
 }
 
-/// For each value that was looked up, its range of the expected values. There can be many values, so one search after
-/// the other uses the same list.
-#[derive(Default)]
-pub(super) struct Ranges {
-    of: Vec<Option<(u32, u32)>>,
-    /// The values that have a range.
-    known: Vec<ValueId>,
-}
-
 /// The remaining operations for each expected value of a register.
 struct Register {
     /// The number of operations that expect it.
@@ -44,7 +36,9 @@ struct Register {
 impl Register {
     /// Adds an operation to the remaining ones (1), or removes it (-1).
     fn change(&mut self, reads: Option<usize>, writes: Option<usize>, by: i32) {
-        for place in [reads, writes.filter(|_| reads != writes)].into_iter().flatten() {
+        // A compare-and-set can read and write the same value, which must count once.
+        let changed = [reads, if writes == reads { None } else { writes }];
+        for place in changed.into_iter().flatten() {
             self.stranded -= usize::from(self.is_stranded(place));
         }
         if let Some(place) = reads {
@@ -53,7 +47,7 @@ impl Register {
         if let Some(place) = writes {
             self.writers[place] = self.writers[place].saturating_add_signed(by);
         }
-        for place in [reads, writes.filter(|_| reads != writes)].into_iter().flatten() {
+        for place in changed.into_iter().flatten() {
             self.stranded += usize::from(self.is_stranded(place));
         }
     }
@@ -65,7 +59,7 @@ impl Register {
 
 /// The value that an operation has certainly found, by its answer.
 fn requires(op: &Op) -> Option<ValueId> {
-    op.expects().filter(|_| !op.open)
+    if op.open { None } else { op.expects() }
 }
 
 impl Demand {
@@ -80,7 +74,7 @@ impl Demand {
         let none = vec![0; expected.len()];
         let is_register = ops.iter().all(|op| matches!(op.step, Step::Read(_) | Step::Write(_) | Step::Swap(..)));
         let register = is_register.then(|| Register { readers: none.clone(), writers: none, stranded: 0 });
-        let starts = Starts::new(ops, values).filter(|_| grows);
+        let starts = if grows { Starts::new(ops, values) } else { None };
         let mut demand = Self { expected, counts, grows, register, starts, any: 0, ranges };
         for op in ops {
             demand.add(op, values);

@@ -1,6 +1,7 @@
 //! The order that a search found. A later search can continue at any point of it.
 
-use super::machine::{Op, ValueId};
+use super::machine::Op;
+use super::values::ValueId;
 
 /// The situation of a search besides the placed operations.
 #[derive(Clone, Copy)]

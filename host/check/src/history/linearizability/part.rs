@@ -1,9 +1,10 @@
 //! Operations that are searched together: those of one key, or all.
 
 use super::Initial;
-use super::machine::{Op, Values, prepare, relate};
+use super::machine::{Op, prepare, relate};
 use super::order::{Now, Order};
 use super::search::{Bounds, Found, Misfits, Used, search};
+use super::values::Values;
 use crate::history::History;
 
 /// Operations that are searched together.

@@ -8,12 +8,13 @@
 //! before the answer has no order either, after any value of the key ([`reason`](super::reason)). The answer before the
 //! impossible one has an order, so the impossible one is the first.
 
+use super::effort::Effort;
 use super::machine::Op;
 use super::order::Now;
 use super::part::{Ordered, Part, Selection};
-use super::reason;
 use super::search::{BYTES_A_STEP, Found};
 use super::unanswered::Unanswered;
+use super::values::UnknownValue;
 use raftbox_event::sorted::SharedSort as _;
 
 /// The number of answers in a piece.
@@ -24,6 +25,9 @@ const STEPS: u64 = 1_000;
 
 /// The most checkpoints at which [`Pieces::fits`] begins.
 const TRIED_MAX: usize = 3;
+
+/// The number of operations in the first window. Each next window has four times as many.
+const WINDOW: usize = 4;
 
 /// A point of an order.
 struct Checkpoint {
@@ -254,7 +258,8 @@ impl Pieces {
             };
             let is_certain = is_first && found == Found::Nothing;
             fits = self.last_fitting(part, fits, goal, is_certain);
-            if is_certain || reason::is_impossible(self, part, fits) {
+            let effort = Effort::new(part);
+            if is_certain || self.short_window(part, &effort, fits).is_some() {
                 return Some(Outcome::Impossible(self.answers[fits]));
             }
             if is_first {
@@ -262,6 +267,22 @@ impl Pieces {
             }
         }
         None
+    }
+
+    /// Returns a few operations before an answer that have no order after any first value. They prove that the answer is impossible.
+    pub(super) fn short_window(&self, part: &mut Part<'_>, effort: &Effort, answer: usize) -> Option<Selection> {
+        let first = part.values.unknown(UnknownValue::default()).into();
+        let mut size = WINDOW;
+        loop {
+            let window = self.window(part, answer, size, first)?;
+            if effort.contradicts(part, &window) {
+                return Some(window);
+            }
+            if effort.is_spent(part) {
+                return None;
+            }
+            size *= 4;
+        }
     }
 
     /// The largest number of answers that an order from the last checkpoint explains. `fits` answers have an order, and

@@ -1,6 +1,6 @@
 //! Finds the reason why an answer is impossible: the few operations that contradict it.
 //!
-//! The verdict is known before this begins, so [`EFFORT`] bounds everything here. If the search reaches the bound, the
+//! The verdict is known before this begins, so an [`Effort`] bounds everything here. If the search reaches the bound, the
 //! reason is longer than necessary, but still correct.
 //!
 //! 1. The reason need not begin at the start of the history. So the search takes a **window** of the last operations,
@@ -10,67 +10,21 @@
 //!    a binary search for each operation that must stay). The others are the **conflict**.
 
 use super::Counterexample;
-use super::first::First;
-use super::machine::{Op, Step};
+use super::effort::Effort;
+use super::machine::Op;
 use super::part::{Part, Selection};
 use super::pieces::Pieces;
-use super::search::{Found, Misfits};
+use super::search::Misfits;
+use super::values::Step;
 use crate::history::{Answer, History};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeSet;
-
-/// The total steps of the searches for a reason: some tenths of a second.
-const EFFORT: u64 = 4_000_000;
-
-/// The most steps of one of these searches.
-const SEARCH_MAX: u64 = EFFORT / 8;
-
-/// The memory limit of one of these searches, in bytes.
-const MEMORY_MAX: u64 = 64 << 20;
-
-/// The number of operations in the first window. Each next window has four times as many.
-const WINDOW: usize = 4;
 
 /// The most answers that are tried instead of the culprit's.
 const TRIED_MAX: usize = 8;
 
 /// The most reported writers of one value.
 const WRITERS_MAX: usize = 2;
-
-/// A step limit for several searches together.
-struct Effort {
-    most: u64,
-}
-
-impl Effort {
-    fn new(part: &Part<'_>) -> Self {
-        Self { most: part.used.steps + EFFORT }
-    }
-
-    /// Whether there is certainly no order of these operations.
-    fn contradicts(&self, part: &mut Part<'_>, selection: &Selection) -> bool {
-        self.order(part, selection, &mut None) == Found::Nothing
-    }
-
-    fn order(&self, part: &mut Part<'_>, selection: &Selection, watch: &mut Option<Misfits>) -> Found {
-        let steps = self.most.saturating_sub(part.used.steps).min(SEARCH_MAX);
-        if steps == 0 {
-            return Found::OutOfBounds;
-        }
-        let all = part.bounds;
-        part.bounds.steps = steps;
-        part.bounds.memory = all.memory.min(MEMORY_MAX);
-        let found = part.order_of(selection, watch).err();
-        part.bounds = all;
-        found.unwrap_or(Found::Order)
-    }
-}
-
-/// Whether a short window before this answer, the first one that may be impossible, shows that it is.
-pub(super) fn is_impossible(pieces: &Pieces, part: &mut Part<'_>, answer: usize) -> bool {
-    let effort = Effort::new(part);
-    short_window(pieces, part, &effort, answer).is_some()
-}
 
 /// The reason why `last`, the time of the first impossible answer, is impossible.
 pub(super) fn counterexample(pieces: &mut Pieces, part: &mut Part<'_>, history: &History, last: u64) -> Counterexample {
@@ -95,34 +49,21 @@ fn window(pieces: &Pieces, part: &mut Part<'_>, effort: &Effort, answer: usize, 
     if effort.contradicts(part, &alone) {
         return alone;
     }
-    short_window(pieces, part, effort, answer).unwrap_or_else(|| {
+    pieces.short_window(part, effort, answer).unwrap_or_else(|| {
         let there = 0..part.requested_before(last);
         let ops = there.map(|number| (number, part.ops[number].open || part.ops[number].answered > last)).collect();
         Selection { first: part.first, ops, keeps_answers: false }
     })
 }
 
-fn short_window(pieces: &Pieces, part: &mut Part<'_>, effort: &Effort, answer: usize) -> Option<Selection> {
-    let first = part.values.unknown(First::default()).into();
-    let mut size = WINDOW;
-    loop {
-        let window = pieces.window(part, answer, size, first)?;
-        if effort.contradicts(part, &window) {
-            return Some(window);
-        }
-        if part.used.steps >= effort.most {
-            return None;
-        }
-        size *= 4;
-    }
-}
-
 /// The operations before `end` that can lead to the value which the culprit saw, and the culprit.
 fn sources(part: &Part<'_>, culprit: usize, end: usize) -> Vec<usize> {
     let ops = &part.ops[..end];
     let is_register = |op: &Op| matches!(op.step, Step::Read(_) | Step::Write(_) | Step::Swap(..));
-    let Some(value) = ops[culprit].expects().filter(|_| ops.iter().all(is_register)) else {
-        return (0..end).collect();
+    let value = match ops[culprit].expects() {
+        Some(value) if ops.iter().all(is_register) => value,
+        // After an append or an increment, each operation can be a part of the value.
+        _ => return (0..end).collect(),
     };
     let mut swaps = Vec::from_iter(ops.iter().filter_map(|op| op.leaves().zip(op.expects())));
     swaps.shared_sort();
@@ -143,7 +84,7 @@ fn conflict(part: &mut Part<'_>, effort: &Effort, mut window: Selection, culprit
     let mut places: Vec<usize> = (0..window.ops.len()).filter(|place| !window.ops[*place].1).collect();
     places.retain(|place| window.ops[*place].0 != culprit);
     let mut needed = Vec::new();
-    while !places.is_empty() && part.used.steps < effort.most {
+    while !places.is_empty() && !effort.is_spent(part) {
         // This many of the oldest may be optional, and this many may not.
         let (mut fits, mut breaks) = (0, places.len() + 1);
         while fits + 1 < breaks {

@@ -30,10 +30,11 @@
 use super::demand::Demand;
 use super::entries::{END, Entries, HEAD, call, is_call, operation};
 use super::lengths::Lengths;
-use super::machine::{Op, Step, ValueId, Values, apply};
+use super::machine::Op;
 use super::order::{Frame, Now, Order};
 use super::places::{Done, Places, Situation};
 use super::states::States;
+use super::values::{Step, ValueId, Values, apply};
 
 /// The result of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -320,7 +321,7 @@ impl Search<'_> {
     fn back(&mut self) -> Option<u32> {
         loop {
             let Frame { op, forced, .. } = self.undo()?;
-            if let Some(op) = op.filter(|_| !forced) {
+            if !forced && let Some(op) = op {
                 return Some(self.next(call(op)));
             }
         }

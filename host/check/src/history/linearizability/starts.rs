@@ -1,6 +1,7 @@
 //! For a key that grows: the writes with which an expected value can begin.
 
-use super::machine::{Op, Step, ValueId, Values};
+use super::machine::Op;
+use super::values::{Step, ValueId, Values};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
 

@@ -1,7 +1,7 @@
 //! States of all keys together, numbered.
 
 use super::index::Index;
-use super::machine::ValueId;
+use super::values::ValueId;
 use xxhash_rust::xxh3::xxh3_64;
 
 /// The numbered states of all keys together. With one key, a state is the number of its value.

@@ -1,7 +1,8 @@
 //! Operations without an answer. They may take effect at any later time, so a long history collects them. A search of a
 //! piece needs only those that can matter there.
 
-use super::machine::{Op, Step, ValueId};
+use super::machine::Op;
+use super::values::{Step, ValueId};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::sorted::set_of;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,0 +1,28 @@
+//! The steps of the Raft nodes inside programs, as their facts report them.
+
+use raftbox_event::NodeId;
+use raftbox_observe::EventRef;
+use raftbox_observe::facts::{Change, Start};
+
+/// A Raft node, from a start to its end.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Life<'a> {
+    pub(super) id: &'a str,
+    pub(super) machine: NodeId,
+    pub(super) boot: usize,
+    pub(super) began: EventRef,
+    pub(super) start: Start<'a>,
+    /// The event of its last fact, and its last term.
+    pub(super) last: u64,
+    pub(super) term: u64,
+}
+
+/// A fact of a node, or the departure of its reply.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct FactStep<'a> {
+    pub(super) moment: EventRef,
+    pub(super) life: Life<'a>,
+    pub(super) change: Change<'a>,
+    /// For a departure, the event of the fact in which the node decided on that reply.
+    pub(super) decided: Option<u64>,
+}
