@@ -25,9 +25,8 @@ impl OneChangeAtATime {
         match step.transition {
             // The first append of an entry is that of its leader.
             Transition::Appended { id, .. } if model.tree.last_change(id) == id => {
-                if self.appended.is_none_or(|(_, known)| known != id) {
-                    self.appended = Some((*step, id));
-                }
+                self.appended.take_if(|(_, known)| *known != id);
+                self.appended.get_or_insert((*step, id));
             }
             Transition::Down | Transition::Trapped => self.appended = None,
             Transition::TurnEnded if let Some((append, entry)) = self.appended.take() => {

@@ -35,7 +35,7 @@ impl Cluster {
     /// The service gets a message.
     pub(crate) fn apply(&mut self, id: NodeId, shape: &Shape, message: &Message) {
         self.require_field(shape, Meaning::CommandIndex, |cluster, why| {
-            cluster.lower_apply_checks(ApplyChecks::Nothing, why)
+            cluster.lower_apply_checks(ApplyChecks::Nothing, why);
         });
         self.require_for_check(shape, Meaning::Command, "the comparison of commands on applyCh");
         self.server_mut(id).service.messages += 1;
@@ -157,7 +157,7 @@ impl Cluster {
     fn apply_snapshot(&mut self, id: NodeId, shape: &Shape, message: &Message) {
         let index = message.unsigned(Meaning::SnapshotIndex);
         self.require_field(shape, Meaning::SnapshotIndex, |cluster, why| {
-            cluster.lower_apply_checks(ApplyChecks::Commands, why)
+            cluster.lower_apply_checks(ApplyChecks::Commands, why);
         });
         if index == 0 && message.has_bytes {
             self.lower_apply_checks(ApplyChecks::Commands, "a snapshot on applyCh has no index");

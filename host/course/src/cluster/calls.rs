@@ -168,7 +168,7 @@ impl Cluster {
                 return self.lower_level(Level::Nothing, why);
             }
             RpcKind::Vote => {
-                _ = self.server_mut(id).saved_before_vote.entry((request.term, request.from)).or_insert(saved)
+                self.server_mut(id).saved_before_vote.entry((request.term, request.from)).or_insert(saved);
             }
             _ => self.request_arrives(&request, saved),
         }
