@@ -73,6 +73,7 @@ pub mod label;
 pub mod machine;
 pub mod marker;
 pub mod message;
+pub mod milestone;
 pub mod node;
 pub mod outlook;
 pub mod picture;
@@ -81,6 +82,7 @@ pub mod recording;
 pub mod replication;
 pub mod sentence;
 pub mod tables;
+pub(crate) mod tally;
 pub mod why;
 
 pub use frame::View;

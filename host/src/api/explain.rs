@@ -91,7 +91,7 @@ pub mod view {
 
     /// The differences between two states, of one run at two events or of two runs.
     pub mod diff {
-        pub use raftbox_explain::view::diff::{Row, Subject, diff, node_fields};
+        pub use raftbox_explain::view::diff::{FieldOwner as Subject, Row, diff, node_fields};
     }
 
     /// Log entries: their commands, the clients behind them, and their commits.
@@ -108,7 +108,7 @@ pub mod view {
         /// The turning points of a run with the details that the film needs: vote requests, new leaders, leaders that
         /// step down, deleted entries.
         pub mod beat {
-            pub use raftbox_explain::view::film::beat::{Beat, Beats, Reason, What};
+            pub use raftbox_explain::view::milestone::{Milestone as Beat, Milestones as Beats, Reason, What};
         }
 
         /// The pace of a film.
@@ -120,7 +120,7 @@ pub mod view {
 
         /// A part of a film as data. A page shows it while its engine loads.
         pub mod reel {
-            pub use raftbox_explain::view::film::reel::{Reel, TRAIL};
+            pub use raftbox_explain::reel::{Reel, TRAIL};
         }
 
         /// The script of a film: a sentence for each turning point, its reason, and the time on the screen that it
@@ -128,12 +128,12 @@ pub mod view {
         ///
         /// Details: [`raftbox_explain::view::film::script`].
         pub mod script {
-            pub use raftbox_explain::view::film::script::{Script, Told, Weight, upper};
+            pub use raftbox_explain::view::film::script::{Script, ScriptLine as Told, Weight, upper};
         }
 
         /// The subject of a film: one write, from the client's request to its answer.
         pub mod subject {
-            pub use raftbox_explain::view::film::subject::{Evidence, Subject};
+            pub use raftbox_explain::view::film::followed_write::{FollowedWrite as Subject, LostWrite as Evidence};
         }
     }
 

@@ -343,14 +343,15 @@ impl<E: Engine<Turn>> Cluster<E> {
     /// Applies a cause, and takes note of its effects.
     fn apply(&mut self, cause: &Cause) -> Result<(), Abort> {
         let step = self.world.apply(self.now, cause)?;
-        let told: Vec<Told> = (1..step.ends().len()).filter_map(|number| Told::of(&step.event(number))).collect();
-        told.into_iter().try_for_each(|told| self.take(told))
+        let effects: Vec<NodeEffect> =
+            (1..step.ends().len()).filter_map(|number| NodeEffect::of(&step.event(number))).collect();
+        effects.into_iter().try_for_each(|effect| self.take(effect))
     }
 
-    fn take(&mut self, told: Told) -> Result<(), Abort> {
-        match told {
-            Told::Sent(name, bytes) => self.fly(name, &bytes),
-            Told::Alarm { node, alarm, at } => {
+    fn take(&mut self, effect: NodeEffect) -> Result<(), Abort> {
+        match effect {
+            NodeEffect::Sent(name, bytes) => self.fly(name, &bytes),
+            NodeEffect::Alarm { node, alarm, at } => {
                 self.computer_mut(node).alarm = alarm;
                 if self.computer(node).leads() {
                     let boot = self.computer(node).boot;
@@ -359,12 +360,12 @@ impl<E: Engine<Turn>> Cluster<E> {
                     self.wait(node);
                 }
             }
-            Told::Sync { node, sync } => {
+            NodeEffect::Sync { node, sync } => {
                 let boot = self.computer(node).boot;
                 self.schedule(self.now + SECOND / 50, Due::Synced(node, boot, sync));
             }
-            Told::Note(node, body) => self.note(node, &body),
-            Told::Answer(client, operation, bytes) => match Reply::decode(&bytes) {
+            NodeEffect::Note(node, body) => self.note(node, &body),
+            NodeEffect::Answer(client, operation, bytes) => match Reply::decode(&bytes) {
                 Some(Reply::Ok(Outcome::Session(session))) => _ = self.sessions.insert(client, session),
                 Some(Reply::Ok(_)) if client == 1 && operation == self.words.len() as u64 => {
                     (self.receipt, self.done_at) = (Receipt::Done, self.now);
@@ -373,7 +374,7 @@ impl<E: Engine<Turn>> Cluster<E> {
             },
             // A correct node gives up rather than replace a confirmed write. As with any server, it is started again, and by then
             // it has forgotten what was confirmed.
-            Told::GaveUp(node) => {
+            NodeEffect::GaveUp(node) => {
                 self.leave(node)?;
                 self.start(node)?;
             }
@@ -472,7 +473,7 @@ impl<E: Engine<Turn>> Cluster<E> {
 }
 
 /// An effect, as far as this crate needs it.
-enum Told {
+enum NodeEffect {
     Sent(MessageName, Vec<u8>),
     Alarm {
         node: NodeId,
@@ -489,7 +490,7 @@ enum Told {
     GaveUp(NodeId),
 }
 
-impl Told {
+impl NodeEffect {
     fn of(event: &Event<'_>) -> Option<Self> {
         let Event::Effect(effect) = event else { return None };
         Some(match *effect {

@@ -33,8 +33,8 @@ use goal::Place;
 pub(crate) use ideas::{Advice, is_untouched};
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
-use raftbox_explain::view::film::reel::TRAIL;
-use raftbox_explain::view::film::script::Told;
+use raftbox_explain::reel::TRAIL;
+use raftbox_explain::view::film::script::ScriptLine;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::marker::Kind;
 use raftbox_explain::view::picture::Picture;
@@ -154,7 +154,7 @@ pub(crate) struct Page {
     /// What was done last, for people.
     pub(crate) notice: RwSignal<Option<String>>,
     /// The sentence that stands below the cluster.
-    pub(crate) told: Memo<Option<Told>>,
+    pub(crate) told: Memo<Option<ScriptLine>>,
     /// The first digits of the digest that the link tells by which the run was opened.
     pub(crate) linked: RwSignal<Option<String>>,
     /// The run that was opened, if an earlier release recorded it.

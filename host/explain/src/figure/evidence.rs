@@ -12,8 +12,8 @@ mod votes;
 
 use super::exchange::{Exchange, SEARCHED};
 use super::{Arrow, RpcLabel, Scene, Token};
-use crate::view::film::tally::Tally;
 use crate::view::message::Shape;
+use crate::view::tally::Tally;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_check::Breach;
 use raftbox_event::NodeId;

@@ -14,7 +14,7 @@ use raftbox_event::units::seconds;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Row {
     /// The node, or the network.
-    pub of: Subject,
+    pub of: FieldOwner,
     /// Its name.
     pub field: String,
     /// The old value; empty if there was none.
@@ -25,14 +25,14 @@ pub struct Row {
 
 /// The owner of a field.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Subject {
+pub enum FieldOwner {
     /// A node.
     Node(NodeId),
     /// Links and messages.
     Network,
 }
 
-impl std::fmt::Display for Subject {
+impl std::fmt::Display for FieldOwner {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
             Self::Node(node) => write!(f, "S{node}"),
@@ -50,15 +50,15 @@ pub fn diff(before: &View, after: &View) -> Vec<Row> {
     let mut rows = Vec::new();
     for (node, now) in after.nodes() {
         let was = before.node(node);
-        compare(Subject::Node(node), &was.map(node_fields).unwrap_or_default(), &node_fields(now), &mut rows);
+        compare(FieldOwner::Node(node), &was.map(node_fields).unwrap_or_default(), &node_fields(now), &mut rows);
     }
-    compare(Subject::Network, &network_fields(before), &network_fields(after), &mut rows);
+    compare(FieldOwner::Network, &network_fields(before), &network_fields(after), &mut rows);
     rows
 }
 
 type Fields = Vec<(String, String)>;
 
-fn compare(of: Subject, before: &Fields, after: &Fields, rows: &mut Vec<Row>) {
+fn compare(of: FieldOwner, before: &Fields, after: &Fields, rows: &mut Vec<Row>) {
     let was: Map<&str, &str> = before.iter().map(|(field, value)| (field.as_str(), value.as_str())).collect();
     let now: Map<&str, &str> = after.iter().map(|(field, value)| (field.as_str(), value.as_str())).collect();
     let gone = before.iter().filter(|(field, _)| !now.contains_key(field.as_str()));

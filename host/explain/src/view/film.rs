@@ -5,29 +5,23 @@
 //!
 //! | file | concept |
 //! |---|---|
-//! | [`beat`] | turning points from notes |
 //! | [`script`] | what happens, in order: a caption for each turning point, and its time on the screen |
 //! | [`narration`] | the captions of a cluster of programs, from its story |
 //! | [`pace`] | the map between the time of the run and the time on the screen |
-//! | `tally` | the voters that a caption or a figure counts |
-//! | `truth` | the fact that a caption needs |
-//! | [`subject`] | the write that the film follows |
-//! | [`reel`] | a part of a film as data, for a page that has no engine yet |
+//! | `validity` | the fact that a caption needs |
+//! | [`followed_write`] | the write that the film follows |
 
-pub mod beat;
+pub mod followed_write;
 pub mod narration;
 pub mod pace;
-pub mod reel;
 pub mod script;
-pub mod subject;
-pub(crate) mod tally;
-mod truth;
+mod validity;
 
 use super::{Recording, View, in_order};
+use followed_write::FollowedWrite;
 use pace::Pace;
 use raftbox_event::Micros;
-use script::{Script, Told, Weight, kind};
-use subject::Subject;
+use script::{Script, ScriptLine, Weight, kind};
 
 /// The speed of a film.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -53,7 +47,7 @@ pub struct Film {
     /// Its pace.
     pub pace: Pace,
     /// All sentences, in order.
-    pub script: Vec<Told>,
+    pub script: Vec<ScriptLine>,
     /// The sentences that are shown, one at a time.
     pub captions: Vec<Caption>,
 }
@@ -68,7 +62,7 @@ const SHORT: Micros = 300_000;
 impl Film {
     /// The film of a recording so far. In quiet times it shows `ideas` first, each after its own time, and explanations of the picture.
     #[must_use]
-    pub fn new(recording: &Recording, speed: Speed, ideas: Vec<Told>) -> Self {
+    pub fn new(recording: &Recording, speed: Speed, ideas: Vec<ScriptLine>) -> Self {
         let detail = if let Speed::Detail(detail) = speed { detail.min(100) } else { 0 };
         let Script { told, claims, calm } = Script::with_ideas(recording, detail, ideas);
         let pace = match speed {
@@ -83,7 +77,7 @@ impl Film {
 
     /// The sentence at a time on the screen.
     #[must_use]
-    pub fn caption(&self, film: Micros) -> Option<&Told> {
+    pub fn caption(&self, film: Micros) -> Option<&ScriptLine> {
         let place = self.captions.partition_point(|caption| caption.from <= film);
         self.script.get(self.captions.get(place.checked_sub(1)?)?.told)
     }
@@ -91,23 +85,24 @@ impl Film {
     /// The sentence at a time on the screen, as it is true in that state of the run. While time stands still, it is about the last write,
     /// unless something has happened since. If the fact of the caption has ended, a later sentence takes its place.
     #[must_use]
-    pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<Told> {
+    pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<ScriptLine> {
         let caption = self.caption(film);
         let last = if stands { script::writes::last(recording, view) } else { None };
         let last = last.filter(|told| caption.is_none_or(|caption| caption.moment.event < told.moment.event));
-        let told = truth::true_part(last.as_ref().or(caption)?, recording, view);
-        let told = told.or_else(|| self.newest(recording, view)).unwrap_or_else(|| truth::state(recording, view));
-        let is_counted = |subject: &&Subject| stands || told.kind != kind::BRIEF || subject.has_ended(recording, view);
+        let told = validity::true_part(last.as_ref().or(caption)?, recording, view);
+        let told = told.or_else(|| self.newest(recording, view)).unwrap_or_else(|| validity::state(recording, view));
+        let is_counted =
+            |subject: &&FollowedWrite| stands || told.kind != kind::BRIEF || subject.has_ended(recording, view);
         let subject = told.subject.as_ref().filter(|_| told.weight == Weight::Calm).filter(is_counted);
         let sentence = subject.and_then(|subject| subject.sentence(recording, view));
-        Some(sentence.map_or_else(|| told.clone(), |(text, more)| Told { text, more, ..told.clone() }))
+        Some(sentence.map_or_else(|| told.clone(), |(text, more)| ScriptLine { text, more, ..told.clone() }))
     }
 
     /// The last important sentence before a state, if it is true there.
-    fn newest(&self, recording: &Recording, view: &View) -> Option<Told> {
+    fn newest(&self, recording: &Recording, view: &View) -> Option<ScriptLine> {
         let now = view.after?.event;
         let past = &self.script[..self.script.partition_point(|told| told.moment.event <= now)];
-        truth::true_part(past.iter().rfind(|told| told.weight >= Weight::Must)?, recording, view)
+        validity::true_part(past.iter().rfind(|told| told.weight >= Weight::Must)?, recording, view)
     }
 
     /// A good time of the run to start: the cluster works, and nothing is wrong.
@@ -118,13 +113,13 @@ impl Film {
 }
 
 /// The time to read a sentence.
-fn reading(told: &Told) -> Micros {
+fn reading(told: &ScriptLine) -> Micros {
     let words = told.text.split(' ').count() + told.more.split(' ').filter(|word| !word.is_empty()).count();
     READ.0 + READ.1 * words as Micros
 }
 
 /// Chooses the sentences to show, one at a time, each for as long as it takes to read.
-fn captions(script: &[Told], pace: &Pace) -> Vec<Caption> {
+fn captions(script: &[ScriptLine], pace: &Pace) -> Vec<Caption> {
     let mut shown: Vec<Caption> = Vec::new();
     for (place, told) in script.iter().enumerate() {
         let at = pace.film(told.moment.at);
@@ -151,7 +146,7 @@ fn captions(script: &[Told], pace: &Pace) -> Vec<Caption> {
 }
 
 /// Fills quiet times with sentences. Alternatives for the same time are used in turn.
-fn explain(script: &mut Vec<Told>, captions: &mut Vec<Caption>, pace: &Pace, calm: Vec<Vec<Told>>) {
+fn explain(script: &mut Vec<ScriptLine>, captions: &mut Vec<Caption>, pace: &Pace, calm: Vec<Vec<ScriptLine>>) {
     let mut next = 0;
     for mut alternatives in calm.into_iter().filter(|alternatives| !alternatives.is_empty()) {
         let said = alternatives.swap_remove(next % alternatives.len());
@@ -180,8 +175,8 @@ fn explain(script: &mut Vec<Told>, captions: &mut Vec<Caption>, pace: &Pace, cal
 }
 
 /// Sorts the script by its events, and updates the places in the captions.
-fn ordered(script: Vec<Told>, captions: &mut [Caption]) -> Vec<Told> {
-    let numbered: Vec<(usize, Told)> = script.into_iter().enumerate().collect();
+fn ordered(script: Vec<ScriptLine>, captions: &mut [Caption]) -> Vec<ScriptLine> {
+    let numbered: Vec<(usize, ScriptLine)> = script.into_iter().enumerate().collect();
     let ordered = in_order(numbered, |(_, told)| told.moment.event);
     let mut places = vec![0; ordered.len()];
     for (now, (before, _)) in ordered.iter().enumerate() {
@@ -200,7 +195,8 @@ mod tests {
 
     #[test]
     fn alternatives_are_used_in_turn() {
-        let told = |at, text| Told { moment: EventRef { event: 0, at }, ..Told::new(Weight::Calm, text, "", "") };
+        let told =
+            |at, text| ScriptLine { moment: EventRef { event: 0, at }, ..ScriptLine::new(Weight::Calm, text, "", "") };
         let calm = [10, 20, 30].map(|second| ["one", "two"].map(|text| told(second * 1_000_000, text)).to_vec());
         let (mut script, mut captions) = (Vec::new(), Vec::new());
         explain(&mut script, &mut captions, &Pace::fixed(1_000, 60_000_000), calm.to_vec());

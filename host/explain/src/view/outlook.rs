@@ -1,8 +1,8 @@
 //! Whether a cluster can commit new writes, and if it cannot, why.
 
 use super::band::Fault;
-use super::film::tally::Tally;
 use super::{Recording, View};
+use crate::view::tally::Tally;
 use raftbox_abi::note::Role;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::members::NodeSet;

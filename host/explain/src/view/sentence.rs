@@ -10,7 +10,7 @@ use crate::refusals::refusal;
 use crate::signs::{Tone, sign};
 use crate::timeline::{Entry, dropped, seconds};
 use crate::turning::{Point, Stop};
-use crate::view::film::beat::{Reason, What};
+use crate::view::milestone::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};

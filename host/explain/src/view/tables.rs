@@ -8,13 +8,13 @@ use super::causality::Arrivals;
 use super::client::Operations;
 use super::diagram::Marks;
 use super::entry::Entries;
-use super::film::beat::Beats;
 use super::marker::Ticks;
 use super::message::Messages;
 use super::program::Programs;
 use super::replication::Replications;
 use super::{Seen, View};
 use crate::turning;
+use crate::view::milestone::Milestones;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Effect, Event, Moot, NodeId};
@@ -40,7 +40,7 @@ pub struct Tables {
     /// The marks of a diagram.
     pub marks: Marks,
     /// Turning points from notes.
-    pub beats: Beats,
+    pub beats: Milestones,
     /// The programs, in a cluster of programs.
     pub programs: Option<Programs>,
     /// Whether nodes run a guest that the scenario names, such as one with a bug.

@@ -6,8 +6,8 @@
 use crate::cluster::guests::built_in;
 use anyhow::{Context as _, Error, Result};
 use raftbox_event::trace::Keep;
+use raftbox_explain::reel::Reel;
 use raftbox_explain::view::Recording;
-use raftbox_explain::view::film::reel::Reel;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan, sha256};

@@ -5,7 +5,7 @@ use crate::page::list::keyed;
 use crate::page::state::{Selected, page, session};
 use leptos::prelude::*;
 use raftbox_event::NodeId;
-use raftbox_explain::view::diff::{Subject, diff, state_fields};
+use raftbox_explain::view::diff::{FieldOwner, diff, state_fields};
 
 /// Of a value that is longer, head and tail are shown, and the whole on demand.
 const SHORT: usize = 72;
@@ -22,7 +22,7 @@ fn fields(id: NodeId, events: u64) -> Vec<Field> {
         let now = session.view(events);
         let rows = diff(&before, now);
         let was = |field: &str| {
-            let row = rows.iter().find(|row| row.of == Subject::Node(id) && row.field == field);
+            let row = rows.iter().find(|row| row.of == FieldOwner::Node(id) && row.field == field);
             row.map(|row| if row.before.is_empty() { "nothing".to_owned() } else { row.before.clone() })
         };
         let fields = now.node(id).map(state_fields).unwrap_or_default();

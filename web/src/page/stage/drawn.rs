@@ -3,8 +3,8 @@
 use super::{Spots, hand};
 use crate::page::state::{Selected, page};
 use leptos::prelude::*;
+use raftbox_explain::view::film::followed_write::FollowedWrite;
 use raftbox_explain::view::film::pace::Pace;
-use raftbox_explain::view::film::subject::Subject;
 use raftbox_explain::view::picture::Picture;
 use std::sync::Arc;
 use wasm_bindgen::prelude::{Closure, wasm_bindgen};
@@ -46,7 +46,7 @@ pub(super) fn Canvas(
     picture: Memo<Arc<Picture>>,
     id: &'static str,
     spots: Option<RwSignal<Spots>>,
-    subject: Signal<Option<Subject>>,
+    subject: Signal<Option<FollowedWrite>>,
 ) -> impl IntoView {
     let page = page();
     let scene = NodeRef::<leptos::html::Div>::new();

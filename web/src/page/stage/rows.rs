@@ -3,7 +3,7 @@
 use crate::page::state::session::Session;
 use leptos::prelude::*;
 use raftbox_explain::figure::Figure;
-use raftbox_explain::view::film::subject::Subject;
+use raftbox_explain::view::film::followed_write::FollowedWrite;
 use raftbox_explain::view::picture::Picture;
 use std::sync::Arc;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -23,7 +23,7 @@ pub(super) fn json(session: &mut Session, events: u64) -> String {
 /// Shows the rows that belong to a picture, and marks the column of a write. `rows_after` returns the [`json`] of the picture's run.
 pub(super) fn rows(
     picture: Memo<Arc<Picture>>,
-    subject: Signal<Option<Subject>>,
+    subject: Signal<Option<FollowedWrite>>,
     rows_after: fn(u64) -> Option<String>,
 ) -> AnyView {
     let element = NodeRef::<leptos::html::Div>::new();

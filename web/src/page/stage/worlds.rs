@@ -5,7 +5,7 @@ use crate::page::inspector;
 use crate::page::state::session::Session;
 use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
-use raftbox_explain::view::film::subject::{Evidence, Subject};
+use raftbox_explain::view::film::followed_write::{FollowedWrite, LostWrite};
 
 /// Whether the run stands still, and is the only one on the stage.
 fn is_studied(page: Page) -> bool {
@@ -56,13 +56,13 @@ pub(crate) fn Question() -> impl IntoView {
 }
 
 /// The evidence that the promise is broken, at the moment that is shown.
-pub(super) fn evidence(page: Page) -> Memo<Option<Evidence>> {
+pub(super) fn evidence(page: Page) -> Memo<Option<LostWrite>> {
     Memo::new(move |_| {
         let _ = (page.run.get(), page.known.get());
         let events = page.cursor.get();
         let of = |session: &mut Session| {
             let (view, recording) = session.seen(events);
-            Evidence::of(recording, view)
+            LostWrite::of(recording, view)
         };
         session::with(of).flatten()
     })
@@ -70,9 +70,9 @@ pub(super) fn evidence(page: Page) -> Memo<Option<Evidence>> {
 
 /// The client's receipt, the fate of its write in each run, and whether the guess was right.
 #[component]
-pub(super) fn Fates(breaks: bool, evidence: Memo<Option<Evidence>>, others: Memo<u64>) -> impl IntoView {
+pub(super) fn Fates(breaks: bool, evidence: Memo<Option<LostWrite>>, others: Memo<u64>) -> impl IntoView {
     let page = page();
-    let fate = |session: &mut Session, events: u64, evidence: &Evidence| {
+    let fate = |session: &mut Session, events: u64, evidence: &LostWrite| {
         let (view, recording) = session.seen(events);
         evidence.fate(recording, view)
     };
@@ -93,7 +93,7 @@ pub(super) fn Fates(breaks: bool, evidence: Memo<Option<Evidence>>, others: Memo
         }
     };
     let receipt = move || {
-        let Subject { label, operation: (client, _), .. } = evidence.get()?.promised;
+        let FollowedWrite { label, operation: (client, _), .. } = evidence.get()?.promised;
         Some(view! { <p class="receipt">{format!("C{client} was told: ")}<b>{label}" is saved"</b></p> })
     };
     // Only the end of the other run tells whether its promise holds.

@@ -3,7 +3,7 @@
 use crate::page::state::{page, session};
 use leptos::prelude::*;
 use raftbox_explain::timeline::seconds;
-use raftbox_explain::view::film::script::{Told, Weight};
+use raftbox_explain::view::film::script::{ScriptLine, Weight};
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::why::Why;
 
@@ -76,7 +76,7 @@ fn commits(outlook: &Outlook) -> AnyView {
 }
 
 /// Why something is so: in plain words, then the values that were compared, and the rule.
-fn because(told: &Told) -> impl IntoView + use<> {
+fn because(told: &ScriptLine) -> impl IntoView + use<> {
     let why = session::with(|session| session.recording().why(told.moment.event)).flatten();
     view! {
         <div>

@@ -2,7 +2,7 @@
 //!
 //! The page's first module has no story. It gets the narration from the second one, as lines of a [judged run](crate::judged_run).
 
-use super::script::{Told, Weight, upper};
+use super::script::{ScriptLine, Weight, upper};
 use crate::signs::Tone;
 use crate::timeline::{Details, Entry, Sentence, Topic};
 use crate::turning::{Point, Stop};
@@ -16,10 +16,10 @@ const TAGS: [(&str, Weight); 3] = [("may", Weight::May), ("must", Weight::Must),
 
 /// The sentences of a film of programs, in order.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Narration(Vec<Told>);
+pub struct Narration(Vec<ScriptLine>);
 
 impl Narration {
-    pub(super) fn all(&self) -> &[Told] {
+    pub(super) fn all(&self) -> &[ScriptLine] {
         &self.0
     }
 
@@ -35,7 +35,7 @@ impl Narration {
     /// Writes a line for each sentence, with tabs between the fields.
     #[must_use]
     pub fn write(&self) -> String {
-        let line = |Told { moment, text, more, because, mark, weight, .. }: &Told| {
+        let line = |ScriptLine { moment, text, more, because, mark, weight, .. }: &ScriptLine| {
             let (tag, _) = TAGS.iter().find(|(_, other)| other == weight).expect("a narration has only these weights");
             let texts = [text, more, because, mark.as_deref().unwrap_or("")].map(printable).join("\t");
             format!("{tag}\t{}\t{}\t{texts}\n", moment.event, moment.at)
@@ -50,22 +50,22 @@ impl Narration {
             let [tag, event, at, text, more, because, mark] = Vec::from_iter(line.split('\t'))[..] else { return None };
             let (_, weight) = TAGS.iter().find(|(other, _)| *other == tag)?;
             let moment = EventRef { event: event.parse().ok()?, at: at.parse().ok()? };
-            Some(Told {
+            Some(ScriptLine {
                 moment,
                 mark: (!mark.is_empty()).then(|| mark.into()),
-                ..Told::new(*weight, text, more, because)
+                ..ScriptLine::new(*weight, text, more, because)
             })
         };
         Self(lines.lines().filter_map(told).collect())
     }
 }
 
-fn narrate(sentence: &Sentence) -> Told {
+fn narrate(sentence: &Sentence) -> ScriptLine {
     let Entry { event, at, mark, tone, ref text } = sentence.entry;
     let moment = EventRef { event, at };
     if mark == '·' {
         // Output is as the program prints it.
-        return Told { moment, ..Told::new(Weight::May, upper(text), "", "") };
+        return ScriptLine { moment, ..ScriptLine::new(Weight::May, upper(text), "", "") };
     }
     // The picture shows faults and repairs at once, so their sentences must not wait.
     let weight = if matches!(tone, Tone::Bad | Tone::Good) { Weight::Now } else { Weight::Must };
@@ -75,7 +75,7 @@ fn narrate(sentence: &Sentence) -> Told {
         _ => sentence.headline().to_owned(),
     });
     let text = format!("{}.", upper(sentence.headline()));
-    Told { moment, mark, ..Told::new(weight, text, more(&sentence.details), reason.unwrap_or("")) }
+    ScriptLine { moment, mark, ..ScriptLine::new(weight, text, more(&sentence.details), reason.unwrap_or("")) }
 }
 
 /// Returns the details as a sentence of their own.

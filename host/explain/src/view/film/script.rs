@@ -16,12 +16,12 @@ mod repair;
 mod traffic;
 pub(super) mod writes;
 
-use super::beat::{Beat, What};
+use super::followed_write::{FollowedWrite, LostWrite};
 use super::pace::Claim;
-use super::subject::{Evidence, Subject};
 use crate::phrases::INSTALLS;
 use crate::view::band::{Band, Fault};
 use crate::view::client::{Attempt, Operation};
+use crate::view::milestone::{Milestone, What};
 use crate::view::{EventRef, Recording, in_order};
 use leaders::{Election, asks, asks_again, denies, forced_to_ask, hands_over, members, steps_down};
 use raftbox_check::{Breach, claim};
@@ -46,7 +46,7 @@ pub enum Weight {
 
 /// A sentence of the script.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Told {
+pub struct ScriptLine {
     /// Its event.
     pub moment: EventRef,
     /// What happens.
@@ -62,10 +62,10 @@ pub struct Told {
     /// Its topic. It says which fact the sentence needs, and prevents repeated sentences of [`Weight::Once`].
     pub kind: &'static str,
     /// The write that it is about, if it is about one.
-    pub subject: Option<Subject>,
+    pub subject: Option<FollowedWrite>,
 }
 
-impl Told {
+impl ScriptLine {
     /// A sentence with more details and a reason.
     #[must_use]
     pub fn new(weight: Weight, text: impl Into<String>, more: impl Into<String>, because: impl Into<String>) -> Self {
@@ -145,16 +145,16 @@ const DENIAL_EVERY: Micros = 2_000_000;
 #[derive(Clone, Debug, Default)]
 pub struct Script {
     /// Turning points, in order.
-    pub told: Vec<Told>,
+    pub told: Vec<ScriptLine>,
     /// The time on the screen that is claimed.
     pub claims: Vec<Claim>,
     /// The sentences of quiet times: about each write that is shown in full, and explanations of the picture.
-    pub calm: Vec<Vec<Told>>,
+    pub calm: Vec<Vec<ScriptLine>>,
 }
 
 /// A turning point without its words.
 enum Happens<'a> {
-    Beat(&'a Beat),
+    Milestone(&'a Milestone),
     /// A fault begins.
     Breaks(&'a Band),
     /// A fault ends.
@@ -192,9 +192,9 @@ impl Script {
     }
 
     /// The same with ideas of what to try, each for the first quiet time after its own.
-    pub(super) fn with_ideas(recording: &Recording, detail: u64, ideas: Vec<Told>) -> Self {
+    pub(super) fn with_ideas(recording: &Recording, detail: u64, ideas: Vec<ScriptLine>) -> Self {
         let nodes = recording.start().shown().count();
-        let wins = |beat: &Beat| match beat.what {
+        let wins = |beat: &Milestone| match beat.what {
             What::Leads { since, .. } => Some((beat.node, since)),
             _ => None,
         };
@@ -204,7 +204,7 @@ impl Script {
             writer.programs(detail);
             return writer.script;
         }
-        let start = Told::new(
+        let start = ScriptLine::new(
             Weight::Must,
             format!("{} servers start.", upper(&count(nodes))),
             "They have no leader yet.",
@@ -224,7 +224,7 @@ impl Script {
 fn happenings(recording: &Recording) -> Vec<(EventRef, Happens<'_>)> {
     let tables = recording.tables();
     let mut all: Vec<(EventRef, Happens<'_>)> =
-        tables.beats.all().iter().map(|beat| (beat.moment, Happens::Beat(beat))).collect();
+        tables.beats.all().iter().map(|beat| (beat.moment, Happens::Milestone(beat))).collect();
     let bands: Vec<&Band> = tables.bands.all().collect();
     let mut links: Vec<(EventRef, Vec<(Endpoint, Endpoint)>)> = Vec::new();
     for band in &bands {
@@ -274,7 +274,7 @@ impl Writer<'_> {
 
     fn tell(&mut self, moment: EventRef, happens: Happens<'_>) {
         let usual = match happens {
-            Happens::Beat(_) => kind::BEAT,
+            Happens::Milestone(_) => kind::BEAT,
             Happens::Breaks(_) | Happens::Links(_) => kind::FAULT,
             Happens::Mends(_) => kind::REPAIR,
             Happens::Retries(..) => kind::RETRY,
@@ -282,7 +282,7 @@ impl Writer<'_> {
             Happens::Repairs(_) | Happens::Violates(_) => "",
         };
         let told = match happens {
-            Happens::Beat(beat) => self.beat(beat),
+            Happens::Milestone(beat) => self.beat(beat),
             Happens::Breaks(band) => self.breaks(band),
             Happens::Mends(band) => self.mends(band),
             Happens::Links(links) => self.links(moment, &links),
@@ -294,7 +294,7 @@ impl Writer<'_> {
         self.script.told.extend(told.map(|told| if told.kind.is_empty() { told.of(usual) } else { told }.at(moment)));
     }
 
-    fn beat(&mut self, Beat { moment, node, what }: &Beat) -> Option<Told> {
+    fn beat(&mut self, Milestone { moment, node, what }: &Milestone) -> Option<ScriptLine> {
         let (node, at) = (*node, moment.at);
         match what {
             What::Asks { since, tries, forced, told_by, first, .. } => {
@@ -327,7 +327,7 @@ impl Writer<'_> {
                 self.claim(*since, at, lasts::DENIAL);
                 self.claim(at, at, 2 * lasts::TURN);
                 let told = denies(node, *candidate, refusal)?;
-                Some(Told { weight: if *tries == 1 { Weight::Must } else { Weight::May }, ..told })
+                Some(ScriptLine { weight: if *tries == 1 { Weight::Must } else { Weight::May }, ..told })
             }
             What::StepsDown(reason) => {
                 self.claim(at, at, lasts::TURN / 2);
@@ -336,7 +336,7 @@ impl Writer<'_> {
             }
             What::Drops { entries, count, committed } => Some(self.drops(node, entries, *count, *committed)),
             What::Installs { index } => Some(
-                Told::new(
+                ScriptLine::new(
                     Weight::May,
                     format!("S{node} {INSTALLS}."),
                     "The log entries that it missed are gone.",
@@ -352,13 +352,13 @@ impl Writer<'_> {
         }
     }
 
-    fn violates(&mut self, breach: &Breach) -> Told {
+    fn violates(&mut self, breach: &Breach) -> ScriptLine {
         let moment = breach.moment();
         self.claim(moment.at, moment.at, 2 * lasts::TURN);
         // In quotes, or the promise would read as a statement about this run.
         let promised = format!("Promised: “{}.”", claim(&breach.property));
-        let told = Told::new(Weight::Now, "A promise is broken.", promised, breach.to_string()).mark("✗ broken");
-        let evidence = Evidence::of(self.recording, &self.recording.view(moment.event));
-        Told { subject: evidence.map(|evidence| evidence.promised), ..told }
+        let told = ScriptLine::new(Weight::Now, "A promise is broken.", promised, breach.to_string()).mark("✗ broken");
+        let evidence = LostWrite::of(self.recording, &self.recording.view(moment.event));
+        ScriptLine { subject: evidence.map(|evidence| evidence.promised), ..told }
     }
 }

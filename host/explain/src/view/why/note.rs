@@ -2,8 +2,8 @@
 
 use super::commit::{copies, majority};
 use super::{Why, rule};
-use crate::view::film::beat::{Reason, What};
 use crate::view::message::Shape;
+use crate::view::milestone::{Reason, What};
 use crate::view::sentence::Scene;
 use raftbox_abi::note::{Body, EntryKind, ReadMode, Role};
 use raftbox_event::NodeId;

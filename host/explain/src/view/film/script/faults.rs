@@ -1,17 +1,17 @@
 //! Faults and repairs of nodes, links, disks and clocks.
 
-use super::{Told, Weight, Writer, count, kind, lasts, upper};
+use super::{ScriptLine, Weight, Writer, count, kind, lasts, upper};
 use crate::phrases::node_names;
 use crate::turning::{Point, Stop};
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
-use crate::view::film::subject::{Subject, writes};
+use crate::view::film::followed_write::{FollowedWrite, writes};
 use crate::view::{EventRef, Recording};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Effect, Endpoint, Event, NodeId};
 
 impl Writer<'_> {
-    pub(super) fn breaks(&mut self, band: &Band) -> Option<Told> {
+    pub(super) fn breaks(&mut self, band: &Band) -> Option<ScriptLine> {
         let at = band.from.at;
         if let Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) = band.fault {
             self.claim(at, at, lasts::TURN);
@@ -21,11 +21,12 @@ impl Writer<'_> {
                 (told, Some((_, Event::Effect(Effect::Trapped { .. } | Effect::Halted { .. })))) => {
                     let because =
                         "Its code found a state that must not be, or its disk failed. It stops rather than do harm.";
-                    Told::new(Weight::Now, format!("S{node} fails."), told.more, because).mark(format!("S{node} fails"))
+                    ScriptLine::new(Weight::Now, format!("S{node} fails."), told.more, because)
+                        .mark(format!("S{node} fails"))
                 }
                 (told, _) => told,
             },
-            Fault::Paused(node) => Told::new(
+            Fault::Paused(node) => ScriptLine::new(
                 Weight::Now,
                 Point::Pauses.clause(Endpoint::Node(*node)) + ".",
                 "It keeps its memory, but does nothing.",
@@ -34,14 +35,14 @@ impl Writer<'_> {
             )
             .mark(Point::Pauses.clause(Endpoint::Node(*node))),
             Fault::Split(_) => splits(self.recording.tables().bands.sides(&band.fault), self.nodes),
-            Fault::Lies(node) => Told::new(
+            Fault::Lies(node) => ScriptLine::new(
                 Weight::May,
                 format!("S{node}'s disk begins to lie."),
                 "It reports writes as saved, and saves nothing.",
                 "Some disks and drivers do this. The server can't notice until it restarts, and then its last entries \
                  and votes are gone.",
             ),
-            Fault::Stalled(node) => Told::new(
+            Fault::Stalled(node) => ScriptLine::new(
                 Weight::Once,
                 format!("S{node}'s disk doesn't answer."),
                 "Its writes aren't safe yet.",
@@ -49,7 +50,7 @@ impl Writer<'_> {
                  silent, so is the server.",
             )
             .of(kind::DISK),
-            Fault::Clock(node, ppm) => Told::new(
+            Fault::Clock(node, ppm) => ScriptLine::new(
                 Weight::Once,
                 format!("S{node}'s clock runs {}.", if *ppm > 0 { "fast" } else { "slow" }),
                 "",
@@ -57,7 +58,7 @@ impl Writer<'_> {
                  exception: they trust that clocks run at nearly the same rate.",
             )
             .of(kind::CLOCK),
-            Fault::Late((from, to)) => Told::new(
+            Fault::Late((from, to)) => ScriptLine::new(
                 Weight::Once,
                 format!("Messages from {from} to {to} are slow."),
                 "",
@@ -69,7 +70,7 @@ impl Writer<'_> {
     }
 
     /// A node goes down in an event.
-    fn crashes(&mut self, node: NodeId, event: u64) -> Told {
+    fn crashes(&mut self, node: NodeId, event: u64) -> ScriptLine {
         let led = self.leader == Some(node);
         self.leader = self.leader.filter(|_| !led);
         let more = match self.recording.tables().beats.tally(event) {
@@ -87,27 +88,27 @@ impl Writer<'_> {
         } else {
             "Each decision needs a majority of the voters, not all of them. So a cluster works while a minority is down."
         };
-        Told::new(Weight::Now, Point::Stops(Stop::Crash).clause(Endpoint::Node(node)) + ".", more, because)
+        ScriptLine::new(Weight::Now, Point::Stops(Stop::Crash).clause(Endpoint::Node(node)) + ".", more, because)
             .mark(Point::Stops(Stop::Crash).clause(Endpoint::Node(node)))
     }
 
-    pub(super) fn uncommitted(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> Told {
+    pub(super) fn uncommitted(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> ScriptLine {
         self.claim(moment.at, moment.at, 2 * lasts::TURN);
-        let subject = Subject::of(&self.recording.tables().entries, operation);
+        let subject = FollowedWrite::of(&self.recording.tables().entries, operation);
         let because = "A cut-off leader still appends writes to its log. But it commits only what a majority has, and its \
                        client waits until then. A newer leader may replace these entries (paper, 5.3).";
         let text = format!("S{node} hasn't committed {}.", subject.label);
-        Told { subject: Some(subject), ..Told::new(Weight::Must, text, "It reaches no majority.", because) }
+        ScriptLine { subject: Some(subject), ..ScriptLine::new(Weight::Must, text, "It reaches no majority.", because) }
     }
 
-    pub(super) fn mends(&mut self, band: &Band) -> Option<Told> {
+    pub(super) fn mends(&mut self, band: &Band) -> Option<ScriptLine> {
         let at = band.until?.at;
         let told = match &band.fault {
             Fault::Down(node) => {
                 let more = "It starts from what is on its disk.";
                 let because = "A server saves its term, its vote and its log before it answers anybody. So a crash costs \
                                time, but no data (paper, figure 2).";
-                Told::new(Weight::Now, Point::RESTARTS.clause(Endpoint::Node(*node)) + ".", more, because)
+                ScriptLine::new(Weight::Now, Point::RESTARTS.clause(Endpoint::Node(*node)) + ".", more, because)
                     .mark(Point::RESTARTS.clause(Endpoint::Node(*node)))
             }
             Fault::Paused(node) => {
@@ -115,8 +116,9 @@ impl Writer<'_> {
                 let more =
                     if leads { "It still believes that it leads." } else { "It reads the messages that waited." };
                 let because = "A paused server can't know what it missed. It finds out from the first message with a higher term.";
-                let told = Told::new(Weight::Now, Point::Resumes.clause(Endpoint::Node(*node)) + ".", more, because)
-                    .mark(Point::Resumes.clause(Endpoint::Node(*node)));
+                let told =
+                    ScriptLine::new(Weight::Now, Point::Resumes.clause(Endpoint::Node(*node)) + ".", more, because)
+                        .mark(Point::Resumes.clause(Endpoint::Node(*node)));
                 if leads { told.of(kind::LEADS_ON) } else { told }
             }
             Fault::Split(_) => {
@@ -128,7 +130,7 @@ impl Writer<'_> {
                 }
                 let because = "Messages arrive again. The next one from the newest leader brings its term along, and \
                                the highest term wins.";
-                Told::new(Weight::Now, "The network heals.", "All servers reach each other again.", because)
+                ScriptLine::new(Weight::Now, "The network heals.", "All servers reach each other again.", because)
                     .mark("healed")
             }
             _ => return None,
@@ -137,7 +139,7 @@ impl Writer<'_> {
         Some(told)
     }
 
-    pub(super) fn links(&mut self, moment: EventRef, links: &[(Endpoint, Endpoint)]) -> Option<Told> {
+    pub(super) fn links(&mut self, moment: EventRef, links: &[(Endpoint, Endpoint)]) -> Option<ScriptLine> {
         self.claim(moment.at, moment.at, lasts::TURN);
         let both = |link: &&(Endpoint, Endpoint)| links.contains(&(link.1, link.0));
         let pairs: Vec<_> = links.iter().filter(both).filter(|(from, to)| from < to).collect();
@@ -166,7 +168,7 @@ impl Writer<'_> {
                 (format!("{} links break.", upper(&count(links.len()))), more)
             }
         };
-        Some(Told::new(Weight::Now, text, more, because).mark("links break"))
+        Some(ScriptLine::new(Weight::Now, text, more, because).mark("links break"))
     }
 }
 
@@ -189,19 +191,19 @@ pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Op
 }
 
 /// The network splits into sides. Nodes on none of them reach all others.
-fn splits(sides: &[Vec<NodeId>], nodes: usize) -> Told {
+fn splits(sides: &[Vec<NodeId>], nodes: usize) -> ScriptLine {
     if sides.iter().map(Vec::len).sum::<usize>() < nodes {
         let sides: Vec<String> = sides.iter().filter(|side| !side.is_empty()).map(node_names).collect();
         let because = "Some servers still reach both sides. So the servers disagree about who is alive.";
         let text = format!("{} can't reach each other.", sides.join(" and "));
-        return Told::new(Weight::Now, text, "The others reach everybody.", because).mark("links break");
+        return ScriptLine::new(Weight::Now, text, "The others reach everybody.", because).mark("links break");
     }
     if sides.len() > 2 {
         let because = "Each message between the sides is lost. Only a side with a majority can elect a leader and \
                        store anything.";
         let text = format!("The network splits into {}.", count(sides.len()));
         let sides: Vec<String> = sides.iter().map(node_names).collect();
-        return Told::new(Weight::Now, text, format!("{}.", sides.join("; ")), because).mark("split");
+        return ScriptLine::new(Weight::Now, text, format!("{}.", sides.join("; ")), because).mark("split");
     }
     // All but the largest side are cut off.
     let mut sides = sides.to_vec();
@@ -210,5 +212,5 @@ fn splits(sides: &[Vec<NodeId>], nodes: usize) -> Told {
     let because = "Each message between the sides is lost. All servers still run, and neither side can know whether the \
                    other one crashed.";
     let more = format!("{} can't reach the others.", node_names(&sides.concat()));
-    Told::new(Weight::Now, "The network splits.", more, because).mark("split")
+    ScriptLine::new(Weight::Now, "The network splits.", more, because).mark("split")
 }

@@ -1,19 +1,19 @@
 //! Elections, leaders that step down, and membership.
 
-use super::{Told, Weight, Writer, kind};
+use super::{ScriptLine, Weight, Writer, kind};
 use crate::phrases::{self, names, node_names};
 use crate::refusals;
 use crate::turning::Point;
 use crate::view::entry::NOOP;
-use crate::view::film::beat::Reason;
-use crate::view::film::tally::Tally;
 use crate::view::message::Shape;
+use crate::view::milestone::Reason;
+use crate::view::tally::Tally;
 use raftbox_abi::note::Refusal;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
 
-/// An election that a node has won. [`What::Leads`](crate::view::film::beat::What::Leads) describes the fields.
+/// An election that a node has won. [`What::Leads`](crate::view::milestone::What::Leads) describes the fields.
 pub(super) struct Election {
     pub(super) since: Micros,
     pub(super) rival: Option<NodeId>,
@@ -21,7 +21,7 @@ pub(super) struct Election {
 }
 
 impl Writer<'_> {
-    pub(super) fn leads(&self, node: NodeId, event: u64, election: &Election) -> Option<Told> {
+    pub(super) fn leads(&self, node: NodeId, event: u64, election: &Election) -> Option<ScriptLine> {
         let Election { since, rival, after } = *election;
         let reach = self.recording.tables().beats.tally(event)?;
         let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
@@ -40,10 +40,10 @@ impl Writer<'_> {
         let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
                        one leader (paper, 5.2).";
         let text = Point::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
-        Some(Told::new(Weight::Must, text, more, because).mark(format!("S{node} leads")))
+        Some(ScriptLine::new(Weight::Must, text, more, because).mark(format!("S{node} leads")))
     }
 
-    pub(super) fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> Told {
+    pub(super) fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> ScriptLine {
         let known = &self.recording.tables().entries;
         let labels = entries.iter().map(|(index, term)| known.label(*index, *term));
         let labels: Vec<String> = labels.filter(|label| label != NOOP).collect();
@@ -56,13 +56,13 @@ impl Writer<'_> {
         if committed {
             let because = "A committed entry is on a majority of the servers, and each later leader must have it. Here \
                            one did not.";
-            return Told::new(Weight::Must, text, "But it was committed!", because).mark("deleted");
+            return ScriptLine::new(Weight::Must, text, "But it was committed!", because).mark("deleted");
         }
         let because = format!(
             "The leader's log decides. S{node} replaces each entry that differs from the leader's. Only entries that \
              were never committed can be lost like this (paper, 5.3)."
         );
-        Told::new(Weight::Must, text, "The leader has other entries there.", because)
+        ScriptLine::new(Weight::Must, text, "The leader has other entries there.", because)
     }
 }
 
@@ -75,7 +75,7 @@ fn needs(node: NodeId, reach: Tally) -> String {
     }
 }
 
-pub(super) fn asks(node: NodeId, first: bool, reach: Tally) -> Told {
+pub(super) fn asks(node: NodeId, first: bool, reach: Tally) -> ScriptLine {
     let how = if first {
         "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
     } else {
@@ -83,10 +83,10 @@ pub(super) fn asks(node: NodeId, first: bool, reach: Tally) -> Told {
     };
     let because =
         format!("S{node}'s timer ran out first. Each server waits for a random time, so usually only one asks. {how}");
-    Told::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
+    ScriptLine::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
 }
 
-pub(super) fn asks_again(node: NodeId, reach: Tally) -> Told {
+pub(super) fn asks_again(node: NodeId, reach: Tally) -> ScriptLine {
     let (weight, more) = if reach.is_quorum() {
         (Weight::Must, "Nobody got enough votes.".into())
     } else {
@@ -94,24 +94,24 @@ pub(super) fn asks_again(node: NodeId, reach: Tally) -> Told {
     };
     let because =
         "Each attempt is for a new term. Timeouts are random, so two servers rarely keep asking at the same time.";
-    Told::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
+    ScriptLine::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
 }
 
-pub(super) fn forced_to_ask(node: NodeId, reach: Tally) -> Told {
+pub(super) fn forced_to_ask(node: NodeId, reach: Tally) -> ScriptLine {
     let because = "Any server may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
-    Told::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
+    ScriptLine::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
 }
 
-pub(super) fn denies(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<Told> {
+pub(super) fn denies(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<ScriptLine> {
     let (more, because) = refusals::caption(node, candidate, refusal)?;
-    Some(Told::new(Weight::May, format!("S{node} denies S{candidate} its vote."), more, because))
+    Some(ScriptLine::new(Weight::May, format!("S{node} denies S{candidate} its vote."), more, because))
 }
 
-pub(super) fn hands_over(leader: NodeId, node: NodeId) -> Told {
+pub(super) fn hands_over(leader: NodeId, node: NodeId) -> ScriptLine {
     let because = "A leader can choose its successor: it brings the log of that server up to date, and tells it to ask \
                    for votes at once (thesis, 3.10).";
-    Told::new(
+    ScriptLine::new(
         Weight::Must,
         format!("S{leader} transfers leadership to S{node}."),
         format!("S{node} asks for votes at once."),
@@ -119,7 +119,7 @@ pub(super) fn hands_over(leader: NodeId, node: NodeId) -> Told {
     )
 }
 
-pub(super) fn steps_down(node: NodeId, reason: Reason) -> Told {
+pub(super) fn steps_down(node: NodeId, reason: Reason) -> ScriptLine {
     let (more, because) = match reason {
         Reason::Newer => (
             "It discovers a newer term.",
@@ -140,10 +140,10 @@ pub(super) fn steps_down(node: NodeId, reason: Reason) -> Told {
              4.2.2).",
         ),
     };
-    Told::new(Weight::Must, format!("S{node} steps down."), more, because)
+    ScriptLine::new(Weight::Must, format!("S{node} steps down."), more, because)
 }
 
-pub(super) fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> Told {
+pub(super) fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> ScriptLine {
     let because = if joint {
         "While several members change, each decision needs a majority of the old voters and one of the new ones. So \
          the two groups can't decide apart (paper, 6)."
@@ -154,5 +154,5 @@ pub(super) fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], join
     let members = phrases::members(voters, &[], learners);
     let more =
         if joint { "Old and new voters both count now.".into() } else { format!("The cluster now has {members}.") };
-    Told::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
+    ScriptLine::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
 }

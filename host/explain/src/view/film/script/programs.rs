@@ -1,6 +1,6 @@
 //! The script of a cluster of programs: the story of the terminal, and some of their messages in slow motion.
 
-use super::{Told, Weight, Writer, count, lasts, upper};
+use super::{ScriptLine, Weight, Writer, count, lasts, upper};
 use crate::view::client::Outcome;
 use crate::view::message::Shape;
 use crate::view::{EventRef, Recording};
@@ -34,7 +34,7 @@ impl Writer<'_> {
         let servers = if self.nodes == 1 { "server starts" } else { "servers start" };
         let because = "The programs run in a simulated network. Its messages take milliseconds, so they are shown in slow motion.";
         let text = format!("{} {servers}.", upper(&count(self.nodes)));
-        self.script.told.push(Told::new(Weight::Must, text, more, because).at(EventRef::default()));
+        self.script.told.push(ScriptLine::new(Weight::Must, text, more, because).at(EventRef::default()));
         for told in self.recording.narration().all() {
             if told.weight > Weight::May {
                 self.claim(told.moment.at, told.moment.at, lasts::TURN);
@@ -51,14 +51,14 @@ impl Writer<'_> {
     }
 
     /// The answer that breaks a property, if it is an answer.
-    fn wrong_answer(&mut self, moment: EventRef, text: &str) -> Option<Told> {
+    fn wrong_answer(&mut self, moment: EventRef, text: &str) -> Option<ScriptLine> {
         let mut all = self.recording.tables().operations.clients().flat_map(|(_, operations)| operations);
         let is_it = |(ended, _): &(EventRef, Outcome)| *ended == moment;
         let operation = all.find(|operation| operation.ended.as_ref().is_some_and(is_it))?;
         let Some((_, Outcome::Done(answer))) = &operation.ended else { return None };
         self.claim(moment.at, moment.at, 2 * lasts::TURN);
         let told = format!("Wrong answer: P{}'s {} → {answer}.", operation.client, operation.words);
-        Some(Told::new(Weight::Now, told, "No order of the operations explains it.", text).mark("✗ wrong answer"))
+        Some(ScriptLine::new(Weight::Now, told, "No order of the operations explains it.", text).mark("✗ wrong answer"))
     }
 
     /// Shows some messages in slow motion, and all of them if the film shows every event.
@@ -73,7 +73,7 @@ impl Writer<'_> {
                     + ((EXCHANGE_EVERY << shown.saturating_sub(EXCHANGES).min(3)) * (100 - detail) / 100).max(EXCHANGE);
                 self.claim(at, at + EXCHANGE, EXCHANGE_LASTS);
                 let moment = message.sent;
-                let calm = CALM.map(|[text, more]| Told::new(Weight::Calm, text, more, "").at(moment));
+                let calm = CALM.map(|[text, more]| ScriptLine::new(Weight::Calm, text, more, "").at(moment));
                 self.script.calm.push(calm.to_vec());
             }
         }

@@ -1,6 +1,6 @@
 //! Repairs: a node gets what it missed while it was away, or what the network lost.
 
-use super::{Told, Weight, Writer, count, lasts};
+use super::{ScriptLine, Weight, Writer, count, lasts};
 use crate::view::band::Fault;
 use crate::view::message::{Message, Shape, What};
 use crate::view::{EventRef, Recording};
@@ -112,7 +112,7 @@ fn repair(
 }
 
 impl Writer<'_> {
-    pub(super) fn repaired(&mut self, repair: &Repair) -> Told {
+    pub(super) fn repaired(&mut self, repair: &Repair) -> ScriptLine {
         let Repair { node, missed, was_lost, from, until } = *repair;
         self.claim(from, until.max(from + 1), lasts::REPAIR);
         let entries = match missed {
@@ -121,14 +121,14 @@ impl Writer<'_> {
             _ => format!("the {missed} entries"),
         };
         if was_lost {
-            Told::new(
+            ScriptLine::new(
                 Weight::Must,
                 format!("S{node} gets {entries} after all."),
                 if missed == 1 { "The leader sent it again." } else { "The leader sent them again." },
                 "A leader repeats what a server has not confirmed. So the network may lose any message (paper, 5.3).",
             )
         } else {
-            Told::new(
+            ScriptLine::new(
                 Weight::Must,
                 // The leader may have written more since, so a number would differ from the one at the node.
                 format!("S{node} gets the entries that it missed."),

@@ -1,12 +1,12 @@
 //! Writes that are shown in full, and important messages.
 
-use super::{Told, Weight, Writer, count, kind, lasts, upper};
+use super::{ScriptLine, Weight, Writer, count, kind, lasts, upper};
 use crate::view::band::Fault;
 use crate::view::client::{Attempt, Operation, Outcome};
-use crate::view::film::beat::{Beat, What};
+use crate::view::film::followed_write;
 use crate::view::film::pace::Claim;
-use crate::view::film::subject;
 use crate::view::message::{Message, Shape};
+use crate::view::milestone::{Milestone, What};
 use crate::view::{EventRef, in_order, label};
 use raftbox_event::sorted::Set;
 use raftbox_event::{Micros, NodeId};
@@ -28,16 +28,16 @@ const QUIET: Micros = 60_000;
 impl Writer<'_> {
     /// Chooses the writes that are shown in full: one after each election, and fewer later. Before some of them, while only heartbeats
     /// are under way, it is time for an idea of what to try, or for an explanation of the picture.
-    pub(super) fn writes(&mut self, detail: u64, ideas: Vec<Told>) {
+    pub(super) fn writes(&mut self, detail: u64, ideas: Vec<ScriptLine>) {
         let entries = &self.recording.tables().entries;
-        let leads = |beat: &&Beat| matches!(beat.what, What::Leads { .. });
+        let leads = |beat: &&Milestone| matches!(beat.what, What::Leads { .. });
         let turns: Vec<Micros> =
             self.recording.tables().beats.all().iter().filter(leads).map(|beat| beat.moment.at).collect();
         let operations = self.recording.tables().operations.clients().flat_map(|(_, operations)| operations);
         let fits = |operation: &Operation| {
             let done = operation.ended.as_ref().filter(|(_, outcome)| matches!(outcome, Outcome::Done(_)));
             let quick = done.is_some_and(|(ended, _)| ended.at - operation.asked.at < WRITE_WITHIN);
-            quick && subject::writes(entries, operation) && operation.attempts.len() == 1
+            quick && followed_write::writes(entries, operation) && operation.attempts.len() == 1
         };
         let all = in_order(operations.collect(), |operation| operation.asked.event);
         let (are_few, mut ideas, mut explained) = (all.len() <= FEW, ideas.into_iter().peekable(), 0);
@@ -116,11 +116,11 @@ impl Writer<'_> {
     }
 
     /// The explanation of the picture that comes at this place, before a write.
-    fn explanation(&self, place: u32, operation: &Operation) -> Option<Told> {
+    fn explanation(&self, place: u32, operation: &Operation) -> Option<ScriptLine> {
         let node = operation.attempts.first().map_or(0, |attempt| attempt.to);
         let members = || self.recording.view(operation.asked.event).members().all().len() as usize;
         let calm = |text: String, more: String, because: &str| {
-            Some(Told::new(Weight::Calm, text, more, because).of(kind::LEADER))
+            Some(ScriptLine::new(Weight::Calm, text, more, because).of(kind::LEADER))
         };
         match place {
             1 => calm(
@@ -167,7 +167,7 @@ impl Writer<'_> {
     }
 
     /// A client tries another node, because it got no answer.
-    pub(super) fn retries(&self, operation: &Operation, attempt: &Attempt, until: Micros, to: NodeId) -> Told {
+    pub(super) fn retries(&self, operation: &Operation, attempt: &Attempt, until: Micros, to: NodeId) -> ScriptLine {
         let (client, from) = (operation.client, attempt.to);
         let mut bands = self.recording.tables().bands.between(attempt.asked.at, until);
         let why = if bands.any(|band| band.fault == Fault::Down(from)) {
@@ -177,7 +177,7 @@ impl Writer<'_> {
         };
         let because = format!("{why} C{client} can't tell, so it sends the same request again. It counts only once.");
         let text = format!("C{client} gets no answer from S{from}.");
-        Told::new(Weight::Once, text, format!("It tries S{to}."), because)
+        ScriptLine::new(Weight::Once, text, format!("It tries S{to}."), because)
     }
 }
 

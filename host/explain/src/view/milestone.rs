@@ -1,7 +1,7 @@
 //! The turning points of a run with the details that the film needs: vote requests, new leaders, leaders that step down,
 //! deleted entries.
 //!
-//! Other tables have the [faults](super::super::band) and the [operations of clients](super::super::client).
+//! Other tables have the [faults](super::band) and the [operations of clients](super::client).
 
 use super::tally::Tally;
 use crate::turning::Point;
@@ -13,7 +13,7 @@ use raftbox_observe::members::NodeSet;
 
 /// A turning point.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Beat {
+pub struct Milestone {
     /// The event.
     pub moment: EventRef,
     /// The node.
@@ -120,8 +120,8 @@ struct Attempt {
 
 /// All turning points of a run, in order.
 #[derive(Clone, Debug, Default)]
-pub struct Beats {
-    all: Vec<Beat>,
+pub struct Milestones {
+    all: Vec<Milestone>,
     /// The voters that a caption counts, by its event.
     tallies: Vec<(u64, Tally)>,
     /// The node whose alarm rang in this turn, and the time when it was set.
@@ -135,16 +135,16 @@ pub struct Beats {
     lost: Option<Micros>,
 }
 
-impl Beats {
+impl Milestones {
     /// Each turning point.
     #[must_use]
-    pub fn all(&self) -> &[Beat] {
+    pub fn all(&self) -> &[Milestone] {
         &self.all
     }
 
     /// The turning point of an event.
     #[must_use]
-    pub fn of(&self, event: u64) -> Option<&Beat> {
+    pub fn of(&self, event: u64) -> Option<&Milestone> {
         self.all.get(self.all.binary_search_by_key(&event, |beat| beat.moment.event).ok()?)
     }
 
@@ -155,7 +155,7 @@ impl Beats {
     }
 
     /// Takes the next event into account; `before` is the state before it.
-    pub(in crate::view) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
         let moment = seen.moment();
         if let Event::Cause(cause) = seen.observed.event {
             self.rang = None;
@@ -172,7 +172,7 @@ impl Beats {
         if let Some((node, point)) = turn
             && let Some(what) = self.what(*node, point, moment.at, before)
         {
-            self.all.push(Beat { moment, node: *node, what });
+            self.all.push(Milestone { moment, node: *node, what });
         }
     }
 
@@ -248,7 +248,7 @@ impl Beats {
     }
 }
 
-/// The [tally](Beats::tally) of an event, if it has one.
+/// The [tally](Milestones::tally) of an event, if it has one.
 fn tally(seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) -> Option<Tally> {
     match turn {
         Some((node, Point::Stops(_))) => {

@@ -1,10 +1,10 @@
 //! A part of a film as data. A page shows it while its engine loads.
 
-use super::Film;
-use super::script::Told;
-use super::subject::Subject;
 use crate::figure::Figure;
 use crate::view::Recording;
+use crate::view::film::Film;
+use crate::view::film::followed_write::FollowedWrite;
+use crate::view::film::script::ScriptLine;
 use crate::view::picture::Picture;
 use raftbox_event::Micros;
 use serde::Serialize;
@@ -35,7 +35,7 @@ pub struct Reel {
     /// The start of each state of the rows.
     figures: Vec<(Micros, Figure)>,
     /// The start of each sentence, its text, its second sentence, and the write that it is about.
-    captions: Vec<(Micros, String, String, Option<Subject>)>,
+    captions: Vec<(Micros, String, String, Option<FollowedWrite>)>,
 }
 
 /// The place of a value in a list. A new value is added.
@@ -77,8 +77,8 @@ impl Reel {
         reel
     }
 
-    fn say(&mut self, at: Micros, told: Option<Told>) {
-        let Some(Told { text, more, subject, .. }) = told else { return };
+    fn say(&mut self, at: Micros, told: Option<ScriptLine>) {
+        let Some(ScriptLine { text, more, subject, .. }) = told else { return };
         let is_new = |(_, before, second, _): &(Micros, String, String, _)| (before, second) != (&text, &more);
         if self.captions.last().is_none_or(is_new) {
             self.captions.push((at, text, more, subject));

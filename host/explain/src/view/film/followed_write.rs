@@ -3,11 +3,11 @@
 //! The stage shows its entry in full colour, and the sentence says how many voters have it. Both follow from the state of
 //! the cluster, so they agree at every moment.
 
-use super::tally::Tally;
 use crate::view::client::{Operation, Outcome};
 use crate::view::entry::{Entries, Request};
 use crate::view::marker::Kind;
 use crate::view::node::Node;
+use crate::view::tally::Tally;
 use crate::view::{Recording, View, label};
 use raftbox_abi::client::{self, Operation as Command, Reply};
 use raftbox_event::{ClientId, Effect, Event, NodeId};
@@ -16,7 +16,7 @@ use serde::Serialize;
 
 /// A write that a film follows.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub struct Subject {
+pub struct FollowedWrite {
     /// Its short label, such as `x=9`.
     pub label: String,
     /// Its index in the log; 0 before a leader has it.
@@ -37,7 +37,7 @@ pub(super) fn writes(entries: &Entries, operation: &Operation) -> bool {
     matches!(command, Some(Command::Put(..) | Command::Append(..) | Command::Increment(..)))
 }
 
-impl Subject {
+impl FollowedWrite {
     /// The write of an operation.
     pub(super) fn of(entries: &Entries, operation: &Operation) -> Self {
         let (client, number) = (operation.client, operation.number);
@@ -136,14 +136,14 @@ fn leading_term(view: &View) -> u64 {
 
 /// The evidence of a broken promise: a write that a client was told is saved, and the operation that shows that it is lost.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Evidence {
+pub struct LostWrite {
     /// The write.
-    pub promised: Subject,
+    pub promised: FollowedWrite,
     /// The client of the write or of a later read, and the number of the operation.
     pub operation: (ClientId, u64),
 }
 
-impl Evidence {
+impl LostWrite {
     /// The evidence in a state of the run: the newest write that is lost, or else the newest read, with the last value before it.
     #[must_use]
     pub fn of(recording: &Recording, view: &View) -> Option<Self> {
@@ -160,7 +160,7 @@ impl Evidence {
             all.filter(|operation| is_done(operation, event) && fits(operation))
                 .max_by_key(|operation| operation.asked.event)
         };
-        let subject = |operation: &Operation| Subject::of(&tables.entries, operation);
+        let subject = |operation: &Operation| FollowedWrite::of(&tables.entries, operation);
         if let Some(lost) =
             newest(&|operation| writes(&tables.entries, operation) && subject(operation).is_lost(recording, view))
         {
@@ -186,7 +186,7 @@ impl Evidence {
         let operation = recording.tables().operations.get(client, number)?;
         let entries = &recording.tables().entries;
         if writes(entries, operation) {
-            let subject = Subject::of(entries, operation);
+            let subject = FollowedWrite::of(entries, operation);
             let (text, more) = subject.sentence(recording, view)?;
             let is_broken = is_done(operation, view.after?.event) && subject.is_lost(recording, view);
             return Some((format!("{text} {more}"), is_broken));
@@ -221,9 +221,9 @@ impl Evidence {
 
     /// The write as it is in another run.
     #[must_use]
-    pub fn promised_in(&self, recording: &Recording) -> Option<Subject> {
+    pub fn promised_in(&self, recording: &Recording) -> Option<FollowedWrite> {
         let (client, number) = self.promised.operation;
-        Some(Subject::of(&recording.tables().entries, recording.tables().operations.get(client, number)?))
+        Some(FollowedWrite::of(&recording.tables().entries, recording.tables().operations.get(client, number)?))
     }
 }
 

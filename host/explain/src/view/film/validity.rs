@@ -1,14 +1,14 @@
 //! The fact behind each sentence of a film. A sentence is shown only while its fact holds.
 //!
-//! The [`kind`](Told::kind) of a sentence and its event name the fact: a beat, the start or the end of a fault, or an operation.
+//! The [`kind`](ScriptLine::kind) of a sentence and its event name the fact: a beat, the start or the end of a fault, or an operation.
 
-use super::beat::What;
-use super::script::{Told, Weight, kind};
-use super::subject::Subject;
-use super::tally::Tally;
+use super::followed_write::FollowedWrite;
+use super::script::{ScriptLine, Weight, kind};
 use crate::turning::Point;
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
+use crate::view::milestone::What;
+use crate::view::tally::Tally;
 use crate::view::{Recording, View};
 use raftbox_abi::note::Role;
 use raftbox_event::NodeId;
@@ -73,7 +73,7 @@ impl Moment<'_> {
     }
 
     /// Whether the node that appended a write still leads, reaches no majority, and has not committed it.
-    fn is_stuck(&self, write: &Subject) -> bool {
+    fn is_stuck(&self, write: &FollowedWrite) -> bool {
         self.recording.tables().entries.get(write.index, write.term).is_some_and(|entry| {
             let (node, _) = entry.first;
             role(self.view, node) == Some(Role::Leader)
@@ -121,7 +121,7 @@ impl Moment<'_> {
         }
     }
 
-    fn of(&self, told: &Told) -> Truth {
+    fn of(&self, told: &ScriptLine) -> Truth {
         let is_quiet = || !self.has_election() && !self.has_other_faults(told.moment.at);
         match told.kind {
             kind::START => truth(!self.has_election(), true),
@@ -148,25 +148,25 @@ impl Moment<'_> {
 }
 
 /// Returns the part of a sentence that is true in a state of the run.
-pub(super) fn true_part(told: &Told, recording: &Recording, view: &View) -> Option<Told> {
+pub(super) fn true_part(told: &ScriptLine, recording: &Recording, view: &View) -> Option<ScriptLine> {
     let (since, now) = (told.moment.event, view.after.map_or(0, |moment| moment.event));
     if since > now {
         return None;
     }
     match (Moment { recording, view, since, now }).of(told) {
         Truth::Whole => Some(told.clone()),
-        Truth::Text => Some(Told { more: String::new(), ..told.clone() }),
+        Truth::Text => Some(ScriptLine { more: String::new(), ..told.clone() }),
         Truth::Nothing => None,
     }
 }
 
 /// Returns a sentence about the state itself, for the time in which no other one is true.
-pub(super) fn state(recording: &Recording, view: &View) -> Told {
+pub(super) fn state(recording: &Recording, view: &View) -> ScriptLine {
     let leads = view.leader().and_then(|leader| Some((leader, view.node(leader)?.noted.term)));
     let text = match leads {
         _ if recording.tables().programs.is_some() => String::new(),
         Some((leader, term)) => Point::Leads { term }.clause(format_args!("S{leader}")) + ".",
         None => "Nobody leads.".into(),
     };
-    Told { moment: view.after.unwrap_or_default(), ..Told::new(Weight::May, text, "", "") }
+    ScriptLine { moment: view.after.unwrap_or_default(), ..ScriptLine::new(Weight::May, text, "", "") }
 }
