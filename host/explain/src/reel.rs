@@ -1,10 +1,12 @@
-//! A part of a film as data. A page shows it while its engine loads.
+//! A part of a film as data: pictures, figures and captions with their times.
+//!
+//! The build of the page stores the opening of the first film in this form. The page plays it while its engine loads.
 
 use crate::figure::Figure;
 use crate::view::Recording;
 use crate::view::film::Film;
 use crate::view::film::followed_write::FollowedWrite;
-use crate::view::film::script::ScriptLine;
+use crate::view::film::line::ScriptLine;
 use crate::view::picture::Picture;
 use raftbox_event::Micros;
 use serde::Serialize;
@@ -15,7 +17,7 @@ const EVERY: Micros = 33_000;
 /// The time for which messages stay visible after their arrival.
 pub const TRAIL: Micros = 600_000;
 
-/// A part of a film between two times on the screen. It has equal parts of its pictures only once.
+/// A part of a film between two times on the screen. Its pictures share equal nodes and messages, to keep the file small.
 #[derive(Clone, Debug, Serialize)]
 pub struct Reel {
     /// Its start on the screen.
@@ -41,11 +43,11 @@ pub struct Reel {
 /// The place of a value in a list. A new value is added.
 fn place(all: &mut Vec<Value>, value: Value) -> usize {
     // An equal value is probably a recent one.
-    let known = all.iter().rposition(|other| *other == value);
-    known.unwrap_or_else(|| {
-        all.push(value);
-        all.len() - 1
-    })
+    if let Some(known) = all.iter().rposition(|other| *other == value) {
+        return known;
+    }
+    all.push(value);
+    all.len() - 1
 }
 
 impl Reel {
@@ -69,24 +71,24 @@ impl Reel {
             let Some(event) = recording.event_at(film.pace.run(at)) else { continue };
             recording.seek(&mut view, event);
             let since = film.pace.run(at.saturating_sub(TRAIL));
-            reel.take(at, Picture::new(recording, &view, since));
+            reel.add_picture(at, Picture::new(recording, &view, since));
             reel.figures.push((at, Figure::live(recording, &view)));
-            reel.say(at, film.said(at, recording, &view, false));
+            reel.add_caption(at, film.said(at, recording, &view, false));
         }
         reel.figures.dedup_by(|(_, figure), (_, before)| figure == before);
         reel
     }
 
-    fn say(&mut self, at: Micros, told: Option<ScriptLine>) {
-        let Some(ScriptLine { text, more, subject, .. }) = told else { return };
+    fn add_caption(&mut self, at: Micros, line: Option<ScriptLine>) {
+        let Some(ScriptLine { text, more, subject, .. }) = line else { return };
         let is_new = |(_, before, second, _): &(Micros, String, String, _)| (before, second) != (&text, &more);
         if self.captions.last().is_none_or(is_new) {
             self.captions.push((at, text, more, subject));
         }
     }
 
-    fn take(&mut self, at: Micros, mut picture: Picture) {
-        // The rows show the logs.
+    fn add_picture(&mut self, at: Micros, mut picture: Picture) {
+        // The figures show the logs.
         picture.nodes.iter_mut().for_each(|node| node.log.clear());
         let mut value = serde_json::to_value(picture).unwrap_or_default();
         for (field, all) in [("nodes", &mut self.nodes), ("flights", &mut self.flights)] {

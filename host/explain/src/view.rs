@@ -1,36 +1,21 @@
 //! Views of a run: nodes, messages, links, clients, faults and reasons after any event.
 //!
-//! The page, a report and a test show the same view. It is a function of the events of a run, and uses no world, engine
-//! or scheduler. So it shows a recorded run as well as a running one.
+//! The page, a report and a test show the same view. It is computed from the events of a run alone, without a world, an
+//! engine or a scheduler. So it shows a recorded run as well as a running one.
 //!
-//! [`Recording`] is the run: its events, and tables about its whole length, such as the fate of each message. It grows
-//! with the run. [`View`] is the state after one event, a fold over the events before. A recording keeps some views, so
-//! any other is a few steps away, in both directions.
+//! Start at [`Recording`], which has the events. It passes each new event to two kinds of observers:
 //!
-//! | file | concept |
+//! - A [`View`] is the state after one event, such as the logs of the nodes. A recording keeps some views, and computes
+//!   any other from the nearest one.
+//! - The [`Tables`] cover the whole run, such as the fate of each message. They exist once, and grow with the run.
+//!
+//! | part | files |
 //! |---|---|
-//! | [`recording`] | the run: bytes, kept views, seeking |
-//! | [`tables`] | tables about the whole run |
-//! | [`frame`] | the state after one event |
-//! | [`node`] | one node: its notes, clock, alarm, disk and configuration |
-//! | [`machine`] | the proven values of a node's state machine |
-//! | [`message`] | messages: content, start and fate |
-//! | [`client`] | operations of clients: attempts, answers and outcomes |
-//! | [`entry`] | log entries: content, client and commit |
-//! | [`band`] | spans of time with a fault |
-//! | [`marker`] | the markers of the timeline |
-//! | [`sentence`] | one sentence for each event |
-//! | [`why`] | the rule behind an event, with the compared values |
-//! | [`causality`] | the causal past and future of an event |
-//! | [`diagram`] | the content of a space-time diagram |
-//! | [`picture`] | a picture of the cluster after an event |
-//! | [`outlook`] | whether new writes can commit |
-//! | [`board`] | the subject of a lesson as a table |
-//! | [`program`] | what programs print, and how they end |
-//! | [`film`] | the speed of a run on the screen, and its captions |
-//! | [`label`] | short labels for operations |
-//! | [`replication`] | match and next index of every leader, as far as messages prove them |
-//! | [`diff`] | the differences between two states |
+//! | the run | [`recording`], and `seen` for the event that the observers get |
+//! | the state after one event | [`frame`], with each [`node`] and its state [`machine`] or its [`program`] |
+//! | [`tables`] of the whole run | [`message`], [`client`], [`entry`], [`band`], [`marker`], [`milestone`], [`causality`], [`replication`] |
+//! | texts | a [`sentence`] for each event, the rule behind it ([`why`]), the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, and a `tally` of voters |
+//! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], a [`film`] with captions, and the [`board`] of a released lesson |
 //!
 //! ```
 //! # mod raftbox { pub use {raftbox_event as event, raftbox_explain as explain, raftbox_scenario as scenario}; }
@@ -80,54 +65,18 @@ pub mod picture;
 pub mod program;
 pub mod recording;
 pub mod replication;
+mod seen;
 pub mod sentence;
 pub mod tables;
 pub(crate) mod tally;
 pub mod why;
 
 pub use frame::View;
-use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Moot};
 pub use raftbox_observe::EventRef;
-use raftbox_observe::Observed;
 pub use recording::Recording;
-pub(crate) use recording::note;
+pub(crate) use seen::note;
+pub use seen::{Seen, in_order, lane};
 pub use tables::Tables;
 
 /// The names of release 0.1.0.
 pub use self::{EventRef as Moment, marker as tick};
-
-/// An event for the folds of the view.
-#[derive(Clone, Copy, Debug)]
-pub struct Seen<'a> {
-    /// The event.
-    pub observed: Observed<'a>,
-    /// The reason why the world ignored it, if it is an ignored cause.
-    pub moot: Option<Moot>,
-}
-
-impl Seen<'_> {
-    /// The number and the time of the event.
-    #[must_use]
-    pub fn moment(&self) -> EventRef {
-        EventRef { event: self.observed.index, at: self.observed.at }
-    }
-}
-
-/// Sorts things by their events, and keeps the order within one event.
-#[must_use]
-pub fn in_order<T>(mut things: Vec<T>, event: impl Fn(&T) -> u64) -> Vec<T> {
-    things.shared_sort_by_key(event);
-    things
-}
-
-/// The lane of an event in a space-time diagram; `None` if it has none, such as a link that is cut.
-#[must_use]
-pub fn lane(event: &Event<'_>) -> Option<Endpoint> {
-    match event {
-        _ if let Some(client) = event.client() => Some(Endpoint::Client(client)),
-        Event::Cause(Cause::Deliver { message, .. }) => Some(message.to),
-        Event::Effect(Effect::Sent { message, .. }) => Some(message.from),
-        _ => event.node().map(Endpoint::of_node),
-    }
-}

@@ -128,12 +128,14 @@ pub mod view {
         ///
         /// Details: [`raftbox_explain::view::film::script`].
         pub mod script {
-            pub use raftbox_explain::view::film::script::{Script, ScriptLine as Told, Weight, upper};
+            pub use raftbox_explain::view::film::line::{ScriptLine as Told, Weight, upper};
+            pub use raftbox_explain::view::film::script::Script;
         }
 
         /// The subject of a film: one write, from the client's request to its answer.
         pub mod subject {
-            pub use raftbox_explain::view::film::followed_write::{FollowedWrite as Subject, LostWrite as Evidence};
+            pub use raftbox_explain::view::film::followed_write::FollowedWrite as Subject;
+            pub use raftbox_explain::view::film::lost_write::LostWrite as Evidence;
         }
     }
 
@@ -176,7 +178,8 @@ pub mod view {
 
     /// Programs in the view: the lines that they print, and their ends.
     pub mod program {
-        pub use raftbox_explain::view::program::{Program, Programs, line};
+        pub use raftbox_explain::view::program::{Program, Programs};
+        pub use raftbox_explain::view::recording::printed_line as line;
     }
 
     /// A recorded run: its events, and views after any of them.

@@ -11,7 +11,7 @@ use super::{Logo, browser};
 use crate::page::list::keyed;
 use leptos::prelude::*;
 use raftbox_explain::view::film::Speed;
-use raftbox_explain::view::film::script::upper;
+use raftbox_explain::view::film::line::upper;
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::{Scenario, parted};
 use raftbox_tools::run_file::{PackedGuest, RunFile};

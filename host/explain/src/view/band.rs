@@ -1,84 +1,19 @@
-//! Spans of time with a fault: a node is down or paused, links are cut or slow, a clock drifts, a disk lies or stalls.
+//! Bands: the spans of time in which something is broken, such as "S2 is down from 1.2 s to 3 s".
 //!
-//! Links that are cut together have one span if they split the cluster into sides, and one span each otherwise.
+//! The page draws them along its timelines, and the film has a caption for their starts and ends.
+//! A partition cuts many links, each in an event of its own. Links that are cut together have one band if they split the
+//! cluster into sides, and one band each otherwise.
 
+mod fault;
 mod wait;
 
+pub use fault::{Band, Fault};
+
 use super::{EventRef, Seen, View};
-use crate::phrases::clock;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
-use raftbox_observe::links::{Cuts, Link};
+use raftbox_observe::links::Cuts;
 use wait::Waits;
-
-/// A fault.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Fault {
-    /// A node is down: it crashed, halted or trapped.
-    Down(NodeId),
-    /// A node is paused.
-    Paused(NodeId),
-    /// A node's clock runs fast or slow, by this many parts per million.
-    Clock(NodeId, i32),
-    /// A node's disk reports syncs as done, and saves nothing.
-    Lies(NodeId),
-    /// The network is split into these sides.
-    Split(String),
-    /// A link is cut in one direction.
-    Cut(Link),
-    /// A node's disk does not answer a sync.
-    Stalled(NodeId),
-    /// Messages on a link take long.
-    Late(Link),
-}
-
-impl Fault {
-    /// Its name.
-    #[must_use]
-    pub fn name(&self) -> String {
-        let Some(node) = self.node() else { return self.label() };
-        let owns = if matches!(self, Self::Down(_) | Self::Paused(_)) { "" } else { "'s" };
-        format!("{}{owns} {}", Endpoint::of_node(node), self.label())
-    }
-
-    /// Its name without its node, for the lane of that node.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn label(&self) -> String {
-        match self {
-            Self::Down(_) => "is down".into(),
-            Self::Paused(_) => "is paused".into(),
-            Self::Clock(_, ppm) => format!("clock {}", clock(0, *ppm)),
-            Self::Lies(_) => "disk lies".into(),
-            Self::Split(sides) => format!("the network is split: {sides}"),
-            Self::Cut((from, to)) => format!("{from}→{to} is cut"),
-            Self::Stalled(_) => "disk does not answer".into(),
-            Self::Late((from, to)) => format!("{from}→{to} is slow"),
-        }
-    }
-
-    /// The node with the fault; `None` if the fault is in the network.
-    #[must_use]
-    pub fn node(&self) -> Option<NodeId> {
-        match self {
-            Self::Down(node) | Self::Paused(node) | Self::Clock(node, _) | Self::Lies(node) | Self::Stalled(node) => {
-                Some(*node)
-            }
-            Self::Split(_) | Self::Cut(_) | Self::Late(_) => None,
-        }
-    }
-}
-
-/// A span of time with a fault.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Band {
-    /// The fault.
-    pub fault: Fault,
-    /// Its first event.
-    pub from: EventRef,
-    /// The event that ended it; `None` if it has not ended.
-    pub until: Option<EventRef>,
-}
 
 /// All spans of a run, in the order of their first events.
 #[derive(Clone, Debug, Default)]
@@ -86,11 +21,11 @@ pub struct Bands {
     all: Vec<Band>,
     /// The places in `all` of the spans that have not ended.
     open: Map<Fault, usize>,
-    /// The first event of the current link changes, which may not be complete yet.
-    links: Option<EventRef>,
+    /// The first event of the current group of link changes. More of them may follow.
+    link_changes: Option<EventRef>,
     waits: Waits,
-    /// For faults that are known only when they end: the place in `all` of the last span.
-    waited: Map<Fault, usize>,
+    /// For each slow disk or link: the place in `all` of its last span.
+    last_waits: Map<Fault, usize>,
     /// Spans that may still change: those of the last link changes, and long waits that have not ended.
     pending: Vec<Band>,
     /// The events that erased a disk, each with its node.
@@ -122,9 +57,8 @@ impl Bands {
     /// Whether a node is down after an event, and its disk was erased since it went down.
     pub(crate) fn is_wiped(&self, node: NodeId, event: u64) -> bool {
         let wipe = self.wipes.iter().rfind(|(wiped, of)| *of == node && *wiped <= event);
-        wipe.is_some_and(|(wiped, _)| {
-            self.at(event).any(|band| band.fault == Fault::Down(node) && band.from.event < *wiped)
-        })
+        let Some((wiped, _)) = wipe else { return false };
+        self.at(event).any(|band| band.fault == Fault::Down(node) && band.from.event < *wiped)
     }
 
     /// The nodes on each side of a split of this run. Other faults have no sides.
@@ -132,8 +66,8 @@ impl Bands {
         self.sides.get(fault).map_or(&[], Vec::as_slice)
     }
 
-    /// Returns the faults that the cut links make, and notes the sides of a split.
-    fn faults(&mut self, cuts: &Cuts) -> Vec<Fault> {
+    /// Returns one split for these cuts and remembers its sides, or else a fault for each cut link.
+    fn link_faults(&mut self, cuts: &Cuts) -> Vec<Fault> {
         let (Some(split), Some(sides)) = (cuts.sides().map(Fault::Split), cuts.groups()) else {
             return cuts.iter().map(Fault::Cut).collect();
         };
@@ -161,16 +95,16 @@ impl Bands {
     /// Takes the next event into account; `before` is the state before it.
     pub(super) fn observe(&mut self, seen: &Seen<'_>, before: &View) {
         let moment = seen.moment();
-        self.waits.observe(seen).into_iter().for_each(|band| self.waited(band));
+        self.waits.observe(seen).into_iter().for_each(|band| self.add_wait(band));
         match seen.observed.event {
             Event::Cause(Cause::Link { .. }) => {
-                if self.links.is_some_and(|links| links.at != moment.at) {
-                    self.settle(&before.cuts);
+                if self.link_changes.is_some_and(|first| first.at != moment.at) {
+                    self.finish_link_changes(&before.cuts);
                 }
-                self.links.get_or_insert(moment);
+                self.link_changes.get_or_insert(moment);
             }
             Event::Cause(cause) => {
-                self.settle(&before.cuts);
+                self.finish_link_changes(&before.cuts);
                 if seen.moot.is_none() {
                     self.cause(cause, moment);
                 }
@@ -202,46 +136,50 @@ impl Bands {
         }
     }
 
-    /// Inserts a span that is known only when it ends. It merges overlapping spans of one fault.
-    fn waited(&mut self, band: Band) {
-        let overlaps = |place: &&usize| self.all[**place].until.is_some_and(|until| until.event >= band.from.event);
-        if let Some(place) = self.waited.get(&band.fault).filter(overlaps) {
-            self.all[*place].until = self.all[*place].until.max(band.until);
+    /// Inserts the span of a long wait, which is known only at its end. It merges overlapping spans of one fault.
+    fn add_wait(&mut self, band: Band) {
+        if let Some(place) = self.last_waits.get(&band.fault)
+            && let Some(until) = &mut self.all[*place].until
+            && until.event >= band.from.event
+        {
+            *until = band.until.unwrap_or(*until).max(*until);
             return;
         }
         let place = self.all.partition_point(|other| other.from.event <= band.from.event);
-        for after in self.open.values_mut().chain(self.waited.values_mut()).filter(|after| **after >= place) {
+        // The later spans move by one place.
+        for after in self.open.values_mut().chain(self.last_waits.values_mut()).filter(|after| **after >= place) {
             *after += 1;
         }
-        self.waited.insert(band.fault.clone(), place);
+        self.last_waits.insert(band.fault.clone(), place);
         self.all.insert(place, band);
     }
 
+    /// A node goes down, which also ends its pause.
     fn down(&mut self, node: NodeId, moment: EventRef) {
         self.end(moment, |fault| *fault == Fault::Paused(node));
         self.begin(Fault::Down(node), moment);
     }
 
-    /// The links that changed together have all changed, so their spans begin and end here.
-    fn settle(&mut self, cuts: &Cuts) {
-        let Some(moment) = self.links.take() else { return };
-        let faults = self.faults(cuts);
+    /// Begins and ends the spans of a complete group of link changes, after which these links are cut.
+    fn finish_link_changes(&mut self, cuts: &Cuts) {
+        let Some(moment) = self.link_changes.take() else { return };
+        let faults = self.link_faults(cuts);
         let of_links = |fault: &Fault| matches!(fault, Fault::Split(_) | Fault::Cut(_));
         self.end(moment, |fault| of_links(fault) && !faults.contains(fault));
         faults.into_iter().for_each(|fault| self.begin(fault, moment));
     }
 
-    /// The recording pauses here. Computes the spans that may still change.
-    pub(super) fn pause(&mut self, now: &View) {
+    /// Computes the spans that may still change, after the last event so far.
+    pub(super) fn update_pending(&mut self, now: &View) {
         self.pending.clear();
-        if let Some(from) = self.links {
-            let new = self.faults(&now.cuts).into_iter().filter(|fault| !self.open.contains_key(fault));
+        if let Some(from) = self.link_changes {
+            let new = self.link_faults(&now.cuts).into_iter().filter(|fault| !self.open.contains_key(fault));
             self.pending.extend(new.map(|fault| Band { fault, from, until: None }));
         }
+        // Of several waits for one disk or link, the oldest counts.
         let mut waiting: Map<Fault, Band> = Map::default();
         for band in self.waits.at(now.at()) {
-            let first = waiting.get(&band.fault).is_none_or(|other| band.from < other.from);
-            if first {
+            if waiting.get(&band.fault).is_none_or(|other| band.from < other.from) {
                 waiting.insert(band.fault.clone(), band);
             }
         }
@@ -268,9 +206,9 @@ mod tests {
             bands.observe(&seen, &view);
             view.observe(&seen, &Entries::default());
         }
-        bands.pause(&view);
-        let told = |band: &Band| (band.fault.name(), band.from.at, band.until.map(|until| until.at));
-        bands.all().map(told).collect()
+        bands.update_pending(&view);
+        let described = |band: &Band| (band.fault.name(), band.from.at, band.until.map(|until| until.at));
+        bands.all().map(described).collect()
     }
 
     fn link(from: u32, to: u32, up: bool) -> Cause {
@@ -288,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_takes_long_is_a_span_and_stands_where_it_began() {
+    fn a_long_wait_is_a_span_from_its_start() {
         let message = |id| MessageName { from: Endpoint::Node(1), to: Endpoint::Node(2), n: id };
         let sent = |id| Event::Effect(Effect::Sent { message: message(id), operation: 0, bytes: &[] });
         let sync = |sync| Event::Effect(Effect::Sync { node: 3, sync, ticket: sync });
@@ -309,13 +247,13 @@ mod tests {
             (191_000, sync(2)),
             (250_000, Event::Cause(Cause::Resume { node: 2 })),
         ];
-        let told = |events: &[(Micros, Event<'_>)]| {
+        let described = |events: &[(Micros, Event<'_>)]| {
             let all = spans(events);
             all.iter().map(|(name, from, until)| format!("{name} {from} {until:?}")).collect::<Vec<_>>().join("\n")
         };
         // A sync of 40 ms and a wait of less than 100 ms have no span. Overlapping spans are merged.
         assert_eq!(
-            told(&events),
+            described(&events),
             "S1→S2 is slow 0 Some(130000)\nS2 is paused 30000 Some(250000)\nS3's disk does not answer 140000 \
              Some(190000)\nS3's disk does not answer 191000 None\nS1→S2 is slow 150000 None"
         );

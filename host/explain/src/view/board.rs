@@ -1,4 +1,6 @@
-//! The board: the subject of a released lesson's step as a table. Only users' programs need it; the command and the page show the figure.
+//! The board: the nodes as a table, with the columns that a step of a released lesson asks for.
+//!
+//! Only users' programs need it. The command and the page show a figure instead.
 
 use super::band::Fault;
 use super::client::{Operation, Outcome};
@@ -11,15 +13,19 @@ use raftbox_observe::nodes::State;
 use raftbox_scenario::lesson::Focus;
 use serde::Serialize;
 use std::fmt;
+use std::ops::Range;
 
 /// The most indexes of a board.
 const COLUMNS: u64 = 12;
-/// The number of indexes around a marked one, if the logs have more than [`COLUMNS`].
-const AROUND: (u64, u64) = (2, 3);
+/// The number of indexes before and after a marked one, if the logs have more than [`COLUMNS`].
+const BEFORE_MARKED: u64 = 2;
+const AFTER_MARKED: u64 = 3;
 /// The most indexes in which a board looks for a conflict.
 const SEARCHED: u64 = 10_000;
-/// The most keys of a node that a board shows, and the most letters of a value.
-const DATA: (usize, usize) = (3, 16);
+/// The most keys of a node that a board shows.
+const KEYS: usize = 3;
+/// The most letters of a key, and of a value.
+const LETTERS: usize = 16;
 
 /// A clock that is wrong by fewer parts per million is not worth a note.
 const CLOCK_PPM: i32 = 10_000;
@@ -88,78 +94,79 @@ impl Board {
     /// Returns the board of a state.
     #[must_use]
     pub fn new(recording: &Recording, view: &View, focus: &Focus) -> Self {
-        let marked = focus.entry.or_else(|| focus.conflict.then(|| conflict(view)).flatten());
-        let last = view.shown().map(|(_, node)| node.noted.log.last()).max().unwrap_or(0).max(marked.unwrap_or(0));
-        let range = match marked {
-            _ if !focus.logs => 1..1,
-            Some(marked) if last > COLUMNS => {
-                marked.saturating_sub(AROUND.0).max(1)..last.min(marked.saturating_add(AROUND.1)).saturating_add(1)
-            }
-            _ => last.saturating_sub(COLUMNS) + 1..last.saturating_add(1),
-        };
-        let event = view.after.map_or(0, |moment| moment.event);
-        let has_faults = view.shown().any(|(id, _)| fault(recording, id, event).is_some());
-        let heads = [("vote", focus.votes), ("data", focus.data), ("its voters", focus.members), ("fault", has_faults)];
-        let row = |(id, node): (NodeId, &Node)| {
-            let texts = [
-                focus.votes.then(|| vote(recording, id, node, event)),
-                focus.data.then(|| data(node)),
-                focus.members.then(|| node.members.as_ref().map(members).unwrap_or_default()),
-                has_faults.then(|| fault(recording, id, event).unwrap_or_default().into()),
-            ];
-            let (noted, is_wiped) = (&node.noted, recording.tables().bands.is_wiped(id, event));
-            let role = match (noted.state, noted.role) {
-                (State::Up, Some(Role::Learner)) if is_outside(id, node) => {
-                    if noted.log.last() == 0 {
-                        "not reached"
-                    } else {
-                        "removed"
-                    }
-                }
-                (State::Up, Some(role)) => role.word(),
-                _ if is_wiped => "disk erased",
-                (State::Down, _) => "crashed",
-                (State::Trapped, _) => "failed",
-                (state, _) => state.word(),
-            };
-            let cells = range.clone().map(|index| cell(recording, node, index).filter(|_| !is_wiped)).collect();
-            Row {
-                id,
-                role,
-                up: noted.state.is_up(),
-                term: noted.term,
-                cells,
-                texts: texts.into_iter().flatten().collect(),
-            }
-        };
-        let operations = &recording.tables().operations;
-        let clients =
-            operations.clients().map(|(id, _)| id).filter(|id| focus.all_clients || focus.clients.contains(id));
-        Self {
-            indexes: range.clone().collect(),
-            marked,
-            heads: heads.into_iter().filter(|(_, is_shown)| *is_shown).map(|(head, _)| head).collect(),
-            rows: view.shown().map(row).collect(),
-            clients: clients.filter_map(|id| Some(request(operations.current(id, event)?, event))).collect(),
+        let marked = if focus.entry.is_none() && focus.conflict { conflict(view) } else { focus.entry };
+        let indexes = if focus.logs { indexes(view, marked) } else { 1..1 };
+        let (event, operations) = (view.last_event(), &recording.tables().operations);
+        let mut board = Self { indexes: indexes.clone().collect(), marked, ..Self::default() };
+        for (id, node) in view.shown() {
+            let is_wiped = recording.tables().bands.is_wiped(id, event);
+            let cells = indexes.clone().map(|index| if is_wiped { None } else { cell(recording, node, index) });
+            let (role, up, term) = (role(id, node, is_wiped), node.noted.state.is_up(), node.noted.term);
+            board.rows.push(Row { id, role, up, term, cells: cells.collect(), texts: Vec::new() });
+        }
+        if focus.votes {
+            board.add_column("vote", view, |id, node| vote(recording, id, node, event));
+        }
+        if focus.data {
+            board.add_column("data", view, |_, node| data(node));
+        }
+        if focus.members {
+            board.add_column("its voters", view, |_, node| node.members.as_ref().map(members).unwrap_or_default());
+        }
+        if view.shown().any(|(id, _)| fault(recording, id, event).is_some()) {
+            board.add_column("fault", view, |id, _| fault(recording, id, event).unwrap_or_default().into());
+        }
+        for (id, _) in operations.clients().filter(|(id, _)| focus.all_clients || focus.clients.contains(id)) {
+            board.clients.extend(operations.current(id, event).map(|operation| request(operation, event)));
+        }
+        board
+    }
+
+    fn add_column(&mut self, head: &'static str, view: &View, text: impl Fn(NodeId, &Node) -> String) {
+        self.heads.push(head);
+        for (row, (id, node)) in self.rows.iter_mut().zip(view.shown()) {
+            row.texts.push(text(id, node));
         }
     }
+}
+
+/// Returns the indexes to show: the last ones, or those around the marked one if the logs are long.
+fn indexes(view: &View, marked: Option<u64>) -> Range<u64> {
+    let last = view.shown().map(|(_, node)| node.noted.log.last()).chain(marked).max().unwrap_or(0);
+    let Some(marked) = marked else { return last.saturating_sub(COLUMNS) + 1..last.saturating_add(1) };
+    if last <= COLUMNS {
+        return 1..last + 1;
+    }
+    marked.saturating_sub(BEFORE_MARKED).max(1)..last.min(marked.saturating_add(AFTER_MARKED)).saturating_add(1)
 }
 
 /// Returns the first index at which two logs have entries of different terms, or else the first committed one that the leader lacks.
 fn conflict(view: &View) -> Option<u64> {
     let logs = || view.shown().map(|(_, node)| &node.noted.log);
     let last = logs().map(raftbox_observe::nodes::Log::last).max()?;
-    let lacks = || Some(view.node(view.leader()?)?.noted.log.last() + 1).filter(|next| *next <= view.commit);
-    let differs = (last.saturating_sub(SEARCHED) + 1..=last).find(|index| {
-        let mut terms = logs().filter(|log| log.first() <= *index).map(|log| log.term(*index)).filter(|term| *term > 0);
-        terms.next().is_some_and(|first| terms.any(|term| term != first))
-    });
-    differs.or_else(lacks)
+    for index in last.saturating_sub(SEARCHED) + 1..=last {
+        let mut terms = logs().filter(|log| log.first() <= index).map(|log| log.term(index)).filter(|term| *term > 0);
+        if terms.next().is_some_and(|first| terms.any(|term| term != first)) {
+            return Some(index);
+        }
+    }
+    let next = view.node(view.leader()?)?.noted.log.last() + 1;
+    if next <= view.commit { Some(next) } else { None }
 }
 
-/// Whether a node is no learner by its own list of members.
-fn is_outside(id: NodeId, node: &Node) -> bool {
-    node.members.as_ref().is_some_and(|members| !members.learners.contains(&id))
+/// Returns the role of a node, or the reason why it does nothing.
+fn role(id: NodeId, node: &Node, is_wiped: bool) -> &'static str {
+    // A node outside the cluster notes the role of a learner, but its own list of learners lacks it.
+    let is_outside = node.members.as_ref().is_some_and(|members| !members.learners.contains(&id));
+    match (node.noted.state, node.noted.role) {
+        (State::Up, Some(Role::Learner)) if is_outside && node.noted.log.last() == 0 => "not reached",
+        (State::Up, Some(Role::Learner)) if is_outside => "removed",
+        (State::Up, Some(role)) => role.word(),
+        _ if is_wiped => "disk erased",
+        (State::Down, _) => "crashed",
+        (State::Trapped, _) => "failed",
+        (state, _) => state.word(),
+    }
 }
 
 /// Returns the fault of a running node's disk or clock.
@@ -178,7 +185,10 @@ fn cell(recording: &Recording, node: &Node, index: u64) -> Option<Cell> {
     if index < log.first() {
         return Some(Cell { term: 0, label: String::new(), committed: true });
     }
-    let term = Some(log.term(index)).filter(|term| *term > 0)?;
+    let term = log.term(index);
+    if term == 0 {
+        return None;
+    }
     Some(Cell { term, label: recording.tables().entries.label(index, term), committed: index <= node.noted.commit })
 }
 
@@ -198,20 +208,21 @@ fn vote(recording: &Recording, id: NodeId, node: &Node, event: u64) -> String {
 }
 
 fn data(node: &Node) -> String {
-    let Some(values) = node.machine.values().filter(|_| node.noted.state.is_up()) else { return String::new() };
-    let short = |bytes: &[u8]| printable(&String::from_utf8_lossy(bytes)).chars().take(DATA.1).collect::<String>();
-    let pairs: Vec<String> =
-        values.take(DATA.0).map(|(key, value)| format!("{}={}", short(key), short(value))).collect();
+    if !node.noted.state.is_up() {
+        return String::new();
+    }
+    let Some(values) = node.machine.values() else { return String::new() };
+    let short = |bytes: &[u8]| printable(&String::from_utf8_lossy(bytes)).chars().take(LETTERS).collect::<String>();
+    let pairs: Vec<String> = values.take(KEYS).map(|(key, value)| format!("{}={}", short(key), short(value))).collect();
     if pairs.is_empty() { "–".into() } else { pairs.join(" ") }
 }
 
 fn members(Members { voters, outgoing, learners, .. }: &Members) -> String {
     let list = |nodes: &[NodeId]| nodes.iter().map(|node| format!("S{node}")).collect::<Vec<_>>().join(" ");
-    match (outgoing.is_empty(), learners.is_empty()) {
-        (false, _) => format!("{} and {}", list(outgoing), list(voters)),
-        (true, false) => format!("{}; learner {}", list(voters), node_names(learners)),
-        (true, true) => list(voters),
+    if !outgoing.is_empty() {
+        return format!("{} and {}", list(outgoing), list(voters));
     }
+    if learners.is_empty() { list(voters) } else { format!("{}; learner {}", list(voters), node_names(learners)) }
 }
 
 fn request(operation: &Operation, event: u64) -> Request {
@@ -227,7 +238,7 @@ fn request(operation: &Operation, event: u64) -> Request {
     Request { id: operation.client, asks, answer, done }
 }
 
-/// A committed entry is in brackets.
+/// Writes the table with aligned columns. A committed entry is in brackets.
 impl fmt::Display for Board {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let cell = |cell: &Option<Cell>| match cell {

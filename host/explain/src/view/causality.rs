@@ -1,8 +1,8 @@
-//! The causal past and future of an event: Lamport's happens-before.
+//! The causal past and future of an event: Lamport's happens-before. The page's diagram highlights both.
 //!
-//! An event comes after the earlier events of its lane, and after the start of each message that arrived there. So its
-//! past is a *cut*: each lane up to one event. The future is the mirror image. Both are computed in one pass over the
-//! arrivals.
+//! Each node and each client has a lane of events. An event comes after the earlier events of its lane, and after the
+//! start of each message that arrived there. So its past is each lane up to one event, and its future is each lane from
+//! one event on. One pass over the arrivals of messages finds both.
 
 use super::message::Messages;
 use super::{Seen, lane};
@@ -67,9 +67,11 @@ impl Arrivals {
     /// Takes the next event into account.
     pub(super) fn observe(&mut self, seen: &Seen<'_>, messages: &Messages) {
         let Event::Cause(Cause::Deliver { message, .. }) = seen.observed.event else { return };
-        if let (None, Some(to), Some(delivered)) = (seen.moot, lane(seen.observed.event), messages.get(*message)) {
-            let (sent, from) = (delivered.sent.event, message.from);
-            self.0.push(Arrival { sent, from, arrives: seen.observed.index, to });
+        if seen.moot.is_none()
+            && let Some(to) = lane(seen.observed.event)
+            && let Some(sent) = messages.get(*message).map(|message| message.sent.event)
+        {
+            self.0.push(Arrival { sent, from: message.from, arrives: seen.observed.index, to });
         }
     }
 }

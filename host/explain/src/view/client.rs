@@ -4,9 +4,8 @@
 //! outcome is unknown, because it may have taken effect, or may do so later (thesis, 6.3).
 
 use super::{EventRef, Seen};
-use crate::judged_run::Printed;
 use crate::phrases::{reply, request};
-use raftbox_abi::client::{Attempt as Name, Reply};
+use raftbox_abi::client::{Attempt as AttemptId, Reply};
 use raftbox_abi::note::{Body, ReadMode};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, ClientId, Effect, Event, Input, Micros, NodeId};
@@ -92,6 +91,11 @@ impl Operation {
         self.attempts.iter().take_while(move |attempt| attempt.asked.event <= event)
     }
 
+    /// The node that got its first request; 0 for an operation that a program has printed.
+    pub(super) fn first_node(&self) -> NodeId {
+        self.attempts.first().map_or(0, |attempt| attempt.to)
+    }
+
     /// Ends the operation at its last answer or timeout.
     fn give_up(&mut self) {
         if self.ended.is_some() {
@@ -99,10 +103,8 @@ impl Operation {
         }
         let last = |attempt: &Attempt| attempt.timeout.max(attempt.answers.last().map(|answer| answer.moment));
         let moment = self.attempts.iter().filter_map(last).max().unwrap_or(self.asked);
-        let refused = self.attempts.iter().all(|attempt| {
-            let mut answers = attempt.answers.iter();
-            answers.any(|answer| !answer.good) && attempt.timeout.is_none()
-        });
+        let is_rejected = |attempt: &Attempt| attempt.timeout.is_none() && attempt.answers.iter().any(|one| !one.good);
+        let refused = self.attempts.iter().all(is_rejected);
         self.ended = Some((moment, if refused { Outcome::Failed } else { Outcome::Unknown }));
     }
 }
@@ -119,7 +121,17 @@ impl Operations {
         self.clients.iter().map(|(client, operations)| (*client, operations.as_slice()))
     }
 
-    /// An operation by its name.
+    /// The operations of all clients, one client after the other.
+    pub(super) fn all(&self) -> impl Iterator<Item = &Operation> {
+        self.clients.values().flatten()
+    }
+
+    /// For each client, the operations that it has started up to an event.
+    pub(super) fn started(&self, event: u64) -> impl Iterator<Item = &[Operation]> {
+        self.clients.values().map(move |operations| up_to(operations, event))
+    }
+
+    /// An operation by its client and its number.
     #[must_use]
     pub fn get(&self, client: ClientId, number: u64) -> Option<&Operation> {
         let operations = self.clients.get(&client)?;
@@ -129,9 +141,7 @@ impl Operations {
     /// The last operation that a client started up to an event. It may have ended.
     #[must_use]
     pub fn current(&self, client: ClientId, event: u64) -> Option<&Operation> {
-        let operations = self.clients.get(&client)?;
-        let asked = operations.partition_point(|operation| operation.asked.event <= event);
-        operations.get(asked.checked_sub(1)?)
+        up_to(self.clients.get(&client)?, event).last()
     }
 
     /// The operations of a client that overlap the time between two times.
@@ -145,25 +155,23 @@ impl Operations {
         &operations[start..end.max(start)]
     }
 
-    /// Adds the operations of a history that programs printed, in order. Their clients are its processes. `moment` returns an event
-    /// with its time.
-    pub(super) fn add_printed(&mut self, history: &[Printed], moment: impl Fn(u64) -> EventRef) {
-        for Printed { process, asked, answered, words, answer } in history {
-            let operations = self.clients.or_default(*process);
-            let outcome = |event: u64| {
-                let failed = answer.is_empty();
-                (moment(event), if failed { Outcome::Failed } else { Outcome::Done(answer.as_str().into()) })
-            };
-            operations.push(Operation {
-                client: *process,
-                number: operations.len() as u64,
-                words: words.as_str().into(),
-                asked: moment(*asked),
-                attempts: Vec::new(),
-                reads: Vec::new(),
-                ended: answered.map(outcome),
-            });
-        }
+    /// Adds the next operation of a client. It has no attempts yet.
+    pub(super) fn add(&mut self, client: ClientId, number: u64, words: &str, asked: EventRef) -> &mut Operation {
+        let (words, attempts, reads) = (words.into(), Vec::new(), Vec::new());
+        self.clients.or_default(client).push_mut(Operation {
+            client,
+            number,
+            words,
+            asked,
+            attempts,
+            reads,
+            ended: None,
+        })
+    }
+
+    /// The number of a client's operations so far.
+    pub(super) fn count(&self, client: ClientId) -> u64 {
+        self.clients.get(&client).map_or(0, Vec::len) as u64
     }
 
     /// Takes the next event into account.
@@ -174,7 +182,7 @@ impl Operations {
                     && seen.moot.is_none() =>
             {
                 let attempt = Attempt { number: attempt, to, asked: seen.moment(), answers: Vec::new(), timeout: None };
-                self.asks(client, operation, attempt, body);
+                self.add_attempt(client, operation, attempt, body);
             }
             Event::Cause(Cause::ClientTimeout { client, operation, attempt, last }) => {
                 let Some(open) = self.find(*client, *operation) else { return };
@@ -187,14 +195,14 @@ impl Operations {
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
-                if let Some(Body::Read { client, operation, mode, index }) = seen.observed.note.map(|note| &note.body)
-                    && let Some(open) = self.find(*client, Name::unpack(*operation).operation)
+                if let Some(Body::Read { client, operation, mode, index }) = seen.body()
+                    && let Some(open) = self.find(*client, AttemptId::unpack(*operation).operation)
                 {
                     open.reads.push(Read { moment: seen.moment(), node: *node, mode: *mode, index: *index });
                 }
             }
             Event::Effect(Effect::Received { client, operation, body }) => {
-                self.answered(*client, Name::unpack(*operation), body, seen.moment());
+                self.add_answer(*client, AttemptId::unpack(*operation), body, seen.moment());
             }
             _ => {}
         }
@@ -206,29 +214,19 @@ impl Operations {
         operations.get_mut(place)
     }
 
-    fn asks(&mut self, client: ClientId, number: u64, attempt: Attempt, body: &[u8]) {
-        let operations = self.clients.or_default(client);
-        match operations.last_mut() {
+    fn add_attempt(&mut self, client: ClientId, number: u64, attempt: Attempt, body: &[u8]) {
+        match self.clients.or_default(client).last_mut() {
             Some(open) if open.number == number => return open.attempts.push(attempt),
             // Numbers increase, except in a forged run file.
             Some(before) if before.number > number => return,
             Some(before) => before.give_up(),
             None => {}
         }
-        let words = request(body).into();
-        let asked = attempt.asked;
-        operations.push(Operation {
-            client,
-            number,
-            words,
-            asked,
-            attempts: vec![attempt],
-            reads: Vec::new(),
-            ended: None,
-        });
+        let operation = self.add(client, number, &request(body), attempt.asked);
+        operation.attempts = vec![attempt];
     }
 
-    fn answered(&mut self, client: ClientId, name: Name, body: &[u8], moment: EventRef) {
+    fn add_answer(&mut self, client: ClientId, name: AttemptId, body: &[u8], moment: EventRef) {
         let Some(operation) = self.find(client, name.operation) else { return };
         let decoded = Reply::decode(body);
         let good = matches!(decoded, Some(Reply::Ok(_)));
@@ -239,9 +237,15 @@ impl Operations {
         if operation.ended.is_none() && good {
             operation.ended = Some((moment, Outcome::Done(words)));
         } else if operation.ended.is_none() && decoded == Some(Reply::SessionExpired) {
+            // An earlier attempt may have taken effect before the session expired.
             operation.ended = Some((moment, Outcome::Unknown));
         }
     }
+}
+
+/// The operations of one client that have started up to an event.
+fn up_to(operations: &[Operation], event: u64) -> &[Operation] {
+    &operations[..operations.partition_point(|operation| operation.asked.event <= event)]
 }
 
 #[cfg(test)]
@@ -264,7 +268,7 @@ mod tests {
     fn answer(operations: &mut Operations, index: u64, operation: u64, attempt: u64, reply: Reply<'_>) {
         let mut body = Vec::new();
         reply.encode(&mut body);
-        let operation = Name { operation, attempt }.pack();
+        let operation = AttemptId { operation, attempt }.pack();
         observe(operations, index, &Event::Effect(Effect::Received { client: 1, operation, body: &body }));
     }
 

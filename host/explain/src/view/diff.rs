@@ -1,9 +1,9 @@
 //! The differences between two states, of one run at two events or of two runs.
 //!
-//! Each state is a table of fields. A difference has the value before and the value after, as the page shows them.
+//! Each state becomes a list of fields with their values as texts, such as `term` and `3`. A [`Row`] is a field whose texts differ.
 
 use super::View;
-use super::node::{Node, Vote};
+use super::node::{Node, name_or};
 use super::program::Program;
 use crate::phrases::{clock, node_names};
 use raftbox_event::NodeId;
@@ -74,28 +74,32 @@ fn compare(of: FieldOwner, before: &Fields, after: &Fields, rows: &mut Vec<Row>)
 #[must_use]
 pub fn node_fields(node: &Node) -> Vec<(String, String)> {
     let mut fields = state_fields(node);
-    match node.machine.values() {
-        _ if node.program.is_some() => {}
-        None => fields.push(("values".into(), "unknown".into())),
-        Some(values) => {
-            let shown = |value: &[u8]| match value {
-                [head @ .., _] if head.len() >= VALUE_SHOWN => format!("({} bytes)", value.len()),
-                value => format!("\"{}\"", value.escape_ascii()),
-            };
-            fields.extend(values.map(|(key, value)| (format!("value of {}", key.escape_ascii()), shown(value))));
-        }
+    if node.program.is_some() {
+        return fields;
+    }
+    let Some(values) = node.machine.values() else {
+        fields.push(("values".into(), "unknown".into()));
+        return fields;
+    };
+    for (key, value) in values {
+        let is_long = value.len() > VALUE_SHOWN;
+        let shown = if is_long { format!("({} bytes)", value.len()) } else { format!("\"{}\"", value.escape_ascii()) };
+        fields.push((format!("value of {}", key.escape_ascii()), shown));
     }
     fields
 }
 
-/// The same without the values of its state machine.
+/// The fields of a node without the values of its state machine.
 #[must_use]
 pub fn state_fields(node: &Node) -> Vec<(String, String)> {
     let noted = &node.noted;
     if let Some(program) = node.program {
-        let ended = program.exited.filter(|_| noted.state.is_up()).map(Program::end);
+        let state = match program.exited {
+            Some(code) if noted.state.is_up() => Program::end(code),
+            _ => noted.state.word().to_owned(),
+        };
         let fields = [
-            ("state", ended.unwrap_or_else(|| noted.state.word().to_owned())),
+            ("state", state),
             ("writes not synced", node.unsynced.operations().to_string()),
             ("bytes not synced", node.unsynced.bytes().to_string()),
             ("pending syncs", node.syncs.len().to_string()),
@@ -105,12 +109,6 @@ pub fn state_fields(node: &Node) -> Vec<(String, String)> {
         ];
         return fields.map(|(field, value)| (field.to_owned(), value)).to_vec();
     }
-    let somebody = |node: NodeId| if node == 0 { "nobody".to_owned() } else { format!("S{node}") };
-    let vote = match node.vote() {
-        Vote::None => "nobody".to_owned(),
-        Vote::Durable(node) => format!("S{node}"),
-        Vote::Pending => "itself, not on disk".to_owned(),
-    };
     let log = match (noted.log.first(), noted.log.last()) {
         (_, 0) => "empty".to_owned(),
         (first, last) if first > last => format!("a snapshot up to {last}"),
@@ -129,8 +127,8 @@ pub fn state_fields(node: &Node) -> Vec<(String, String)> {
         ("state", noted.state.word().to_owned()),
         ("role", noted.role.map_or("unknown", raftbox_abi::note::Role::word).to_owned()),
         ("term", noted.term.to_string()),
-        ("vote", vote),
-        ("leader", somebody(noted.leader)),
+        ("vote", node.vote().words_or("nobody")),
+        ("leader", name_or(noted.leader, "nobody")),
         ("log", log),
         ("durable", noted.durable.to_string()),
         ("commit", noted.commit.to_string()),

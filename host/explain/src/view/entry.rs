@@ -4,6 +4,7 @@
 //! an entry by its hash. By Log Matching, index and term name one entry on all nodes. [`Entry::differs`] shows where a
 //! broken guest notes two.
 
+use super::client::Operation;
 use super::label::label;
 use super::{EventRef, Seen};
 use crate::{phrases, recorded};
@@ -88,8 +89,8 @@ pub struct Entries {
     requests: BTreeMap<u64, Request>,
     /// The labels of commands without a request, by their hash.
     labels: Map<u64, String>,
-    /// Their hashes, by client and operation number.
-    asked: BTreeMap<(ClientId, u64), u64>,
+    /// The hashes of the requests, by client and operation number.
+    hashes: BTreeMap<(ClientId, u64), u64>,
     /// The entries, by index and term.
     entries: Map<(u64, u64), Entry>,
     /// The increases of the commit index, in order.
@@ -149,12 +150,24 @@ impl Entries {
     /// The request of a client's operation.
     #[must_use]
     pub fn request_of(&self, client: ClientId, number: u64) -> Option<&Request> {
-        self.request(*self.asked.get(&(client, number))?)
+        self.request(*self.hashes.get(&(client, number))?)
     }
 
     /// The command of a client's operation.
     pub(crate) fn command(&self, client: ClientId, number: u64) -> Option<client::Operation<'_>> {
         Some(client::Request::decode(&self.request_of(client, number)?.body)?.operation)
+    }
+
+    /// Whether a client's operation writes a value.
+    pub(super) fn is_write(&self, operation: &Operation) -> bool {
+        use client::Operation::{Append, Increment, Put};
+        matches!(self.command(operation.client, operation.number), Some(Put(..) | Append(..) | Increment(..)))
+    }
+
+    /// The index and the entry that a leader has last appended for a client's operation.
+    pub(super) fn entry_of(&self, operation: &Operation) -> Option<(u64, &Entry)> {
+        let (index, term) = self.request_of(operation.client, operation.number)?.entry?;
+        Some((index, self.get(index, term)?))
     }
 
     /// The short label of a client's operation.
@@ -167,11 +180,11 @@ impl Entries {
     #[must_use]
     pub fn newest(&self, index: u64, term: u64) -> Option<u64> {
         let (found, term) = *self.entries.last_up_to(&(index, term))?.0;
-        (found == index).then_some(term)
+        if found == index { Some(term) } else { None }
     }
 
-    /// The commands up to an index: the bytes of each, if they are known, and the hash of its result. `None` if no node
-    /// has applied all of them.
+    /// The commands up to an index: the index of each, its bytes if they are known, and the hash of its result. `None` if
+    /// no node has applied all of them.
     pub(super) fn applied(&self, index: u64) -> Option<impl Iterator<Item = (u64, Option<&[u8]>, u64)>> {
         let upto = self.applied.get(..usize::try_from(index).ok()?)?;
         let bytes = |command: u64| self.request(command).map(|request| &*request.body);
@@ -201,27 +214,24 @@ impl Entries {
         match seen.observed.event {
             Event::Cause(cause) if let Input::Request { client, operation: number, body, .. } = cause.input() => {
                 let (asked, hash) = (seen.moment(), raftbox_abi::hash(body));
-                self.asked.insert((client, number), hash);
-                self.requests.entry(hash).or_insert_with(|| Request {
-                    client,
-                    number,
-                    asked,
-                    body: body.into(),
-                    entry: None,
-                });
+                self.hashes.insert((client, number), hash);
+                let request = || Request { client, number, asked, body: body.into(), entry: None };
+                self.requests.entry(hash).or_insert_with(request);
             }
+            // The commands of a lab have no requests, so its run names them in notes.
             Event::Effect(Effect::Note { kind: recorded::COMMAND, body, .. }) => {
                 if let Some((hash, label)) = body.split_first_chunk() {
                     self.labels.insert(u64::from_le_bytes(*hash), String::from_utf8_lossy(label).into_owned());
                 }
             }
-            Event::Effect(Effect::Note { node, .. }) => match seen.observed.note.map(|note| &note.body) {
+            Event::Effect(Effect::Note { node, .. }) => match seen.body() {
                 Some(Body::Append { index, term, kind, hash }) => {
                     let first = (*node, seen.moment());
                     let new = Entry { kind: *kind, hash: *hash, first, differs: false };
-                    if let Some(request) = self.requests.get_mut(hash) {
-                        let is_newer = request.entry.is_none_or(|(_, known)| known < *term);
-                        request.entry = if is_newer { Some((*index, *term)) } else { request.entry };
+                    if let Some(request) = self.requests.get_mut(hash)
+                        && request.entry.is_none_or(|(_, known)| known < *term)
+                    {
+                        request.entry = Some((*index, *term));
                     }
                     match self.entries.get_mut(&(*index, *term)) {
                         Some(entry) => entry.differs |= (entry.kind, entry.hash) != (*kind, *hash),

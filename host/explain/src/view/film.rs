@@ -1,27 +1,32 @@
 //! A run as a film: its speed on the screen, and its captions.
 //!
 //! Both depend only on the recorded events. So the page, an embedded figure and an exported film show the same run in
-//! the same way.
+//! the same way. The script has a line for each important event. This file chooses the lines that there is time to read.
 //!
-//! | file | concept |
+//! | file | content |
 //! |---|---|
-//! | [`script`] | what happens, in order: a caption for each turning point, and its time on the screen |
-//! | [`narration`] | the captions of a cluster of programs, from its story |
-//! | [`pace`] | the map between the time of the run and the time on the screen |
-//! | `validity` | the fact that a caption needs |
+//! | [`line`](mod@line) | the texts of one caption |
+//! | [`script`] | writes the lines of a run, and claims time on the screen for them |
+//! | [`narration`] | the lines of a cluster of programs, from its story |
+//! | [`pace`] | converts between the time of the run and the time on the screen |
+//! | `validity` | hides a line that is no longer true |
 //! | [`followed_write`] | the write that the film follows |
+//! | [`lost_write`] | the write that a violation has lost |
 
 pub mod followed_write;
+pub mod line;
+pub mod lost_write;
 pub mod narration;
 pub mod pace;
+mod released;
 pub mod script;
 mod validity;
 
 use super::{Recording, View, in_order};
-use followed_write::FollowedWrite;
+use line::{ScriptLine, Weight, kind};
 use pace::Pace;
 use raftbox_event::Micros;
-use script::{Script, ScriptLine, Weight, kind};
+use script::Script;
 
 /// The speed of a film.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -32,7 +37,7 @@ pub enum Speed {
     Fixed(Micros),
 }
 
-/// A sentence on the screen.
+/// A line of the script on the screen.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Caption {
     /// The time on the screen at which it appears.
@@ -46,17 +51,20 @@ pub struct Caption {
 pub struct Film {
     /// Its pace.
     pub pace: Pace,
-    /// All sentences, in order.
+    /// All lines, in order.
     pub script: Vec<ScriptLine>,
-    /// The sentences that are shown, one at a time.
+    /// The lines that are shown, one at a time.
     pub captions: Vec<Caption>,
 }
 
-/// The time to start reading, and to read a word.
-const READ: (Micros, Micros) = (700_000, 190_000);
-/// The maximum delay of an important sentence, of an optional one, and of one about a write.
-const LATE: (Micros, Micros, Micros) = (4_000_000, 1_200_000, 3_000_000);
-/// The minimum time of a sentence on the screen.
+/// The time to start reading a line, and to read each of its words.
+const READ_START: Micros = 700_000;
+const READ_WORD: Micros = 190_000;
+/// The maximum delay of an important line, of an optional one, and of one about a write.
+const LATE_IMPORTANT: Micros = 4_000_000;
+const LATE_OPTIONAL: Micros = 1_200_000;
+const LATE_WRITE: Micros = 3_000_000;
+/// The minimum time of a line on the screen.
 const SHORT: Micros = 300_000;
 
 impl Film {
@@ -64,120 +72,137 @@ impl Film {
     #[must_use]
     pub fn new(recording: &Recording, speed: Speed, ideas: Vec<ScriptLine>) -> Self {
         let detail = if let Speed::Detail(detail) = speed { detail.min(100) } else { 0 };
-        let Script { told, claims, calm } = Script::with_ideas(recording, detail, ideas);
+        let Script { told: mut script, claims, calm } = Script::with_ideas(recording, detail, ideas);
         let pace = match speed {
             Speed::Detail(_) => Pace::new(claims, recording.at()),
             Speed::Fixed(thousand) => Pace::fixed(thousand, recording.at()),
         };
-        let (mut script, mut captions) = (told, Vec::new());
-        captions.extend(self::captions(&script, &pace));
-        explain(&mut script, &mut captions, &pace, calm);
+        let mut captions = choose_captions(&script, &pace);
+        fill_quiet_times(&mut script, &mut captions, &pace, calm);
         Self { script: ordered(script, &mut captions), pace, captions }
     }
 
-    /// The sentence at a time on the screen.
+    /// The line at a time on the screen.
     #[must_use]
     pub fn caption(&self, film: Micros) -> Option<&ScriptLine> {
-        let place = self.captions.partition_point(|caption| caption.from <= film);
-        self.script.get(self.captions.get(place.checked_sub(1)?)?.told)
+        let begun = self.captions.partition_point(|caption| caption.from <= film);
+        self.script.get(self.captions[..begun].last()?.told)
     }
 
-    /// The sentence at a time on the screen, as it is true in that state of the run. While time stands still, it is about the last write,
-    /// unless something has happened since. If the fact of the caption has ended, a later sentence takes its place.
+    /// The line to show at a time on the screen, corrected for the state of the run at that time. `stands` says that the film is
+    /// paused. The line is then about the last write, unless something has happened since.
     #[must_use]
     pub fn said(&self, film: Micros, recording: &Recording, view: &View, stands: bool) -> Option<ScriptLine> {
-        let caption = self.caption(film);
-        let last = if stands { script::writes::last(recording, view) } else { None };
-        let last = last.filter(|told| caption.is_none_or(|caption| caption.moment.event < told.moment.event));
-        let told = validity::true_part(last.as_ref().or(caption)?, recording, view);
-        let told = told.or_else(|| self.newest(recording, view)).unwrap_or_else(|| validity::state(recording, view));
-        let is_counted =
-            |subject: &&FollowedWrite| stands || told.kind != kind::BRIEF || subject.has_ended(recording, view);
-        let subject = told.subject.as_ref().filter(|_| told.weight == Weight::Calm).filter(is_counted);
-        let sentence = subject.and_then(|subject| subject.sentence(recording, view));
-        Some(sentence.map_or_else(|| told.clone(), |(text, more)| ScriptLine { text, more, ..told.clone() }))
+        let mut planned = self.caption(film);
+        let last_write = if stands { script::writes::last(recording, view) } else { None };
+        if let Some(write) = &last_write
+            && planned.is_none_or(|caption| caption.moment.event < write.moment.event)
+        {
+            planned = Some(write);
+        }
+        let mut line = self.true_line(planned?, recording, view);
+        // A line about a write counts its copies now. A brief one does so only when the numbers no longer change.
+        if line.weight == Weight::Calm
+            && let Some(write) = &line.subject
+            && (stands || line.kind != kind::BRIEF || write.has_ended(recording.tables(), view))
+            && let Some((text, more)) = write.sentence(recording.tables(), view)
+        {
+            (line.text, line.more) = (text, more);
+        }
+        Some(line)
     }
 
-    /// The last important sentence before a state, if it is true there.
-    fn newest(&self, recording: &Recording, view: &View) -> Option<ScriptLine> {
-        let now = view.after?.event;
-        let past = &self.script[..self.script.partition_point(|told| told.moment.event <= now)];
-        validity::true_part(past.iter().rfind(|told| told.weight >= Weight::Must)?, recording, view)
+    /// The planned line if it is still true, or else the last important one, or else a line about the state itself.
+    fn true_line(&self, planned: &ScriptLine, recording: &Recording, view: &View) -> ScriptLine {
+        if let Some(line) = validity::true_part(planned, recording, view) {
+            return line;
+        }
+        let past = &self.script[..self.script.partition_point(|line| line.moment.event < view.event_count())];
+        if let Some(important) = past.iter().rfind(|line| line.weight >= Weight::Must)
+            && let Some(line) = validity::true_part(important, recording, view)
+        {
+            return line;
+        }
+        validity::state(recording, view)
     }
 
     /// A good time of the run to start: the cluster works, and nothing is wrong.
     #[must_use]
     pub fn opening(&self) -> Option<Micros> {
-        self.script.iter().find(|told| told.weight == Weight::Calm && told.subject.is_none()).map(|told| told.moment.at)
+        self.script.iter().find(|line| line.weight == Weight::Calm && line.subject.is_none()).map(|line| line.moment.at)
     }
 }
 
-/// The time to read a sentence.
-fn reading(told: &ScriptLine) -> Micros {
-    let words = told.text.split(' ').count() + told.more.split(' ').filter(|word| !word.is_empty()).count();
-    READ.0 + READ.1 * words as Micros
+/// The time to read a line.
+fn reading_time(line: &ScriptLine) -> Micros {
+    let words = line.text.split(' ').count() + line.more.split(' ').filter(|word| !word.is_empty()).count();
+    READ_START + READ_WORD * words as Micros
 }
 
-/// Chooses the sentences to show, one at a time, each for as long as it takes to read.
-fn captions(script: &[ScriptLine], pace: &Pace) -> Vec<Caption> {
+/// Chooses the lines to show, one at a time, each for as long as it takes to read. A line that would be too late is left out.
+fn choose_captions(script: &[ScriptLine], pace: &Pace) -> Vec<Caption> {
     let mut shown: Vec<Caption> = Vec::new();
-    for (place, told) in script.iter().enumerate() {
-        let at = pace.film(told.moment.at);
-        // An urgent sentence replaces one that has just appeared.
-        while told.weight == Weight::Now && shown.last().is_some_and(|last| last.from + SHORT > at && last.from > 0) {
-            shown.pop();
+    for (place, line) in script.iter().enumerate() {
+        let at = pace.film(line.moment.at);
+        let mut from = at;
+        if line.weight == Weight::Now {
+            // An urgent line does not wait. It replaces those that have just appeared, except at the start of the film.
+            while shown.pop_if(|last| last.from + SHORT > at && last.from > 0).is_some() {}
+        } else if let Some(last) = shown.last() {
+            // An important line cuts the time of an optional one in half.
+            let before = &script[last.told];
+            let hurries = line.weight >= Weight::Must && before.weight < Weight::Must;
+            from = at.max(last.from + reading_time(before) / if hurries { 2 } else { 1 });
         }
-        let from = match shown.last() {
-            Some(last) if told.weight != Weight::Now => {
-                let before = &script[last.told];
-                let hurries = told.weight >= Weight::Must && before.weight < Weight::Must;
-                at.max(last.from + reading(before) / if hurries { 2 } else { 1 })
-            }
-            _ => at,
-        };
-        let late = if told.weight >= Weight::Must { LATE.0 } else { LATE.1 };
-        let again = told.weight == Weight::Once
-            && shown.iter().rev().take(5).any(|caption| script[caption.told].kind == told.kind);
-        if from - at <= late && !again {
+        let most_late = if line.weight >= Weight::Must { LATE_IMPORTANT } else { LATE_OPTIONAL };
+        let is_repeated = line.weight == Weight::Once
+            && shown.iter().rev().take(5).any(|caption| script[caption.told].kind == line.kind);
+        if from - at <= most_late && !is_repeated {
             shown.push(Caption { from, told: place });
         }
     }
     shown
 }
 
-/// Fills quiet times with sentences. Alternatives for the same time are used in turn.
-fn explain(script: &mut Vec<ScriptLine>, captions: &mut Vec<Caption>, pace: &Pace, calm: Vec<Vec<ScriptLine>>) {
-    let mut next = 0;
+/// Adds the calm lines that fit between the captions. Alternatives for the same time are used in turn.
+fn fill_quiet_times(
+    script: &mut Vec<ScriptLine>,
+    captions: &mut Vec<Caption>,
+    pace: &Pace,
+    calm: Vec<Vec<ScriptLine>>,
+) {
+    let mut added = 0;
     for mut alternatives in calm.into_iter().filter(|alternatives| !alternatives.is_empty()) {
-        let said = alternatives.swap_remove(next % alternatives.len());
-        let from = pace.film(said.moment.at);
+        let line = alternatives.swap_remove(added % alternatives.len());
+        let is_write = line.subject.is_some();
+        let mut from = pace.film(line.moment.at);
         let place = captions.partition_point(|caption| caption.from <= from);
-        let free = place.checked_sub(1).map_or(0, |place| {
-            let before = &script[captions[place].told];
-            let read = match (before.weight, said.subject.is_some()) {
+        let free_from = captions[..place].last().map_or(0, |caption| {
+            let before = &script[caption.told];
+            let needs = match before.weight {
                 // A write that begins takes the place of an explanation.
-                (Weight::Calm, true) => 2 * SHORT,
-                (Weight::Calm, false) => reading(before) * 9 / 10,
-                _ => reading(before),
+                Weight::Calm if is_write => 2 * SHORT,
+                Weight::Calm => reading_time(before) * 9 / 10,
+                _ => reading_time(before),
             };
-            captions[place].from + read
+            caption.from + needs
         });
-        let after = captions.get(place).map_or(Micros::MAX, |caption| caption.from);
-        // A sentence about a write is true until the write ends, so it can be late.
-        let is_in_time = said.subject.is_some() && free <= from + LATE.2;
-        let from = if is_in_time { from.max(free) } else { from };
-        if from >= free && after >= from + reading(&said) {
+        let free_until = captions.get(place).map_or(Micros::MAX, |caption| caption.from);
+        // A line about a write is true until the write ends, so it can be late.
+        if is_write && free_from <= from + LATE_WRITE {
+            from = from.max(free_from);
+        }
+        if from >= free_from && free_until >= from + reading_time(&line) {
             captions.insert(place, Caption { from, told: script.len() });
-            script.push(said);
-            next += 1;
+            script.push(line);
+            added += 1;
         }
     }
 }
 
 /// Sorts the script by its events, and updates the places in the captions.
 fn ordered(script: Vec<ScriptLine>, captions: &mut [Caption]) -> Vec<ScriptLine> {
-    let numbered: Vec<(usize, ScriptLine)> = script.into_iter().enumerate().collect();
-    let ordered = in_order(numbered, |(_, told)| told.moment.event);
+    let ordered = in_order(script.into_iter().enumerate().collect(), |(_, line)| line.moment.event);
     let mut places = vec![0; ordered.len()];
     for (now, (before, _)) in ordered.iter().enumerate() {
         places[*before] = now;
@@ -185,7 +210,7 @@ fn ordered(script: Vec<ScriptLine>, captions: &mut [Caption]) -> Vec<ScriptLine>
     for caption in captions {
         caption.told = places[caption.told];
     }
-    ordered.into_iter().map(|(_, told)| told).collect()
+    ordered.into_iter().map(|(_, line)| line).collect()
 }
 
 #[cfg(test)]
@@ -195,11 +220,11 @@ mod tests {
 
     #[test]
     fn alternatives_are_used_in_turn() {
-        let told =
+        let line =
             |at, text| ScriptLine { moment: EventRef { event: 0, at }, ..ScriptLine::new(Weight::Calm, text, "", "") };
-        let calm = [10, 20, 30].map(|second| ["one", "two"].map(|text| told(second * 1_000_000, text)).to_vec());
+        let calm = [10, 20, 30].map(|second| ["one", "two"].map(|text| line(second * 1_000_000, text)).to_vec());
         let (mut script, mut captions) = (Vec::new(), Vec::new());
-        explain(&mut script, &mut captions, &Pace::fixed(1_000, 60_000_000), calm.to_vec());
-        assert_eq!(script.iter().map(|told| &*told.text).collect::<Vec<_>>(), ["one", "two", "one"]);
+        fill_quiet_times(&mut script, &mut captions, &Pace::fixed(1_000, 60_000_000), calm.to_vec());
+        assert_eq!(script.iter().map(|line| &*line.text).collect::<Vec<_>>(), ["one", "two", "one"]);
     }
 }

@@ -1,13 +1,13 @@
 //! The state after one event.
 //!
-//! [`View`] is a fold over the events of a run, as [`nodes`] is. It has only the data that
-//! changes between events, because a recording keeps many views. The [tables](super::tables) have the rest once.
+//! A [`View`] starts empty, and each event updates it. It has only the data that changes between events, because a
+//! recording keeps many views. The [tables](super::tables) have the rest once.
 
 use super::entry::{Cell, Entries};
 use super::node::{Members, Node};
 use super::program::Program;
 use super::{EventRef, Seen};
-use raftbox_abi::note::{Body, Role};
+use raftbox_abi::note::Body;
 use raftbox_event::{Cause, Effect, Event, MessageName, Micros, Moot, NodeId, SERVERS_MAX};
 use raftbox_observe::links::Cuts;
 use raftbox_observe::members::{self, NodeSet};
@@ -49,12 +49,14 @@ impl View {
     #[must_use]
     pub(super) fn of(scenario: &Scenario) -> Self {
         let mut view = Self::new(scenario.nodes);
-        let program = scenario.has_programs().then(Program::default);
-        view.nodes.iter_mut().for_each(|node| node.program = program);
-        // Without steps, nothing happens to a node that is no member.
-        let voters =
-            scenario.voters.filter(|_| scenario.step.is_empty() && !scenario.has_programs()).unwrap_or(scenario.nodes);
-        view.spares = scenario.nodes.saturating_sub(voters);
+        if scenario.has_programs() {
+            view.nodes.iter_mut().for_each(|node| node.program = Some(Program::default()));
+        } else if let Some(voters) = scenario.voters
+            && scenario.step.is_empty()
+        {
+            // Without steps, nothing happens to a node that is no member. So it is hidden until it joins.
+            view.spares = scenario.nodes.saturating_sub(voters);
+        }
         view
     }
 
@@ -62,6 +64,16 @@ impl View {
     #[must_use]
     pub fn at(&self) -> Micros {
         self.after.map_or(0, |moment| moment.at)
+    }
+
+    /// The number of the event; 0 before the first.
+    pub(super) fn last_event(&self) -> u64 {
+        self.after.map_or(0, |moment| moment.event)
+    }
+
+    /// The number of events that have led to this state.
+    pub(super) fn event_count(&self) -> u64 {
+        self.after.map_or(0, |moment| moment.event.saturating_add(1))
     }
 
     /// A node, from 1; `None` if there is no such node.
@@ -77,18 +89,21 @@ impl View {
 
     /// The nodes to show. One that only waits to join is not one of them.
     pub fn shown(&self) -> impl Iterator<Item = (NodeId, &Node)> {
-        let (members, first) = (self.newest_members(), self.nodes.len() - self.spares as usize);
+        let (members, founders) = (self.newest_members(), self.nodes.len() - self.spares as usize);
         let joined =
             move |id| members.is_some_and(|members| members.voters.contains(&id) || members.learners.contains(&id));
-        self.nodes().filter(move |(id, node)| *id as usize <= first || node.noted.log.last() > 0 || joined(*id))
+        self.nodes().filter(move |(id, node)| *id as usize <= founders || node.noted.log.last() > 0 || joined(*id))
     }
 
     /// The running leader of the highest term, if there is one. An older leader may not know about it yet.
     #[must_use]
     pub fn leader(&self) -> Option<NodeId> {
-        let leads = |node: &Node| node.noted.role == Some(Role::Leader) && node.noted.state.is_up();
-        let leaders = self.nodes().filter(|(_, node)| leads(node));
-        leaders.max_by_key(|(_, node)| node.noted.term).map(|(id, _)| id)
+        self.nodes().filter(|(_, node)| node.leads()).max_by_key(|(_, node)| node.noted.term).map(|(id, _)| id)
+    }
+
+    /// The term of that leader; 0 if nobody leads.
+    pub(super) fn leading_term(&self) -> u64 {
+        self.leader().and_then(|leader| self.node(leader)).map_or(0, |leader| leader.noted.term)
     }
 
     /// The voters and the old voters in a node's configuration. Without a noted configuration, all nodes are voters.
@@ -103,9 +118,10 @@ impl View {
     /// The configuration of the newest leader, or else the newest one that a node uses.
     #[must_use]
     pub fn newest_members(&self) -> Option<&Members> {
-        let knows = |(_, node): &(NodeId, &Node)| node.members.as_ref().map(|members| members.index);
-        let newest = self.leader().or_else(|| self.nodes().max_by_key(knows).map(|(id, _)| id))?;
-        self.node(newest)?.members.as_ref()
+        if let Some(leader) = self.leader() {
+            return self.node(leader)?.members.as_ref();
+        }
+        self.nodes.iter().filter_map(|node| node.members.as_ref()).max_by_key(|members| members.index)
     }
 
     /// The voters in that configuration. Without one, all nodes are voters.
@@ -114,17 +130,18 @@ impl View {
         self.newest_members().map_or_else(|| self.shown().map(|(id, _)| id).collect(), |members| members.voters.clone())
     }
 
-    /// The [newest configuration](Self::newest_members), for counting.
+    /// The [newest configuration](Self::newest_members), as sets that can count a majority.
     pub(super) fn members(&self) -> members::Members {
-        self.counted(self.newest_members())
+        self.as_sets(self.newest_members())
     }
 
-    /// The configuration of a node, for counting.
+    /// The configuration of a node, in the same form.
     pub(super) fn members_of(&self, node: NodeId) -> members::Members {
-        self.counted(self.node(node).and_then(|node| node.members.as_ref()))
+        self.as_sets(self.node(node).and_then(|node| node.members.as_ref()))
     }
 
-    fn counted(&self, noted: Option<&Members>) -> members::Members {
+    /// Converts a configuration. If there is none, or it has no voters, returns the highest one so far.
+    fn as_sets(&self, noted: Option<&Members>) -> members::Members {
         let Some(Members { index, voters, outgoing, learners }) = noted.filter(|noted| !noted.voters.is_empty()) else {
             return self.highest;
         };
@@ -175,11 +192,7 @@ impl View {
                 self.mail.remove(message);
             }
             Event::Cause(Cause::Link { from, to, up }) => self.cuts.set(*from, *to, *up),
-            Event::Effect(Effect::Note { .. }) => {
-                if let Some(Body::Commit { index }) = seen.observed.note.map(|note| &note.body) {
-                    self.commit = self.commit.max(*index);
-                }
-            }
+            _ if let Some(Body::Commit { index }) = seen.body() => self.commit = self.commit.max(*index),
             _ => {}
         }
         let event = seen.observed.event;
@@ -189,7 +202,7 @@ impl View {
         if let Some(node) = (node as usize).checked_sub(1).and_then(|index| self.nodes.get_mut(index)) {
             node.observe(seen, entries);
         }
-        if let Some(Body::Config { index, .. }) = seen.observed.note.map(|note| &note.body)
+        if let Some(Body::Config { index, .. }) = seen.body()
             && *index >= self.highest.index
         {
             self.highest = self.members_of(node);

@@ -7,28 +7,26 @@ const SHOWN: usize = 3;
 /// The most letters of a value that is its own label.
 const LETTERS: usize = 10;
 
-/// The short label of an operation. A word stands for the write of that word.
+/// The short label of an operation, such as `x=9` or `x?`. A write of a word, such as `plum`, has that word as its label.
 #[must_use]
 pub fn label(operation: &Operation<'_>) -> String {
-    let two = |key: &[u8], sign: &str, value: String| format!("{}{sign}{value}", short(key));
+    let keyed = |key: &[u8], sign: &str, value: String| format!("{}{sign}{value}", short(key));
     match operation {
         Operation::Register => "session".into(),
-        Operation::Get(key) | Operation::Read(_, key) => two(key, "?", String::new()),
+        Operation::Get(key) | Operation::Read(_, key) => keyed(key, "?", String::new()),
         Operation::Put(_, value) if writes_word(operation) => String::from_utf8_lossy(value).into(),
-        Operation::Put(key, value) | Operation::CompareAndSet(key, _, value) => two(key, "=", short_value(value)),
-        Operation::Delete(key) => two(key, "=∅", String::new()),
-        Operation::Append(_, value) if is_word(value) => {
-            format!("+{}", word(value))
-        }
-        Operation::Append(key, value) => two(key, "+", short_value(value)),
-        Operation::Increment(key, by) => two(key, if *by < 0 { "" } else { "+" }, by.to_string()),
+        Operation::Put(key, value) | Operation::CompareAndSet(key, _, value) => keyed(key, "=", short_value(value)),
+        Operation::Delete(key) => keyed(key, "=∅", String::new()),
+        Operation::Append(_, value) if starts_with_letter(value) => format!("+{}", word(value)),
+        Operation::Append(key, value) => keyed(key, "+", short_value(value)),
+        Operation::Increment(key, by) => keyed(key, if *by < 0 { "" } else { "+" }, by.to_string()),
         Operation::Transfer(to) => format!("→S{to}"),
         Operation::Compact => "snap".into(),
         Operation::Members { .. } => "members".into(),
     }
 }
 
-/// Whether an operation writes a word, as people do.
+/// Whether an operation writes a short word, as the users of the page do.
 pub(crate) fn writes_word(operation: &Operation<'_>) -> bool {
     matches!(operation, Operation::Put(_, value) if (1..=LETTERS).contains(&value.len()) && value.iter().all(u8::is_ascii_alphabetic))
 }
@@ -36,7 +34,7 @@ pub(crate) fn writes_word(operation: &Operation<'_>) -> bool {
 /// The key that the label of an operation shows; empty if it shows none.
 pub(super) fn key(operation: &Operation<'_>) -> String {
     match operation {
-        Operation::Append(_, value) if is_word(value) => String::new(),
+        Operation::Append(_, value) if starts_with_letter(value) => String::new(),
         Operation::Get(key)
         | Operation::Read(_, key)
         | Operation::Put(key, _)
@@ -48,7 +46,7 @@ pub(super) fn key(operation: &Operation<'_>) -> String {
     }
 }
 
-fn is_word(value: &[u8]) -> bool {
+fn starts_with_letter(value: &[u8]) -> bool {
     value.first().is_some_and(u8::is_ascii_alphabetic)
 }
 
@@ -64,8 +62,8 @@ fn word(value: &[u8]) -> String {
 
 /// Generated values have a fixed form: of `2.13;....`, only the 13 changes, so the label shows that.
 fn short_value(value: &[u8]) -> String {
-    let made_up = value.iter().position(|byte| *byte == b';').map(|end| &value[..end]);
-    short(made_up.map_or(value, |text| text.rsplit(|byte| *byte == b'.').next().unwrap_or(text)))
+    let Some(end) = value.iter().position(|byte| *byte == b';') else { return short(value) };
+    short(value[..end].rsplit(|byte| *byte == b'.').next().unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -40,7 +40,10 @@ impl Machine {
     /// Each key with its value, if they are known.
     #[must_use]
     pub fn values(&self) -> Option<impl Iterator<Item = (&[u8], &[u8])>> {
-        self.lost.is_none().then(|| self.values.iter().map(|(key, value)| (&**key, &**value)))
+        if self.lost.is_some() {
+            return None;
+        }
+        Some(self.values.iter().map(|(key, value)| (&**key, &**value)))
     }
 
     /// The index from which the values are unknown; `None` if they are known.
@@ -56,15 +59,16 @@ impl Machine {
     }
 
     /// Installs a snapshot: applies the log up to its index, as other nodes did.
-    pub(super) fn jump(&mut self, index: u64, entries: &Entries) {
+    pub(super) fn install(&mut self, index: u64, entries: &Entries) {
         *self = Self::default();
         match entries.applied(index) {
             Some(applied) => applied.for_each(|(index, command, result)| self.apply(index, command, result)),
-            None => self.lose(index),
+            None => self.forget(index),
         }
     }
 
-    fn lose(&mut self, index: u64) {
+    /// The values are unknown from this index on.
+    fn forget(&mut self, index: u64) {
         *self = Self { lost: Some(index), ..Self::default() };
     }
 
@@ -76,7 +80,7 @@ impl Machine {
         }
         let proven = command.and_then(Request::decode).is_some_and(|request| self.perform(index, &request, result));
         if !proven {
-            self.lose(index);
+            self.forget(index);
         }
     }
 
@@ -88,16 +92,17 @@ impl Machine {
             if opened {
                 self.sessions.insert(index, LastCommand::default());
             }
-            return opened || refused(result);
+            return opened || is_rejection(result);
         }
         match self.sessions.get(&session) {
             // A duplicate gets the first answer again, and has no effect.
             Some(last) if last.sequence == sequence && last.result == result => return true,
-            _ if refused(result) => return true,
+            _ if is_rejection(result) => return true,
+            // A command without a session must be rejected.
             None => return false,
             Some(_) => {}
         }
-        let (key, outcome, change) = self.plan(&operation);
+        let (key, outcome, change) = self.predict(&operation);
         if result == hash_of(&Reply::Ok(outcome)) {
             match change {
                 Change::Nothing => {}
@@ -105,14 +110,15 @@ impl Machine {
                 Change::Remove => drop(self.values.remove(key)),
             }
         } else if result != hash_of(&Reply::Ok(Outcome::Undefined)) {
+            // Only `Undefined` is allowed as well: the operation then had no effect.
             return false;
         }
         self.sessions.insert(session, LastCommand { sequence, result });
         true
     }
 
-    /// The key, the outcome and the effect of an operation, as the boundary defines them.
-    fn plan<'c>(&self, operation: &Operation<'c>) -> (&'c [u8], Outcome<'_>, Change) {
+    /// The key, the outcome and the effect of an operation, as the client protocol defines them.
+    fn predict<'c>(&self, operation: &Operation<'c>) -> (&'c [u8], Outcome<'_>, Change) {
         let held = |key: &[u8]| self.values.get(key).map(|value| &**value);
         match *operation {
             Operation::Register => (b"", Outcome::Done, Change::Nothing),
@@ -147,7 +153,7 @@ fn hash_of(reply: &Reply<'_>) -> u64 {
 }
 
 /// Whether a result means that the request was rejected.
-fn refused(result: u64) -> bool {
+fn is_rejection(result: u64) -> bool {
     let reasons = [Reason::LogFull, Reason::Malformed, Reason::Stale, Reason::NoVoter, Reason::Members];
     reasons.into_iter().map(Reply::Refused).chain([Reply::SessionExpired]).any(|reply| hash_of(&reply) == result)
 }
@@ -211,7 +217,7 @@ mod tests {
         machine.apply(2, None, hash(b"?"));
         assert_eq!(machine.lost(), Some(2), "a command without a request");
         let mut machine = registered();
-        machine.jump(9, &Entries::default());
+        machine.install(9, &Entries::default());
         assert_eq!(machine.lost(), Some(9), "a snapshot of a log that no node applied");
     }
 }

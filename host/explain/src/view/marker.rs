@@ -1,4 +1,6 @@
 //! The markers of the timeline: elections, commits, faults, repairs, violations, and clients without an answer.
+//!
+//! The page jumps from one marker of a kind to the next. A marker's released name is [`Tick`]; it is no tick of a timer.
 
 use super::{EventRef, Seen, View, in_order};
 use crate::phrases::{clock, commits};
@@ -59,7 +61,7 @@ pub struct Ticks {
     kinds: Map<Kind, Vec<Tick>>,
     violations: Vec<Breach>,
     /// The time and the direction of the last link change. Links that change together have one marker.
-    links: Option<(u64, bool)>,
+    last_link_change: Option<(u64, bool)>,
 }
 
 impl Ticks {
@@ -103,10 +105,10 @@ impl Ticks {
         self.kinds.insert(Kind::Violation, self.violations.iter().map(marker).collect());
     }
 
-    /// Takes the next event into account; `before` is the state before it.
-    pub(super) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
+    /// Takes the next event into account, with its turning point if it is one. `before` is the state before it.
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, point: Option<&(NodeId, Point<'_>)>, before: &View) {
         let moment = seen.moment();
-        if let Some((node, point)) = turn {
+        if let Some((node, point)) = point {
             let kind = match point {
                 Point::Boots { again: true } | Point::Resumes => Kind::Repair,
                 Point::Stops(_) | Point::Pauses | Point::Signal(_) => Kind::Fault,
@@ -115,7 +117,7 @@ impl Ticks {
             };
             return self.add(kind, moment, point.clause(Endpoint::of_node(*node)));
         }
-        match (seen.observed.event, seen.observed.note.map(|note| &note.body)) {
+        match (seen.observed.event, seen.body()) {
             (Event::Cause(cause), _) if seen.moot.is_none() => self.cause(cause, moment),
             (Event::Effect(Effect::Received { client, operation, body }), _) => {
                 if let Some(Reply::Refused(_) | Reply::SessionExpired) | None = Reply::decode(body) {
@@ -131,33 +133,29 @@ impl Ticks {
     }
 
     fn cause(&mut self, cause: &Cause, moment: EventRef) {
+        let who = |node: &NodeId| Endpoint::of_node(*node);
         let (kind, text) = match cause {
-            Cause::Decide { node, decision, .. } => {
-                (Kind::Fault, format!("{} {}", Endpoint::of_node(*node), decision.words()))
+            Cause::Decide { node, decision, .. } => (Kind::Fault, format!("{} {}", who(node), decision.words())),
+            Cause::Disk { node, fault } => {
+                let kind = if fault.mends() { Kind::Repair } else { Kind::Fault };
+                (kind, format!("{}'s disk {}", who(node), fault.words()))
             }
-            Cause::Disk { node, fault } => (
-                if fault.mends() { Kind::Repair } else { Kind::Fault },
-                format!("{}'s disk {}", Endpoint::of_node(*node), fault.words()),
-            ),
             Cause::Deliver { message, alterations, .. } if !alterations.is_empty() => {
                 (Kind::Fault, format!("{message} arrives altered"))
             }
             Cause::Synced { node, sync, status, .. } if *status != 0 => {
-                (Kind::Fault, format!("{}'s sync {sync} fails", Endpoint::of_node(*node)))
+                (Kind::Fault, format!("{}'s sync {sync} fails", who(node)))
             }
-            Cause::Clock { node, jump: 0, ppm: 0 } => {
-                (Kind::Repair, format!("{}'s clock runs normally", Endpoint::of_node(*node)))
-            }
-            Cause::Clock { node, jump, ppm } => {
-                (Kind::Fault, format!("{}'s clock {}", Endpoint::of_node(*node), clock(*jump, *ppm)))
-            }
+            Cause::Clock { node, jump: 0, ppm: 0 } => (Kind::Repair, format!("{}'s clock runs normally", who(node))),
+            Cause::Clock { node, jump, ppm } => (Kind::Fault, format!("{}'s clock {}", who(node), clock(*jump, *ppm))),
             Cause::ClientTimeout { client, operation, last: true, .. } => {
                 (Kind::Client, format!("C{client} gives up operation {operation}"))
             }
             Cause::Link { up, .. } => {
-                if self.links.replace((moment.at, *up)) == Some((moment.at, *up)) {
+                if self.last_link_change == Some((moment.at, *up)) {
                     return;
                 }
+                self.last_link_change = Some((moment.at, *up));
                 if *up { (Kind::Repair, "links heal".into()) } else { (Kind::Fault, "links are cut".to_owned()) }
             }
             _ => return,

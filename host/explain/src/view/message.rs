@@ -1,12 +1,13 @@
 //! Messages: their content, their start, and their fate.
 //!
 //! The view knows the whole run, so it knows the fate of a message in flight, and its position on the link at any time.
-//! The content of a message between nodes comes from a describer. The words have a fixed form, which the built-in guest
-//! uses: a kind, then fields as `name=value`, then flags, as in `append-reply term=1 ok match=43`. The kind and the
-//! flags determine the [`Shape`] of the message in a picture. Other words are shown as they are, with [`Shape::Other`].
+//!
+//! Only a guest can decode its messages, so it describes each one in a line. The built-in guest uses a fixed form: a
+//! kind, then fields as `name=value`, then flags, as in `append-reply term=1 ok match=43`. The kind and the flags
+//! determine the [`Shape`] of the message in a picture. Other descriptions are shown as they are, with [`Shape::Other`].
+//! raftbox itself decodes the replies to clients and the packets of programs, and takes their shapes from their bytes.
 
-mod released;
-
+use super::node::Node;
 use super::{EventRef, Seen};
 use crate::phrases::{reply, request};
 use raftbox_abi::client::Reply;
@@ -121,7 +122,12 @@ impl Message {
     #[must_use]
     pub fn shape(&self) -> Shape {
         if self.operation == DATAGRAM {
-            return released::datagram_shape(self);
+            // Only users' programs come here, because a released message has only its words. raftbox asks `Messages::shape`.
+            return match self.kind() {
+                "ok" | "probe" => Shape::Quiet,
+                "connect" | "accept" | "end" | "refuse" | "reset" => Shape::Connection,
+                _ => Shape::Data,
+            };
         }
         match (self.name.from, self.name.to) {
             (Endpoint::Client(_), _) => return Shape::Request,
@@ -147,20 +153,29 @@ impl Message {
     /// Its next fate after an event; `None` if there is none, or if it is unknown yet.
     #[must_use]
     pub fn next(&self, event: u64) -> Option<&Fate> {
-        let known = self.fates.iter().find(|fate| fate.moment.event > event);
-        // The network keeps messages that a paused node ignores.
-        known.filter(|_| self.is_held(event))
+        if self.is_held(event) { self.fates.iter().find(|fate| fate.moment.event > event) } else { None }
+    }
+
+    /// Its last fate up to an event.
+    pub(super) fn last_fate(&self, event: u64) -> Option<&Fate> {
+        self.fates.iter().rfind(|fate| fate.moment.event <= event)
+    }
+
+    /// The event at which its first copy arrives.
+    pub(super) fn arrival(&self) -> Option<EventRef> {
+        self.fates.iter().find(|fate| matches!(fate.what, What::Arrives { .. })).map(|fate| fate.moment)
     }
 
     /// Whether a copy of it has arrived up to an event.
     #[must_use]
     pub fn has_arrived(&self, event: u64) -> bool {
-        self.fates.iter().any(|fate| fate.moment.event <= event && matches!(fate.what, What::Arrives { .. }))
+        self.arrival().is_some_and(|arrival| arrival.event <= event)
     }
 
     /// Whether the network holds it after an event.
     #[must_use]
     pub fn is_held(&self, event: u64) -> bool {
+        // The network keeps messages that a paused node ignores.
         let gone = |fate: &Fate| !fate.keep && fate.what != What::Ignored(Moot::NodePaused);
         self.sent.event <= event && !self.fates.iter().any(|fate| fate.moment.event <= event && gone(fate))
     }
@@ -183,23 +198,23 @@ pub struct Messages {
     links: Map<(Endpoint, Endpoint), Link>,
     /// The places in `all` of the messages that confirm entries for the first time.
     confirms: Set<u32>,
-    /// The gists of datagrams and replies, by the events that sent them.
-    gists: Map<u64, Gist>,
+    /// The decoded datagrams and replies, by the events that sent them.
+    decoded: Map<u64, Decoded>,
     /// The requests for votes and their replies as the notes describe them, by the events that sent them.
     ballots: Map<u64, Rpc>,
-    /// The note about the next message, with its event.
-    noted: Option<(u64, Rpc)>,
+    /// The last note about a vote, with its event. It describes the message of the next event.
+    ballot_note: Option<(u64, Rpc)>,
 }
 
 /// The picture of a message whose bytes raftbox reads itself: a datagram of a program, or a reply to a client.
 #[derive(Clone, Debug)]
-struct Gist {
+struct Decoded {
     shape: Shape,
     grants: Option<bool>,
     label: Box<str>,
 }
 
-impl Gist {
+impl Decoded {
     /// `words` is the description of the datagram, which labels one that is no packet.
     fn of_datagram(bytes: &[u8], words: Option<&str>) -> Self {
         let Some(packet) = Packet::read(bytes) else {
@@ -235,7 +250,7 @@ struct Link {
     /// The places in `all` of its messages, in order.
     sent: Vec<u32>,
     /// The arrivals that no later message had overtaken.
-    newest: Vec<Arrival>,
+    in_order: Vec<Arrival>,
     /// The last confirmation.
     confirmed: Confirmation,
 }
@@ -275,7 +290,7 @@ impl Messages {
     #[doc(hidden)]
     #[must_use]
     pub fn shape(&self, message: &Message) -> Shape {
-        self.gists.get(&message.sent.event).map_or_else(|| message.shape(), |gist| gist.shape)
+        self.decoded.get(&message.sent.event).map_or_else(|| message.shape(), |decoded| decoded.shape)
     }
 
     /// The note of its sender, if a message asks for a vote or answers that.
@@ -285,25 +300,26 @@ impl Messages {
 
     /// The short label of a datagram or a reply.
     pub(super) fn label(&self, message: &Message) -> Option<&str> {
-        Some(&self.gists.get(&message.sent.event)?.label)
+        Some(&self.decoded.get(&message.sent.event)?.label)
     }
 
+    /// The place of a message in `all`.
     fn place(&self, name: MessageName) -> Option<usize> {
-        let link = self.links.get(&(name.from, name.to))?;
+        let sent = &self.links.get(&(name.from, name.to))?.sent;
+        let is_it = |place: &&u32| self.all[**place as usize].name.n == name.n;
         // The numbers on a link have no gaps, except in a forged run file.
-        let number = |place: &u32| self.all[*place as usize].name.n;
-        let link = &link.sent;
-        let guess = usize::try_from(name.n).ok().and_then(|n| link.get(n)).filter(|place| number(place) == name.n);
-        let found = || link.iter().rev().find(|place| number(place) == name.n);
-        guess.or_else(found).map(|place| *place as usize)
+        if let Some(place) = usize::try_from(name.n).ok().and_then(|n| sent.get(n)).filter(is_it) {
+            return Some(*place as usize);
+        }
+        sent.iter().rfind(is_it).map(|place| *place as usize)
     }
 
     /// Whether a later message on the same link has arrived up to an event.
     #[must_use]
     pub fn is_overtaken(&self, name: MessageName, event: u64) -> bool {
         let Some(link) = self.links.get(&(name.from, name.to)) else { return false };
-        let place = link.newest.partition_point(|arrival| arrival.event <= event);
-        place.checked_sub(1).is_some_and(|last| link.newest[last].n > name.n)
+        let arrived = link.in_order.partition_point(|arrival| arrival.event <= event);
+        link.in_order[..arrived].last().is_some_and(|newest| newest.n > name.n)
     }
 
     /// Whether it is the first on its link to confirm an entry.
@@ -320,7 +336,7 @@ impl Messages {
     }
 
     /// The number of votes or pre-votes that a node has, with its own; 0 if it asks for none. Votes for earlier terms do not count.
-    pub(super) fn votes(&self, id: NodeId, node: &super::node::Node, event: u64) -> usize {
+    pub(super) fn votes(&self, id: NodeId, node: &Node, event: u64) -> usize {
         let (shape, term) = match node.noted.role {
             Some(Role::PreCandidate) => (Shape::PreVoteReply, 0),
             Some(Role::Candidate) => (Shape::VoteReply, node.noted.term),
@@ -332,18 +348,20 @@ impl Messages {
         1 + self.granted_by(id, node.changed.role.0, &counts).len()
     }
 
+    /// The nodes that have sent `node` a grant since a time. Only messages that `counts` accepts are considered.
     fn granted_by(&self, node: NodeId, since: Micros, counts: &dyn Fn(&Message) -> bool) -> Vec<NodeId> {
-        let grants = |link: &Link| {
+        let mut granters = Vec::new();
+        for ((from, to), link) in self.links.iter() {
             let sent = link.sent.iter().rev().map(|place| &self.all[*place as usize]);
             let mut recent = sent.take_while(|message| message.sent.at >= since);
-            recent.any(|message| message.grants == Some(true) && counts(message))
-        };
-        let to = Endpoint::Node(node);
-        let from = |((from, _), _): (&(Endpoint, Endpoint), &Link)| match from {
-            Endpoint::Node(from) => Some(*from),
-            Endpoint::Client(_) => None,
-        };
-        self.links.iter().filter(|((_, link), all)| *link == to && grants(all)).filter_map(from).collect()
+            if let Endpoint::Node(from) = from
+                && *to == Endpoint::Node(node)
+                && recent.any(|message| message.grants == Some(true) && counts(message))
+            {
+                granters.push(*from);
+            }
+        }
+        granters
     }
 
     /// The message that an event sends.
@@ -362,67 +380,65 @@ impl Messages {
 
     /// Takes the next event into account; `describe` describes messages between nodes.
     pub(super) fn observe(&mut self, seen: &Seen<'_>, describe: &mut dyn FnMut(&[u8]) -> Option<String>) {
+        let event = seen.observed.index;
         match seen.observed.event {
             Event::Effect(Effect::Note { kind, body, .. }) => {
-                let note = RpcNote::decode(*kind, body)
-                    .filter(|note| note.is_sent && !matches!(note.rpc, Rpc::Acknowledge { .. }));
-                self.noted = note.map(|note| (seen.observed.index, note.rpc));
+                let is_ballot = |note: &RpcNote| note.is_sent && !matches!(note.rpc, Rpc::Acknowledge { .. });
+                self.ballot_note = RpcNote::decode(*kind, body).filter(is_ballot).map(|note| (event, note.rpc));
             }
-            Event::Effect(Effect::Sent { message, operation, bytes }) => {
-                if let Some((_, rpc)) = self.noted.take().filter(|(event, _)| event + 1 == seen.observed.index) {
-                    self.ballots.insert(seen.observed.index, rpc);
+            Event::Effect(Effect::Sent { message: name, operation, bytes }) => {
+                if let Some((noted_in, rpc)) = self.ballot_note.take()
+                    && noted_in + 1 == event
+                {
+                    self.ballots.insert(event, rpc);
                 }
                 let operation = if self.are_datagrams { DATAGRAM } else { *operation };
-                let (words, gist) = read(*message, operation, bytes, describe);
-                let grants = match &gist {
-                    Some(gist) => gist.grants,
-                    None if message.is_between_nodes() => grants(&words),
+                let (words, decoded) = read(*name, operation, bytes, describe);
+                let grants = match &decoded {
+                    Some(decoded) => decoded.grants,
+                    None if name.is_between_nodes() => grants(&words),
                     None => None,
                 };
-                if let Some(gist) = gist {
-                    self.gists.insert(seen.observed.index, gist);
+                if let Some(decoded) = decoded {
+                    self.decoded.insert(event, decoded);
                 }
-                let Ok(place) = u32::try_from(self.all.len()) else { return };
-                let sent = Message {
-                    name: *message,
-                    operation,
-                    bytes: bytes.len() as u64,
-                    words: words.into(),
-                    grants,
-                    sent: seen.moment(),
-                    fates: Vec::new(),
-                };
-                let link = self.links.or_default((message.from, message.to));
-                link.sent.push(place);
-                if let (Some(term), Some(index)) = (sent.number("term"), sent.number("match"))
-                    && (Confirmation { term, index }) > link.confirmed
-                {
-                    // The first confirmation to a new leader may only repeat an old one.
-                    if term == link.confirmed.term || index > link.confirmed.index {
-                        self.confirms.insert(place);
-                    }
-                    link.confirmed = Confirmation { term, index };
-                }
-                self.all.push(sent);
+                let (bytes, words, sent) = (bytes.len() as u64, words.into(), seen.moment());
+                self.add(Message { name: *name, operation, bytes, words, grants, sent, fates: Vec::new() });
             }
             Event::Cause(Cause::Deliver { message, copy, keep, alterations }) => {
                 let altered = u32::try_from(alterations.len()).unwrap_or(u32::MAX);
                 let what = seen.moot.map_or(What::Arrives { copy: *copy, altered }, What::Ignored);
-                self.becomes(*message, seen, what, *keep);
+                self.add_fate(*message, seen, what, *keep);
             }
             Event::Cause(Cause::Lose { message, keep }) => {
-                self.becomes(*message, seen, seen.moot.map_or(What::Lost, What::Ignored), *keep);
+                self.add_fate(*message, seen, seen.moot.map_or(What::Lost, What::Ignored), *keep);
             }
             _ => {}
         }
     }
 
-    fn becomes(&mut self, name: MessageName, seen: &Seen<'_>, what: What, keep: bool) {
+    fn add(&mut self, message: Message) {
+        let Ok(place) = u32::try_from(self.all.len()) else { return };
+        let link = self.links.or_default((message.name.from, message.name.to));
+        link.sent.push(place);
+        if let (Some(term), Some(index)) = (message.number("term"), message.number("match"))
+            && (Confirmation { term, index }) > link.confirmed
+        {
+            // The first confirmation to a new leader may only repeat an old one.
+            if term == link.confirmed.term || index > link.confirmed.index {
+                self.confirms.insert(place);
+            }
+            link.confirmed = Confirmation { term, index };
+        }
+        self.all.push(message);
+    }
+
+    fn add_fate(&mut self, name: MessageName, seen: &Seen<'_>, what: What, keep: bool) {
         if matches!(what, What::Arrives { .. })
             && let Some(link) = self.links.get_mut(&(name.from, name.to))
-            && link.newest.last().is_none_or(|newest| newest.n < name.n)
+            && link.in_order.last().is_none_or(|newest| newest.n < name.n)
         {
-            link.newest.push(Arrival { event: seen.moment().event, n: name.n });
+            link.in_order.push(Arrival { event: seen.moment().event, n: name.n });
         }
         if let Some(place) = self.place(name) {
             self.all[place].fates.push(Fate { moment: seen.moment(), what, keep });
@@ -430,22 +446,22 @@ impl Messages {
     }
 }
 
-/// The content of a message, and its gist if it has one.
+/// The content of a message, and its picture if raftbox can decode it.
 fn read(
     name: MessageName,
     operation: u64,
     bytes: &[u8],
     describe: &mut dyn FnMut(&[u8]) -> Option<String>,
-) -> (String, Option<Gist>) {
+) -> (String, Option<Decoded>) {
     let size = || format!("{} bytes", bytes.len());
     match (name.from, name.to) {
         _ if operation == DATAGRAM => {
             let words = describe(bytes);
-            let gist = Gist::of_datagram(bytes, words.as_deref());
-            (words.unwrap_or_else(size), Some(gist))
+            let decoded = Decoded::of_datagram(bytes, words.as_deref());
+            (words.unwrap_or_else(size), Some(decoded))
         }
         (Endpoint::Client(_), _) => (request(bytes), None),
-        (Endpoint::Node(_), Endpoint::Client(_)) => (reply(bytes), Some(Gist::of_reply(bytes))),
+        (Endpoint::Node(_), Endpoint::Client(_)) => (reply(bytes), Some(Decoded::of_reply(bytes))),
         (Endpoint::Node(_), Endpoint::Node(_)) => (describe(bytes).unwrap_or_else(size), None),
     }
 }
@@ -453,7 +469,10 @@ fn read(
 /// Whether a message between nodes grants or rejects something, by the flags in the guest's description.
 fn grants(description: &str) -> Option<bool> {
     let has = |flags: &[&str]| description.split(' ').any(|word| flags.contains(&word));
-    if has(&["granted", "ok"]) { Some(true) } else { has(&["refused", "short", "conflict", "stale"]).then_some(false) }
+    if has(&["granted", "ok"]) {
+        return Some(true);
+    }
+    if has(&["refused", "short", "conflict", "stale"]) { Some(false) } else { None }
 }
 
 #[cfg(test)]
@@ -503,12 +522,8 @@ mod tests {
         let mut messages = Messages::default();
         let name = |n| MessageName { n, ..NAME };
         for n in 0..3 {
-            observe(
-                &mut messages,
-                n,
-                &Event::Effect(Effect::Sent { message: name(n), operation: 0, bytes: b"append" }),
-                None,
-            );
+            let sent = Effect::Sent { message: name(n), operation: 0, bytes: b"append" };
+            observe(&mut messages, n, &Event::Effect(sent), None);
         }
         let deliver =
             |n, keep| Event::Cause(Cause::Deliver { message: name(n), copy: 0, keep, alterations: Vec::new() });
@@ -530,8 +545,9 @@ mod tests {
             (SYN | RESET, "", (Shape::Connection, Some(false), "refuse")),
             (ACK, "", (Shape::Quiet, None, "")),
         ] {
-            let gist = Gist::of_datagram(&[&[PROTOCOL, flags], &[0; HEADER - 2][..], data.as_bytes()].concat(), None);
-            assert_eq!((gist.shape, gist.grants, &*gist.label), expected);
+            let decoded =
+                Decoded::of_datagram(&[&[PROTOCOL, flags], &[0; HEADER - 2][..], data.as_bytes()].concat(), None);
+            assert_eq!((decoded.shape, decoded.grants, &*decoded.label), expected);
         }
     }
 

@@ -1,17 +1,17 @@
-//! The turning points of a run with the details that the film needs: vote requests, new leaders, leaders that step down,
-//! deleted entries.
+//! Milestones: the steps of elections, leaders that step down, deleted entries, installed snapshots and new members.
 //!
-//! Other tables have the [faults](super::band) and the [operations of clients](super::client).
+//! `turning` decides which events are turning points. This table adds the details that captions and explanations need, such
+//! as the start of a campaign. Other tables have the [faults](super::band) and the [operations of clients](super::client).
 
 use super::tally::Tally;
+use super::{EventRef, Seen, View};
 use crate::turning::Point;
-use crate::view::{EventRef, Seen, View};
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Event, Micros, NodeId};
 use raftbox_observe::members::NodeSet;
 
-/// A turning point.
+/// A turning point of a node, with its details.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Milestone {
     /// The event.
@@ -22,7 +22,7 @@ pub struct Milestone {
     pub what: What,
 }
 
-/// What happens at a turning point.
+/// What happens at a milestone.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
     /// The node asks for votes or pre-votes.
@@ -113,39 +113,49 @@ const NAMED: u64 = 3;
 
 /// An attempt to be elected.
 #[derive(Clone, Copy, Debug)]
-struct Attempt {
+struct Candidacy {
     since: Micros,
+    /// The number of the node's attempts since it last knew a leader, with this one.
     tries: u32,
 }
 
-/// All turning points of a run, in order.
+/// All milestones of a run, in order.
 #[derive(Clone, Debug, Default)]
 pub struct Milestones {
     all: Vec<Milestone>,
     /// The voters that a caption counts, by its event.
     tallies: Vec<(u64, Tally)>,
     /// The node whose alarm rang in this turn, and the time when it was set.
-    rang: Option<(NodeId, Micros)>,
+    last_alarm: Option<(NodeId, Micros)>,
     /// The last node whose clock was set ahead, and the time.
-    set: Option<(NodeId, Micros)>,
-    attempts: Map<NodeId, Attempt>,
+    last_clock_jump: Option<(NodeId, Micros)>,
+    /// The last campaign of each node that has known no leader since.
+    campaigns: Map<NodeId, Candidacy>,
     /// The reasons of leaders that step down by themselves.
-    gives_up: Map<NodeId, Reason>,
+    step_down_reasons: Map<NodeId, Reason>,
     /// The time when the cluster lost its leader.
-    lost: Option<Micros>,
+    leaderless_since: Option<Micros>,
 }
 
 impl Milestones {
-    /// Each turning point.
+    /// Each milestone.
     #[must_use]
     pub fn all(&self) -> &[Milestone] {
         &self.all
     }
 
-    /// The turning point of an event.
+    /// The milestone of an event.
     #[must_use]
     pub fn of(&self, event: u64) -> Option<&Milestone> {
-        self.all.get(self.all.binary_search_by_key(&event, |beat| beat.moment.event).ok()?)
+        self.all.get(self.all.binary_search_by_key(&event, |milestone| milestone.moment.event).ok()?)
+    }
+
+    /// The elections that were won: the milestone of each, and the start of the winner's campaign.
+    pub(super) fn elections(&self) -> impl Iterator<Item = (&Milestone, Micros)> {
+        self.all.iter().filter_map(|milestone| match milestone.what {
+            What::Leads { since, .. } => Some((milestone, since)),
+            _ => None,
+        })
     }
 
     /// The voters that are left after a crash, or those that a node reaches when it asks for votes or wins. An append has them only if
@@ -154,23 +164,23 @@ impl Milestones {
         Some(self.tallies[self.tallies.binary_search_by_key(&event, |(event, _)| *event).ok()?].1)
     }
 
-    /// Takes the next event into account; `before` is the state before it.
-    pub(super) fn observe(&mut self, seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) {
+    /// Takes the next event into account, with its turning point if it is one. `before` is the state before it.
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, point: Option<&(NodeId, Point<'_>)>, before: &View) {
         let moment = seen.moment();
         if let Event::Cause(cause) = seen.observed.event {
-            self.rang = None;
+            self.last_alarm = None;
             match cause {
                 Cause::Wake { node, .. } if seen.moot.is_none() => {
                     let alarm = before.node(*node).and_then(|node| node.alarm);
-                    self.rang = alarm.map(|alarm| (*node, alarm.set));
+                    self.last_alarm = alarm.map(|alarm| (*node, alarm.set));
                 }
-                Cause::Clock { node, jump: 1.., .. } => self.set = Some((*node, moment.at)),
+                Cause::Clock { node, jump: 1.., .. } => self.last_clock_jump = Some((*node, moment.at)),
                 _ => {}
             }
         }
-        self.tallies.extend(tally(seen, turn, before).map(|tally| (moment.event, tally)));
-        if let Some((node, point)) = turn
-            && let Some(what) = self.what(*node, point, moment.at, before)
+        self.tallies.extend(tally(seen, point, before).map(|tally| (moment.event, tally)));
+        if let Some((node, point)) = point
+            && let Some(what) = self.details(*node, point, moment.at, before)
         {
             self.all.push(Milestone { moment, node: *node, what });
         }
@@ -178,31 +188,33 @@ impl Milestones {
 
     /// Whether the clock of a node has just been set ahead, which ends its timer.
     fn is_forced(&self, node: NodeId, at: Micros) -> bool {
-        self.set.is_some_and(|(whose, when)| whose == node && at - when <= WAKES_WITHIN)
+        self.last_clock_jump.is_some_and(|(whose, when)| whose == node && at - when <= WAKES_WITHIN)
     }
 
-    /// Returns a turning point with its details, if the film tells it.
-    fn what(&mut self, node: NodeId, point: &Point<'_>, at: Micros, before: &View) -> Option<What> {
+    /// Returns the details of a turning point; `None` if it is no milestone.
+    fn details(&mut self, node: NodeId, point: &Point<'_>, at: Micros, before: &View) -> Option<What> {
         let was = &before.node(node)?.noted;
         if let Point::Stops(_) | Point::Follows { leader: 1.., .. } | Point::StepsDown { leader: 1.., .. } = point {
-            self.attempts.remove(&node);
+            self.campaigns.remove(&node);
         }
         Some(match *point {
             Point::Stops(_) if before.leader() == Some(node) => {
-                self.lost = Some(at);
+                self.leaderless_since = Some(at);
                 return None;
             }
             Point::Asks { term, is_pre_vote } => {
-                let tries = self.attempts.get(&node).map_or(0, |attempt| attempt.tries).saturating_add(1);
-                self.attempts.insert(node, Attempt { since: at, tries });
-                let rang = self.rang.filter(|(whose, _)| *whose == node).map(|(_, set)| set);
+                let tries = self.campaigns.get(&node).map_or(0, |candidacy| candidacy.tries).saturating_add(1);
+                self.campaigns.insert(node, Candidacy { since: at, tries });
+                let rang = self.last_alarm.filter(|(whose, _)| *whose == node).map(|(_, set)| set);
+                // Without an alarm, only a request of its leader makes a node campaign.
+                let is_transfer = rang.is_none() && was.leader != 0 && was.leader != node;
                 let Tally { members, nodes } = Tally::reached(node, before);
                 What::Asks {
                     term,
                     since: rang.unwrap_or(at),
                     tries,
                     forced: self.is_forced(node, at) && was.leader != 0 && before.is_up(was.leader),
-                    told_by: Some(was.leader).filter(|leader| rang.is_none() && *leader != 0 && *leader != node),
+                    told_by: if is_transfer { Some(was.leader) } else { None },
                     first: is_pre_vote,
                     reach: (nodes.len() as usize, members.voting().len() as usize),
                 }
@@ -210,13 +222,14 @@ impl Milestones {
             Point::Leads { term } => What::Leads {
                 term,
                 voters: before.members_of(node).voting().len() as usize,
-                since: self.attempts.remove(&node).map_or(at, |attempt| attempt.since),
+                since: self.campaigns.remove(&node).map_or(at, |candidacy| candidacy.since),
                 rival: before.leader().filter(|rival| *rival != node),
-                after: self.lost.take().map(|lost| at.saturating_sub(lost)),
+                after: self.leaderless_since.take().map(|lost| at.saturating_sub(lost)),
             },
             Point::StepsDown { term, .. } => {
-                let by_itself = if term > was.term { Reason::Newer } else { Reason::Removed };
-                What::StepsDown(self.gives_up.remove(&node).unwrap_or(by_itself))
+                // A node notes a reason only if it hears no majority, or if its disk stalls.
+                let unnoted = if term > was.term { Reason::Newer } else { Reason::Removed };
+                What::StepsDown(self.step_down_reasons.remove(&node).unwrap_or(unnoted))
             }
             Point::Refuses { peer, refusal } => return self.refuses(node, peer, *refusal),
             Point::Drops { first, last } => {
@@ -231,15 +244,16 @@ impl Milestones {
         })
     }
 
+    /// A denied vote is a milestone. A refusal to lead is the reason for the next one, in which the node steps down.
     fn refuses(&mut self, node: NodeId, candidate: NodeId, refusal: Refusal) -> Option<What> {
         match refusal {
-            Refusal::LeadQuorumSilent { .. } => drop(self.gives_up.insert(node, Reason::Alone)),
-            Refusal::LeadDiskStalled { .. } => drop(self.gives_up.insert(node, Reason::Disk)),
+            Refusal::LeadQuorumSilent { .. } => drop(self.step_down_reasons.insert(node, Reason::Alone)),
+            Refusal::LeadDiskStalled { .. } => drop(self.step_down_reasons.insert(node, Reason::Disk)),
             Refusal::VoteTaken { .. }
             | Refusal::VoteOlderLog { .. }
             | Refusal::VoteLeaderAlive { .. }
             | Refusal::VotePromised { .. } => {
-                let Attempt { since, tries } = *self.attempts.get(&candidate)?;
+                let Candidacy { since, tries } = *self.campaigns.get(&candidate)?;
                 return Some(What::Denies { candidate, since, tries, refusal });
             }
             _ => {}
@@ -249,17 +263,21 @@ impl Milestones {
 }
 
 /// The [tally](Milestones::tally) of an event, if it has one.
-fn tally(seen: &Seen<'_>, turn: Option<&(NodeId, Point<'_>)>, before: &View) -> Option<Tally> {
-    match turn {
+fn tally(seen: &Seen<'_>, point: Option<&(NodeId, Point<'_>)>, before: &View) -> Option<Tally> {
+    match point {
         Some((node, Point::Stops(_))) => {
             let up = Tally::up(before);
             Some(Tally { nodes: up.nodes - NodeSet::only(*node), ..up })
         }
         Some((node, Point::Asks { .. } | Point::Leads { .. })) => Some(Tally::reached(*node, before)),
-        _ if matches!(seen.observed.note?.body, Body::Append { .. }) && before.cuts.iter().next().is_some() => {
+        // Only a cut link counts here, so most appends need no tally.
+        _ if matches!(seen.body()?, Body::Append { .. }) && before.cuts.iter().next().is_some() => {
             let node = seen.observed.event.node()?;
-            let leads = before.node(node)?.noted.role == Some(Role::Leader);
-            leads.then(|| Tally::reached(node, before)).filter(|reached| !reached.is_quorum())
+            if before.node(node)?.noted.role != Some(Role::Leader) {
+                return None;
+            }
+            let reached = Tally::reached(node, before);
+            if reached.is_quorum() { None } else { Some(reached) }
         }
         _ => None,
     }

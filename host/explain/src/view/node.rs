@@ -68,6 +68,22 @@ pub enum Vote {
     Pending,
 }
 
+impl Vote {
+    /// Describes it; `none` is the text for no vote.
+    pub(super) fn words_or(self, none: &str) -> String {
+        match self {
+            Self::None => none.to_owned(),
+            Self::Durable(node) => format!("S{node}"),
+            Self::Pending => "itself, not on disk".to_owned(),
+        }
+    }
+}
+
+/// The name of a node in a note, such as `S2`. Notes have 0 for no node, which gives the text `none`.
+pub(super) fn name_or(node: NodeId, none: &str) -> String {
+    if node == 0 { none.to_owned() } else { format!("S{node}") }
+}
+
 /// One node.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Node {
@@ -112,6 +128,11 @@ impl Node {
         i64::try_from(offset).unwrap_or(if offset < 0 { i64::MIN } else { i64::MAX })
     }
 
+    /// Whether it is up and believes that it leads.
+    pub(super) fn leads(&self) -> bool {
+        self.noted.role == Some(Role::Leader) && self.noted.state.is_up()
+    }
+
     /// Its vote in its term. A node notes a vote for another node only after the vote is on disk.
     #[must_use]
     pub fn vote(&self) -> Vote {
@@ -136,17 +157,16 @@ impl Node {
         if let Some(note) = observed.note.filter(|note| note.group == 0) {
             self.note(&note.body, entries);
         }
-        let marks = |noted: &nodes::Node| ((noted.state, noted.role), noted.log.last(), noted.commit);
-        let (role, last, commit) = marks(&self.noted);
+        let nodes::Node { state, role, commit, .. } = self.noted;
+        let last = self.noted.log.last();
         self.noted.observe(observed);
-        let now = marks(&self.noted);
-        if now.0 != role {
-            self.changed.role = (observed.at, role.0.is_up());
+        if (self.noted.state, self.noted.role) != (state, role) {
+            self.changed.role = (observed.at, state.is_up());
         }
-        if now.1 != last {
+        if self.noted.log.last() != last {
             self.changed.log = (observed.at, last);
         }
-        if now.2 != commit {
+        if self.noted.commit != commit {
             self.changed.commit = (observed.at, commit);
         }
     }
@@ -154,6 +174,7 @@ impl Node {
     fn cause(&mut self, cause: &Cause, at: Micros) {
         match cause {
             Cause::Boot { .. } => {
+                // The disk and the clock outlast a boot, and `noted` resets itself. A program starts anew.
                 let (noted, unsynced) = (std::mem::take(&mut self.noted), std::mem::take(&mut self.unsynced));
                 let program = self.program.map(|_| Program::default());
                 *self = Self { noted, unsynced, program, clock: self.clock, changed: self.changed, ..Self::default() };
@@ -197,12 +218,13 @@ impl Node {
                 self.machine.apply(*index, request.map(|request| &*request.body), *result);
             }
             Body::Recovered { snapshot: (index, _), .. } | Body::Install { index, .. } if *index > 0 => {
-                self.machine.jump(*index, entries);
+                self.machine.install(*index, entries);
             }
             _ => {}
         }
     }
 
+    /// Forgets the state that the node had in memory.
     fn down(&mut self) {
         self.alarm = None;
         self.syncs.clear();

@@ -1,4 +1,4 @@
-//! Whether a cluster can commit new writes, and if it cannot, why.
+//! Whether a cluster can commit new writes, and if it cannot, why. The page shows this below its picture.
 
 use super::band::Fault;
 use super::{Recording, View};
@@ -11,7 +11,7 @@ use raftbox_observe::nodes::State;
 /// The fate of a new write under the rules of Raft, as long as nothing changes.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Outlook {
-    /// A leader reaches a majority that has no later term. It has a leader of an earlier term, if one still runs.
+    /// A leader reaches a majority that has no later term. The field is a leader of an earlier term, if one still runs.
     Commits(Option<NodeId>),
     /// That majority needs a slow disk or a slow link.
     Slow,
@@ -19,10 +19,11 @@ pub enum Outlook {
     NoLeader,
     /// A majority runs, but no server reaches one.
     Split,
-    /// No majority runs. It has the count of the voters that do, such as `2 of 5`.
+    /// No majority runs. The field is the count of the voters that do, such as `2 of 5`.
     TooFew(String),
 }
 
+/// The nodes that are up and not paused.
 fn running(view: &View) -> NodeSet {
     view.nodes().filter(|(_, node)| node.noted.state == State::Up).map(|(id, _)| id).collect()
 }
@@ -30,9 +31,8 @@ fn running(view: &View) -> NodeSet {
 /// Whether a voter would reach a majority if these servers were gone.
 #[must_use]
 pub fn has_majority_without(view: &View, gone: NodeSet) -> bool {
-    ((running(view) & view.members().voting()) - gone)
-        .iter()
-        .any(|id| view.members().is_quorum(Tally::reached(id, view).nodes - gone))
+    let voters = (running(view) & view.members().voting()) - gone;
+    voters.iter().any(|id| view.members().is_quorum(Tally::reached(id, view).nodes - gone))
 }
 
 impl Outlook {
@@ -56,11 +56,10 @@ impl Outlook {
             }
         }
         let voters = Tally { members: view.members(), nodes: running };
-        Some(match voters.is_quorum() {
-            false => Self::TooFew(voters.count()),
-            true if has_majority_without(view, NodeSet::default()) => Self::NoLeader,
-            true => Self::Split,
-        })
+        if !voters.is_quorum() {
+            return Some(Self::TooFew(voters.count()));
+        }
+        Some(if has_majority_without(view, NodeSet::default()) { Self::NoLeader } else { Self::Split })
     }
 
     /// Whether only a repair can help.
@@ -86,7 +85,7 @@ impl Outlook {
     }
 }
 
-/// Returns the servers whose confirmations a leader waits for after an event.
+/// Returns the servers that confirm late to a leader after an event: their disk or their link is slow.
 fn slow_for(leader: NodeId, recording: &Recording, event: u64) -> NodeSet {
     let slow = recording.tables().bands.at(event).filter_map(|band| match band.fault {
         Fault::Stalled(node) => Some(node),

@@ -1,9 +1,10 @@
-//! Programs in the view: the lines that they print, and their ends.
+//! Real programs in the view: the lines that they print, their ends, and the Raft state that their logs report.
 //!
-//! A client that is a program has no state in a [view](super::View), because it never crashes. The table knows when it ends.
+//! [`Program`] is the state of a server in a [view](super::View). [`Programs`] is the table of the whole run. A client
+//! that is a program never crashes, so it needs no state in a view, and is only in the table.
 
-use super::{EventRef, Recording, Seen};
-use raftbox_event::{Cause, Effect, Event, FileName, Micros, NodeId, Operation, SERVERS_MAX, place_of, printable};
+use super::{EventRef, Seen};
+use raftbox_event::{Cause, Effect, Event, FileName, Micros, NodeId, Operation, SERVERS_MAX, place_of};
 use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_observe::roster::{self, Roster};
@@ -43,6 +44,15 @@ struct ClientChange {
     exit: Option<u32>,
 }
 
+/// A start of a server.
+#[derive(Clone, Copy, Debug)]
+struct Start {
+    node: NodeId,
+    event: u64,
+    /// The place of its program in [`Programs::version_names`].
+    program: usize,
+}
+
 /// A file of a machine gets a path.
 #[derive(Clone, Debug)]
 struct Naming {
@@ -80,10 +90,11 @@ pub struct Programs {
     rosters: Vec<(u64, Roster)>,
     /// The operator's machine.
     pub(super) operator: Option<NodeId>,
-    /// The names of the programs if they differ, and the programs of each server with their first boots.
-    versions: (Vec<String>, Vec<Vec<(u32, usize)>>),
-    /// Each start of a server, with its event and its program.
-    starts: Vec<(NodeId, u64, usize)>,
+    /// The names of the programs, if the servers run different ones.
+    version_names: Vec<String>,
+    /// For each server, the programs that the scenario gives it, each with its first boot.
+    planned_programs: Vec<Vec<(u32, usize)>>,
+    starts: Vec<Start>,
 }
 
 impl Programs {
@@ -93,12 +104,13 @@ impl Programs {
             logs: scenario.logs(),
             reports: vec![Vec::new(); scenario.nodes as usize],
             operator: scenario.operator_machine(),
-            versions: (scenario.version_names(), (1..=scenario.nodes).map(|node| scenario.programs_of(node)).collect()),
+            version_names: scenario.version_names(),
+            planned_programs: (1..=scenario.nodes).map(|node| scenario.programs_of(node)).collect(),
             ..Self::default()
         }
     }
 
-    /// Whether the logs of the servers are known.
+    /// Whether the entries in the servers' Raft logs are known.
     pub(crate) fn has_entries(&self) -> bool {
         self.has_entries
     }
@@ -115,29 +127,35 @@ impl Programs {
 
     /// The server on a machine at an event, unless the members never change.
     pub(super) fn server(&self, node: NodeId, event: u64) -> Option<roster::Server> {
-        self.rosters.first().map(|_| self.roster(event).server(node))
+        if self.rosters.is_empty() { None } else { Some(self.roster(event).server(node)) }
+    }
+
+    /// The starts on a machine up to an event, the last one first.
+    fn starts(&self, node: NodeId, event: u64) -> impl Iterator<Item = &Start> {
+        self.starts.iter().rev().filter(move |start| start.node == node && start.event <= event)
     }
 
     /// The version with which a server has last started up to an event, if there are several.
     pub(super) fn version(&self, node: NodeId, event: u64) -> Option<&str> {
-        let (.., program) = self.starts.iter().rfind(|(of, from, _)| *of == node && *from <= event)?;
-        self.versions.0.get(*program).map(String::as_str)
+        self.version_names.get(self.starts(node, event).next()?.program).map(String::as_str)
     }
 
-    /// How often the present server of a machine has started up to an event.
+    /// How often the present server of a machine has started up to an event. The operator may have installed it after another.
     pub(super) fn start_count(&self, node: NodeId, event: u64) -> usize {
         let installs = |event| self.roster(event).server(node).installs;
-        let (own, present) =
-            (self.starts.iter().filter(|(of, from, _)| *of == node && *from <= event), installs(event));
-        own.rev().take_while(|(_, from, _)| installs(*from) == present).count()
+        let present = installs(event);
+        self.starts(node, event).take_while(|start| installs(start.event) == present).count()
     }
 
-    fn add_start(&mut self, node: NodeId, event: u64) {
-        let boot = self.starts.iter().filter(|(of, ..)| *of == node).count() + 1;
-        let own =
-            self.versions.1.get(place_of(node)).and_then(|all| all.iter().rfind(|(from, _)| *from as usize <= boot));
-        let chosen = self.roster(event).server(node).program.map(usize::from);
-        self.starts.push((node, event, chosen.or(own.map(|(_, program)| *program)).unwrap_or(0)));
+    /// The program that a server runs from a start in this event on. The operator's choice overrides the scenario.
+    fn next_program(&self, node: NodeId, event: u64) -> Option<usize> {
+        if let Some(chosen) = self.roster(event).server(node).program {
+            return Some(chosen.into());
+        }
+        let boot = self.starts(node, event).count() + 1;
+        let (_, program) =
+            self.planned_programs.get(place_of(node))?.iter().rfind(|(from, _)| *from as usize <= boot)?;
+        Some(*program)
     }
 
     /// The last path that a file has got up to an event.
@@ -182,7 +200,7 @@ impl Programs {
     #[must_use]
     pub fn fields(&self, node: NodeId, event: u64) -> Vec<(&'static str, String)> {
         let Some(Report { server, .. }) = self.report(node, event) else { return Vec::new() };
-        let number = |number: u64| (number > 0).then(|| number.to_string());
+        let number = |number: u64| if number == 0 { None } else { Some(number.to_string()) };
         let name = |node: Option<NodeId>| node.map(|node| format!("S{node}"));
         let member = self.server(node, event);
         let fields = [
@@ -200,9 +218,10 @@ impl Programs {
 
     fn add_report(&mut self, node: NodeId, moment: EventRef, server: Server, is_commit: bool) {
         let Some(reports) = self.reports.get_mut(place_of(node)) else { return };
-        let same_role =
-            reports.last().filter(|last| (last.server.role, last.server.term) == (server.role, server.term));
-        let since = same_role.map_or(moment.at, |last| last.since);
+        let since = match reports.last() {
+            Some(last) if (last.server.role, last.server.term) == (server.role, server.term) => last.since,
+            _ => moment.at,
+        };
         reports.push(Report { event: moment.event, server, since, is_commit });
     }
 
@@ -231,8 +250,11 @@ impl Programs {
             self.has_votes |= meaning == Meaning::Vote;
             self.add_report(node, moment, server, meaning == Meaning::Commit);
         }
-        self.has_entries = self.has_entries
-            || RaftFact::of(seen.observed.event).is_some_and(|(_, fact)| matches!(fact.change, Change::Append { .. }));
+        if !self.has_entries
+            && let Some((_, fact)) = RaftFact::of(seen.observed.event)
+        {
+            self.has_entries = matches!(fact.change, Change::Append { .. });
+        }
         match *seen.observed.event {
             Event::Effect(effect)
                 if let Some((node, FileName::Found { file, path, .. } | FileName::Given { file, path, .. })) =
@@ -241,7 +263,7 @@ impl Programs {
                 self.paths.push(Naming { node, file, event: moment.event, path: path.to_owned() });
             }
             Event::Effect(Effect::Printed { node, .. }) => self.printed.push((node, moment)),
-            // The operator's program runs once for each request.
+            // The operator's program runs once for each request. Only its first start counts.
             Event::Effect(Effect::Exited { node, .. }) | Event::Cause(Cause::Boot { node, .. })
                 if self.operator == Some(node) && self.clients.iter().any(|change| change.node == node) => {}
             Event::Effect(Effect::Exited { node, code }) if node > SERVERS_MAX => {
@@ -252,33 +274,25 @@ impl Programs {
             }
             Event::Cause(Cause::Boot { node, .. }) => {
                 self.add_report(node, moment, Server::default(), false);
-                self.add_start(node, moment.event);
+                let program = self.next_program(node, moment.event).unwrap_or(0);
+                self.starts.push(Start { node, event: moment.event, program });
             }
             _ if let Some((node @ ..=SERVERS_MAX, operation)) = Operation::of(seen.observed.event) => {
                 let before = self.roster(moment.event);
                 let mut roster = before;
                 roster.apply(moment.at, node, operation);
-                self.rosters.extend((roster.server(node) != before.server(node)).then_some((moment.event, roster)));
+                if roster.server(node) != before.server(node) {
+                    self.rosters.push((moment.event, roster));
+                }
             }
             _ => {}
         }
     }
 }
 
-/// The place of a server in a few words. An arrow leads to the result of a change that is not confirmed.
+/// The membership of a server, such as `voter`. A change that is not confirmed yet adds its result: `learner → voter`.
 pub(super) fn membership(server: roster::Server) -> String {
     server.or.iter().fold(server.standing.word().into(), |words, next| words + " → " + next.word())
-}
-
-/// A line that a program prints in an event.
-#[must_use]
-pub fn line(recording: &Recording, event: u64) -> String {
-    match recording.event(event) {
-        Some((_, Event::Effect(Effect::Printed { line, .. }))) => {
-            printable(&String::from_utf8_lossy(line)).into_owned()
-        }
-        _ => String::new(),
-    }
 }
 
 #[cfg(test)]
@@ -289,7 +303,8 @@ mod tests {
     fn the_starts_of_an_earlier_server_do_not_count() {
         let mut roster = Roster::default();
         roster.apply(1, 1, Operation::Installs { number: 11, joins_as: None, program: None });
-        let starts = vec![(1, 0, 0), (1, 2, 0), (1, 6, 0), (2, 7, 0), (1, 8, 0)];
+        let starts =
+            [(1, 0), (1, 2), (1, 6), (2, 7), (1, 8)].map(|(node, event)| Start { node, event, program: 0 }).to_vec();
         let programs = Programs { rosters: vec![(5, roster)], starts, ..Programs::default() };
         assert_eq!([4, 5, 7, 8].map(|event| programs.start_count(1, event)), [2, 0, 1, 2]);
     }

@@ -8,19 +8,19 @@
 //! A recording can grow while the run continues.
 
 use super::causality::Cone;
+use super::client::Outcome;
 use super::diagram::{Diagram, Window};
 use super::film::narration::Narration;
 use super::sentence::Scene;
 use super::why::{self, Why};
-use super::{EventRef, Seen, Tables, View, lane};
-use crate::judged_run::JudgedRun;
+use super::{EventRef, Seen, Tables, View, lane, note};
+use crate::judged_run::{JudgedRun, Printed};
 use crate::timeline::{Entry, Timeline};
-use raftbox_abi::Note;
 use raftbox_check::Ruling;
 use raftbox_event::codec::Malformed;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::trace::{Keep, Trace};
-use raftbox_event::{Cause, Decoder, Effect, Endpoint, Event, Micros};
+use raftbox_event::{Cause, Decoder, Effect, Endpoint, Event, Micros, Moot, printable};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
 
@@ -45,12 +45,12 @@ pub struct Recording {
     start: View,
     /// The view after the last event.
     last: View,
-    /// The kept views in order, each with the number of events before it.
-    views: Vec<(u64, View)>,
+    /// The kept views, in order.
+    views: Vec<View>,
     /// The number of events between two kept views.
     spacing: u64,
     tables: Tables,
-    /// The page leaves it out, and has its own story. So it has less to load.
+    /// Writes the story. The page has none, so that its module is smaller; it gets the story from a [`JudgedRun`].
     timeline: Option<Timeline>,
     story: Vec<Entry>,
     /// The story for the film, in a cluster of programs.
@@ -98,13 +98,16 @@ impl Recording {
         let (base, mut bytes) = (self.bytes.len(), std::mem::take(&mut self.bytes));
         bytes.extend_from_slice(steps);
         let read = self.read(base, &bytes, &mut describe);
-        bytes.truncate(read.as_ref().map_or_else(|(place, _)| *place, |()| bytes.len()));
+        if let Err((readable, _)) = read {
+            bytes.truncate(readable);
+        }
         self.bytes = bytes;
-        self.tables.bands.pause(&self.last);
-        self.tell();
+        self.tables.bands.update_pending(&self.last);
+        self.extend_story();
         read.map_err(|(_, malformed)| malformed)
     }
 
+    /// Observes the events in `bytes` from `base` on. An error has the place of the unreadable event.
     fn read(
         &mut self,
         base: usize,
@@ -125,13 +128,7 @@ impl Recording {
             if self.events.is_multiple_of(PLACE_EVENTS) {
                 self.places.push(Place { bytes: place, at: before });
             }
-            let moot = match (&event, decoder.next_is_moot()) {
-                (Event::Cause(_), true) => match decoder.clone().next() {
-                    Some(Ok((_, Event::Effect(Effect::Moot { reason })))) => Some(reason),
-                    _ => None,
-                },
-                _ => None,
-            };
+            let moot = if matches!(event, Event::Cause(_)) { next_moot(&decoder) } else { None };
             let note = note(&event);
             let observed = Observed { index: self.events, at, event: &event, note: note.as_ref() };
             let seen = Seen { observed, moot };
@@ -149,11 +146,10 @@ impl Recording {
 
     /// Keeps the last view, and drops others if there are too many.
     fn keep(&mut self) {
-        self.views.push((self.events, self.last.clone()));
+        self.views.push(self.last.clone());
         if self.views.len() >= VIEWS_MAX {
             self.spacing *= 2;
-            let spacing = self.spacing;
-            self.views.retain(|(events, _)| events.is_multiple_of(spacing));
+            self.views.retain(|view| view.event_count().is_multiple_of(self.spacing));
         }
     }
 
@@ -162,14 +158,16 @@ impl Recording {
         if let Some(timeline) = self.timeline() {
             timeline.finish();
         }
-        self.tell();
+        self.extend_story();
     }
 
+    /// The constant condition lets the compiler leave the timeline out of the page.
     fn timeline(&mut self) -> Option<&mut Timeline> {
         if cfg!(target_family = "wasm") { None } else { self.timeline.as_mut() }
     }
 
-    fn tell(&mut self) {
+    /// Moves the new sentences of the timeline to the story.
+    fn extend_story(&mut self) {
         let Some(new) = self.timeline().map(Timeline::take_sentences) else { return };
         if self.tables.programs.is_some() {
             self.narration.extend(&new);
@@ -190,11 +188,18 @@ impl Recording {
     pub fn add_judged(&mut self, run: &JudgedRun) {
         self.story.clone_from(&run.story);
         self.narration.clone_from(&run.narration);
-        let mut operations = std::mem::take(&mut self.tables.operations);
-        operations.add_printed(&run.history, |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) });
-        self.tables.operations = operations;
+        run.history.iter().for_each(|operation| self.add_printed(operation));
         self.tables.suspect = run.suspect;
         self.mark_violations(&run.rulings);
+    }
+
+    /// Adds an operation of a history that programs have printed. Its process counts as a client.
+    fn add_printed(&mut self, Printed { process, asked, answered, words, answer }: &Printed) {
+        let moment = |event| EventRef { event, at: self.event(event).map_or(0, |(at, _)| at) };
+        let outcome = if answer.is_empty() { Outcome::Failed } else { Outcome::Done(answer.as_str().into()) };
+        let (asked, ended) = (moment(*asked), answered.map(|event| (moment(event), outcome)));
+        let operations = &mut self.tables.operations;
+        operations.add(*process, operations.count(*process), words, asked).ended = ended;
     }
 
     /// The number of events.
@@ -276,7 +281,7 @@ impl Recording {
     /// The state after an event, or after the last one if there is no such event.
     #[must_use]
     pub fn view(&self, event: u64) -> View {
-        let mut view = self.nearest(event.saturating_add(1)).1.clone();
+        let mut view = self.nearest(event.saturating_add(1)).clone();
         self.seek(&mut view, event);
         view
     }
@@ -287,25 +292,23 @@ impl Recording {
         event.checked_sub(1).map_or_else(|| self.start.clone(), |before| self.view(before))
     }
 
-    /// The last kept view with at most `events` events before it.
-    fn nearest(&self, events: u64) -> (u64, &View) {
+    /// The last kept view that at most `events` events have led to.
+    fn nearest(&self, events: u64) -> &View {
         if events >= self.events {
-            return (self.events, &self.last);
+            return &self.last;
         }
-        let place = self.views.partition_point(|(before, _)| *before <= events);
-        let kept = place.checked_sub(1).and_then(|place| self.views.get(place));
-        kept.map_or((0, &self.start), |(before, view)| (*before, view))
+        self.views[..self.views.partition_point(|view| view.event_count() <= events)].last().unwrap_or(&self.start)
     }
 
     /// Moves a view of this recording to an event. It starts from the view itself if that is near, or from a kept view.
     pub fn seek(&self, view: &mut View, event: u64) {
         let goal = event.saturating_add(1).min(self.events);
-        let mut done = view.after.map_or(0, |moment| moment.event.saturating_add(1));
-        let (before, kept) = self.nearest(goal);
-        if done > goal || done < before {
+        let kept = self.nearest(goal);
+        // A view cannot go back, and a kept one may be nearer.
+        if !(kept.event_count()..=goal).contains(&view.event_count()) {
             view.clone_from(kept);
-            done = before;
         }
+        let done = view.event_count();
         if done == goal {
             return;
         }
@@ -317,6 +320,7 @@ impl Recording {
         }
     }
 
+    /// Calls `then` with an event of this recording, in the form that observers take.
     pub(crate) fn seen<T>(&self, moment: EventRef, event: &Event<'_>, then: impl FnOnce(&Seen<'_>) -> T) -> T {
         let note = note(event);
         let observed = Observed { index: moment.event, at: moment.at, event, note: note.as_ref() };
@@ -333,39 +337,36 @@ impl Recording {
     #[must_use]
     pub fn sentences(&self, from: u64, most: usize) -> Vec<Entry> {
         let mut view = self.before(from);
-        let tell = |(moment, body): (EventRef, Event<'_>)| {
+        let describe = |(moment, body): (EventRef, Event<'_>)| {
             self.seen(moment, &body, |seen| {
                 let sentence = Scene { tables: &self.tables, before: &view, seen: *seen }.sentence();
                 view.observe(seen, &self.tables.entries);
                 sentence
             })
         };
-        self.iter(from).take(most).map(tell).collect()
+        self.iter(from).take(most).map(describe).collect()
     }
 
     /// The rule behind an event, with the compared values; `None` if there is no such event or no rule. For a message
     /// that rejects something, it explains the decision of the sender.
     #[must_use]
     pub fn why(&self, event: u64) -> Option<Why> {
+        let event = self.refusal(event).unwrap_or(event);
         let (moment, body) = self.iter(event).next()?;
-        let event = self.refusal(event, &body).unwrap_or(event);
-        let (moment, body) = if event == moment.event { (moment, body) } else { self.iter(event).next()? };
         let before = self.before(event);
         self.seen(moment, &body, |seen| why::of(&Scene { tables: &self.tables, before: &before, seen: *seen }))
     }
 
-    /// The event in which the sender of a rejection noted its reason.
-    fn refusal(&self, event: u64, body: &Event<'_>) -> Option<u64> {
-        let name = match body {
-            Event::Cause(Cause::Deliver { message, .. }) if self.tables.moot(event).is_none() => *message,
-            Event::Effect(Effect::Sent { message, .. }) => *message,
+    /// If an event sends or delivers a rejection: the event in which the sender noted its reason.
+    fn refusal(&self, event: u64) -> Option<u64> {
+        let name = match self.event(event)?.1 {
+            Event::Cause(Cause::Deliver { message, .. }) if self.tables.moot(event).is_none() => message,
+            Event::Effect(Effect::Sent { message, .. }) => message,
             _ => return None,
         };
         let message = self.tables.messages.get(name).filter(|message| message.grants == Some(false))?;
-        match (name.from, name.to) {
-            (Endpoint::Node(node), Endpoint::Node(peer)) => self.tables.refusal(node, peer, message.sent.event),
-            _ => None,
-        }
+        let (Endpoint::Node(node), Endpoint::Node(peer)) = (name.from, name.to) else { return None };
+        self.tables.refusal(node, peer, message.sent.event)
     }
 
     /// Explains why an entry is committed after an event, or is not.
@@ -391,19 +392,27 @@ impl Recording {
     /// The first event at which two runs differ; `None` if one is the start of the other.
     #[must_use]
     pub fn parts_from(&self, other: &Self) -> Option<u64> {
+        // Bytes compare faster than events, so this first skips the equal start in large chunks.
         let ours = self.bytes.chunks(4096);
         let same = ours.zip(other.bytes.chunks(4096)).take_while(|(one, two)| one == two).count() * 4096;
         let place = self.places.partition_point(|place| place.bytes <= same).saturating_sub(1) as u64;
         let from = place * PLACE_EVENTS;
-        let both = self.iter(from).zip(other.iter(from));
-        both.into_iter().find(|(one, two)| one != two).map(|(one, _)| one.0.event)
+        self.iter(from).zip(other.iter(from)).find(|(one, two)| one != two).map(|((moment, _), _)| moment.event)
     }
 }
 
-/// The note in an event, if it is readable.
-pub(crate) fn note(event: &Event<'_>) -> Option<Note> {
-    match event {
-        Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
-        _ => None,
+/// If the next event says that the world ignored the last cause: the reason.
+fn next_moot(decoder: &Decoder<'_>) -> Option<Moot> {
+    if !decoder.next_is_moot() {
+        return None;
     }
+    let Ok((_, Event::Effect(Effect::Moot { reason }))) = decoder.clone().next()? else { return None };
+    Some(reason)
+}
+
+/// A line that a program prints in an event.
+#[must_use]
+pub fn printed_line(recording: &Recording, event: u64) -> String {
+    let Some((_, Event::Effect(Effect::Printed { line, .. }))) = recording.event(event) else { return String::new() };
+    printable(&String::from_utf8_lossy(line)).into_owned()
 }

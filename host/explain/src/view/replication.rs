@@ -10,7 +10,6 @@
 
 use super::message::{Message, Messages};
 use super::{Seen, View};
-use raftbox_abi::note::Role;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
 
@@ -47,7 +46,7 @@ pub struct Progress {
     pub next: u64,
 }
 
-/// The state of a leader and a follower since an event.
+/// What a leader knows about a follower, from an event on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Step {
     event: u64,
@@ -78,22 +77,14 @@ impl Replications {
     pub fn at(&self, view: &View) -> Vec<Progress> {
         let Some(now) = view.after else { return Vec::new() };
         let mut all = Vec::new();
-        for (leader, node) in view.nodes() {
-            if node.noted.role != Some(Role::Leader) || !node.noted.state.is_up() {
-                continue;
-            }
-            let term = node.noted.term;
-            for (Pair { follower, .. }, steps) in self.pairs.iter().filter(|(pair, _)| pair.leader == leader) {
-                let place = steps.partition_point(|step| step.event <= now.event);
-                let step = place.checked_sub(1).map(|place| steps[place]).filter(|step| step.term == term);
-                all.extend(step.map(|Step { matched, next, mode, .. }| Progress {
-                    mode,
-                    leader,
-                    term,
-                    follower: *follower,
-                    matched,
-                    next,
-                }));
+        for (leader, node) in view.nodes().filter(|(_, node)| node.leads()) {
+            for (&Pair { follower, .. }, steps) in self.pairs.iter().filter(|(pair, _)| pair.leader == leader) {
+                let past = &steps[..steps.partition_point(|step| step.event <= now.event)];
+                if let Some(&Step { term, matched, next, mode, .. }) = past.last()
+                    && term == node.noted.term
+                {
+                    all.push(Progress { mode, leader, term, follower, matched, next });
+                }
             }
         }
         all
@@ -115,18 +106,19 @@ impl Replications {
         let Some(message) = messages.get(name) else { return };
         let pair = if arrives { Pair { leader: to, follower: from } } else { Pair { leader: from, follower: to } };
         match (message.kind(), arrives) {
-            ("append", false) => self.sends(pair, event, message),
-            ("append-reply", true) => self.gets(pair, event, message),
+            ("append", false) => self.sends_append(pair, event, message),
+            ("append-reply", true) => self.gets_append_reply(pair, event, message),
             ("snapshot", false) => self.sends_snapshot(pair, event, message),
             ("snapshot-reply", true) => self.gets_snapshot_reply(pair, event, message),
             _ => {}
         }
     }
 
-    fn sends(&mut self, pair: Pair, event: u64, message: &Message) {
+    fn sends_append(&mut self, pair: Pair, event: u64, message: &Message) {
         let (Some(term), Some(prev)) = (message.number("term"), message.number("prev")) else { return };
         let last = self.last(pair, term);
         let (matched, mode) = last.map_or((0, Mode::Probing), |step| (step.matched, step.mode));
+        // While the leader probes, it waits for the answer before it increases the next index.
         let entries = if mode == Mode::Replicating { message.number("entries").unwrap_or(0) } else { 0 };
         let next = prev.saturating_add(entries).saturating_add(1);
         self.step(pair, Step { event, term, matched, next, mode });
@@ -134,12 +126,12 @@ impl Replications {
 
     fn sends_snapshot(&mut self, pair: Pair, event: u64, message: &Message) {
         let (Some(term), Some(last)) = (message.number("term"), message.number("last")) else { return };
-        let (Some(of), next) = (message.number("of"), last.saturating_add(1)) else { return };
-        let before = self.last(pair, term);
+        let Some(of) = message.number("of") else { return };
+        let (before, next) = (self.last(pair, term), last.saturating_add(1));
         let matched = before.map_or(0, |step| step.matched);
         // Parts are sent ahead of their answers, so a part does not say how much the follower has.
-        let received = match before.filter(|step| step.next == next).map(|step| step.mode) {
-            Some(Mode::Snapshot { received, .. }) => received,
+        let received = match before {
+            Some(Step { mode: Mode::Snapshot { received, .. }, next: same, .. }) if same == next => received,
             _ => 0,
         };
         let mode = Mode::Snapshot { received, of };
@@ -156,25 +148,33 @@ impl Replications {
         }
     }
 
-    fn gets(&mut self, pair: Pair, event: u64, message: &Message) {
+    fn gets_append_reply(&mut self, pair: Pair, event: u64, message: &Message) {
         let Some(term) = message.number("term") else { return };
         let Some(last) = self.last(pair, term) else { return };
         if let Some(index) = message.number("match") {
             // An answer that a later one overtook does not decrease the index.
             if index >= last.matched {
                 let next = last.next.max(index.saturating_add(1));
-                let sends_it = matches!(last.mode, Mode::Snapshot { .. }) && index.saturating_add(1) < last.next;
-                let mode = if sends_it { last.mode } else { Mode::Replicating };
+                let needs_snapshot = matches!(last.mode, Mode::Snapshot { .. }) && index.saturating_add(1) < last.next;
+                let mode = if needs_snapshot { last.mode } else { Mode::Replicating };
                 self.step(pair, Step { event, matched: index, next, mode, ..last });
             }
             return;
         }
-        let retry = message.number("first").or_else(|| message.number("last").map(|last| last.saturating_add(1)));
-        let (Some(prev), Some(retry)) = (message.number("prev"), retry) else { return };
-        let old = prev <= last.matched
-            || prev >= last.next
-            || last.mode == Mode::Probing && prev.saturating_add(1) != last.next;
-        if !old && !matches!(last.mode, Mode::Snapshot { .. }) {
+        let Some(prev) = message.number("prev") else { return };
+        // A rejection names the first index of the conflicting term, or the end of a log that is too short.
+        let retry = match (message.number("first"), message.number("last")) {
+            (Some(first), _) => first,
+            (None, Some(end)) => end.saturating_add(1),
+            (None, None) => return,
+        };
+        // The leader ignores the rejection of an append that it has since replaced.
+        let is_current = match last.mode {
+            Mode::Probing => prev.saturating_add(1) == last.next,
+            Mode::Replicating => true,
+            Mode::Snapshot { .. } => false,
+        };
+        if is_current && last.matched < prev && prev < last.next {
             let next = retry.max(last.matched.saturating_add(1)).min(prev);
             self.step(pair, Step { event, next, mode: Mode::Probing, ..last });
         }
@@ -185,6 +185,7 @@ impl Replications {
         self.pairs.get(&pair)?.last().copied().filter(|step| step.term == term)
     }
 
+    /// Adds a state, unless it repeats the last one.
     fn step(&mut self, pair: Pair, step: Step) {
         let steps = self.pairs.or_default(pair);
         let same = |last: &Step| Step { event: step.event, ..*last } == step;

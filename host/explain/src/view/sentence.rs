@@ -1,7 +1,7 @@
-//! One sentence for each event, with numbers.
+//! One sentence for each event, such as "S2 appends entry 4 of term 1". The page's list of events shows them.
 //!
-//! A [line](crate::event_lines) is for readers who know what they look for. A sentence also uses the state
-//! before the event, so it can say which writes are lost and what an entry carries.
+//! A [line](crate::event_lines) shows only the event itself. A sentence also uses the state before the event, so it can
+//! say which writes are lost and what an entry carries.
 
 use super::{Seen, Tables, View};
 use crate::phrases::{attempt, clock, members, milliseconds, ordinal, printable, read_mode, reply, request};
@@ -19,7 +19,7 @@ use raftbox_event::{
     Survivor, SyncedBytes,
 };
 
-/// An event and its surroundings.
+/// An event, with the state before it and the tables of its run.
 #[derive(Clone, Copy, Debug)]
 pub struct Scene<'a> {
     /// The tables of the run.
@@ -36,7 +36,7 @@ impl Scene<'_> {
     pub fn sentence(&self) -> Entry {
         let observed = &self.seen.observed;
         let text = match (observed.event, self.seen.moot) {
-            (Event::Cause(cause), Some(moot)) => format!("{} is ignored: {}", self.subject(cause), moot.words()),
+            (Event::Cause(cause), Some(moot)) => format!("{} is ignored: {}", self.ignored_cause(cause), moot.words()),
             (Event::Cause(cause), None) => self.cause(cause),
             (Event::Effect(effect), _) => self.effect(effect),
         };
@@ -57,12 +57,13 @@ impl Scene<'_> {
         }
     }
 
-    /// The name of a node, and whether it leads.
+    /// The name of a node as the subject of a sentence: `S2`, or `S1, the leader,`.
     fn named(&self, node: NodeId) -> String {
         let leads = self.before.node(node).is_some_and(|node| node.noted.role == Some(Role::Leader));
         if leads { format!("{}, the leader,", Endpoint::of_node(node)) } else { Endpoint::of_node(node).to_string() }
     }
 
+    /// The unsynced writes of a node, to follow its crash.
     fn unsynced(&self, node: NodeId) -> String {
         self.before.node(node).map_or_else(String::new, |node| format!("; {}", node.unsynced.words()))
     }
@@ -74,12 +75,12 @@ impl Scene<'_> {
     }
 
     /// The content of a message.
-    fn says(&self, name: MessageName) -> &str {
+    fn content(&self, name: MessageName) -> &str {
         self.tables.messages.get(name).map_or("a message that was never sent", |message| &message.words)
     }
 
     /// The name of a cause that was ignored.
-    fn subject(&self, cause: &Cause) -> String {
+    fn ignored_cause(&self, cause: &Cause) -> String {
         let who = self.who();
         match cause.input() {
             Input::Boot { .. } => format!("{who}'s boot"),
@@ -87,7 +88,7 @@ impl Scene<'_> {
             Input::Pause { .. } => format!("{who}'s pause"),
             Input::Signal { signal, .. } => format!("{who}'s {}", signal.name()),
             Input::Resume { .. } => format!("{who}'s resume"),
-            Input::Deliver { message, .. } => format!("{message} ({})", self.says(message)),
+            Input::Deliver { message, .. } => format!("{message} ({})", self.content(message)),
             Input::Lose { message, .. } => format!("the loss of {message}"),
             Input::Wake { alarm, .. } => format!("{who}'s alarm {alarm}"),
             Input::Synced { sync, .. } => format!("the answer to {who}'s sync {sync}"),
@@ -114,7 +115,7 @@ impl Scene<'_> {
             Input::Lose { message, keep } => {
                 let why = if self.before.cuts.is_cut(message.from, message.to) { " (the link is cut)" } else { "" };
                 let now = if keep { " for now" } else { "" };
-                format!("{message} is lost{now}{why}: {}", self.says(message))
+                format!("{message} is lost{now}{why}: {}", self.content(message))
             }
             Input::Wake { node, .. } => {
                 let set = self.before.node(node).and_then(|node| node.alarm).map(|alarm| alarm.set);
@@ -193,7 +194,7 @@ impl Scene<'_> {
             (_, Endpoint::Client(_)) => "an answer",
             (Endpoint::Node(_), Endpoint::Node(_)) => "a message",
         };
-        format!("{to} gets {what} from {from}: {} (#{n}{copy}{altered}{})", self.says(name), self.travelled(name))
+        format!("{to} gets {what} from {from}: {} (#{n}{copy}{altered}{})", self.content(name), self.travelled(name))
     }
 
     fn effect(&self, effect: &Effect<'_>) -> String {
@@ -202,11 +203,12 @@ impl Scene<'_> {
             Effect::Sent { message: MessageName { from, to, n }, operation, .. } => {
                 let words = self.tables.messages.sent_by(self.seen.observed.index).map_or("", |message| &message.words);
                 match (from, to) {
-                    _ if operation == DATAGRAM => format!("{from} sends to {to}: {words} (#{n})"),
-                    (Endpoint::Node(_), Endpoint::Client(_)) => {
+                    (Endpoint::Node(_), Endpoint::Client(_)) if operation != DATAGRAM => {
                         format!("{from} answers {to}: {words}{}", attempt(operation))
                     }
-                    (Endpoint::Client(_), _) => format!("{from}'s request to {to} is on its way: {words} (#{n})"),
+                    (Endpoint::Client(_), _) if operation != DATAGRAM => {
+                        format!("{from}'s request to {to} is on its way: {words} (#{n})")
+                    }
                     _ => format!("{from} sends to {to}: {words} (#{n})"),
                 }
             }
@@ -260,19 +262,15 @@ impl Scene<'_> {
                 format!("{} traps and is down: its guest panicked or broke a rule", self.named(node))
             }
             Effect::Moot { reason } => format!("ignored: {}", reason.words()),
-            Effect::Printed { line, .. } => {
-                format!("{who} prints: {}", String::from_utf8_lossy(line))
-            }
+            Effect::Printed { line, .. } => format!("{who} prints: {}", String::from_utf8_lossy(line)),
             Effect::Exited { code, .. } => format!("{who} ends with exit code {code}"),
-            Effect::Connection { peer, port, change, .. } => {
-                format!("{who} {}", change.words(peer, port))
-            }
+            Effect::Connection { peer, port, change, .. } => format!("{who} {}", change.words(peer, port)),
         }
     }
 
     /// The reason why a leader steps down in this event, to follow its name. `term` is its new term.
-    fn reason(&self, term: u64) -> String {
-        match self.tables.beats.of(self.seen.observed.index).map(|beat| &beat.what) {
+    fn step_down_reason(&self, term: u64) -> String {
+        match self.tables.beats.of(self.seen.observed.index).map(|milestone| &milestone.what) {
             Some(What::StepsDown(Reason::Alone)) => "hears no majority".into(),
             Some(What::StepsDown(Reason::Disk)) => "gets no answer from its disk".into(),
             Some(What::StepsDown(Reason::Removed)) => "is no longer a member".into(),
@@ -295,7 +293,7 @@ impl Scene<'_> {
             }
             Body::Role { role: new, term, leader } => match before {
                 Some(before) if before.role == Some(Role::Leader) && *new != Role::Leader => {
-                    steps_down(node, before.term, &self.reason(*term), *leader)
+                    steps_down(node, before.term, &self.step_down_reason(*term), *leader)
                 }
                 _ => role(node, *new, *term, *leader),
             },
@@ -312,11 +310,15 @@ impl Scene<'_> {
             Body::Commit { index } => {
                 let first = before.map_or(0, |before| before.commit).saturating_add(1);
                 let leads = before.is_some_and(|before| before.role == Some(Role::Leader));
-                match (leads, first < *index) {
-                    (true, true) => format!("{who} commits entries {first} to {index}"),
-                    (true, false) => format!("{who} commits entry {index}"),
-                    (false, true) => format!("{who} learns that entries {first} to {index} are committed"),
-                    (false, false) => format!("{who} learns that entry {index} is committed"),
+                let (entries, are) = if first < *index {
+                    (format!("entries {first} to {index}"), "are")
+                } else {
+                    (format!("entry {index}"), "is")
+                };
+                if leads {
+                    format!("{who} commits {entries}")
+                } else {
+                    format!("{who} learns that {entries} {are} committed")
                 }
             }
             Body::Apply { index, term, .. } => {
@@ -325,9 +327,7 @@ impl Scene<'_> {
             Body::Config { voters, outgoing, learners, .. } => {
                 format!("{who} now has {}", members(voters, outgoing, learners))
             }
-            Body::Snapshot { index, term, .. } => {
-                format!("{who} has a snapshot up to {index}@{term} on disk")
-            }
+            Body::Snapshot { index, term, .. } => format!("{who} has a snapshot up to {index}@{term} on disk"),
             Body::Install { index, term, .. } => format!("{who} {}", installs(*index, *term)),
             Body::Read { client, mode, index, .. } => {
                 format!("{who} answers C{client}'s read from its state at entry {index}, {}", read_mode(*mode))

@@ -6,15 +6,15 @@
 use super::band::Bands;
 use super::causality::Arrivals;
 use super::client::Operations;
-use super::diagram::Marks;
+use super::diagram::marks::Marks;
 use super::entry::Entries;
 use super::marker::Ticks;
 use super::message::Messages;
+use super::milestone::Milestones;
 use super::program::Programs;
 use super::replication::Replications;
 use super::{Seen, View};
 use crate::turning;
-use crate::view::milestone::Milestones;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Effect, Event, Moot, NodeId};
@@ -39,7 +39,7 @@ pub struct Tables {
     pub replications: Replications,
     /// The marks of a diagram.
     pub marks: Marks,
-    /// Turning points from notes.
+    /// Elections and other milestones, with their details.
     pub beats: Milestones,
     /// The programs, in a cluster of programs.
     pub programs: Option<Programs>,
@@ -56,7 +56,7 @@ pub struct Tables {
 impl Tables {
     /// Empty tables for a run of this scenario.
     pub(super) fn of(scenario: &Scenario) -> Self {
-        let programs = scenario.has_programs().then(|| Programs::of(scenario));
+        let programs = if scenario.has_programs() { Some(Programs::of(scenario)) } else { None };
         let has_bugs = scenario.guests().iter().any(Option::is_some);
         Self { messages: Messages::new(programs.is_some()), programs, has_bugs, ..Self::default() }
     }
@@ -71,8 +71,7 @@ impl Tables {
     #[must_use]
     pub fn refusal(&self, node: NodeId, peer: NodeId, event: u64) -> Option<u64> {
         let refusals = self.refusals.get(&(node, peer))?;
-        let before = refusals.partition_point(|refusal| *refusal <= event);
-        refusals.get(before.checked_sub(1)?).copied()
+        refusals[..refusals.partition_point(|refusal| *refusal <= event)].last().copied()
     }
 
     /// Takes the next event into account; `before` is the state before it.
@@ -85,21 +84,22 @@ impl Tables {
         if let Some(moot) = seen.moot {
             self.moots.insert(seen.observed.index, moot);
         }
-        if let (Event::Effect(Effect::Note { node, .. }), Some(note)) = (seen.observed.event, seen.observed.note)
-            && let Body::Refused { peer, .. } = note.body
+        if let Event::Effect(Effect::Note { node, .. }) = seen.observed.event
+            && let Some(Body::Refused { peer, .. }) = seen.body()
         {
-            self.refusals.or_default((*node, peer)).push(seen.observed.index);
+            self.refusals.or_default((*node, *peer)).push(seen.observed.index);
         }
         self.programs.iter_mut().for_each(|programs| programs.observe(seen));
         self.messages.observe(seen, describe);
         self.operations.observe(seen);
         self.entries.observe(seen);
         self.bands.observe(seen, before);
-        let turn = turning::of(&seen.observed, |node| Some(&before.node(node)?.noted)).filter(|_| seen.moot.is_none());
-        self.ticks.observe(seen, turn.as_ref(), before);
+        let noted = |node| Some(&before.node(node)?.noted);
+        let point = if seen.moot.is_none() { turning::of(&seen.observed, noted) } else { None };
+        self.ticks.observe(seen, point.as_ref(), before);
         self.arrivals.observe(seen, &self.messages);
         self.replications.observe(seen, &self.messages);
         self.marks.observe(seen, before);
-        self.beats.observe(seen, turn.as_ref(), before);
+        self.beats.observe(seen, point.as_ref(), before);
     }
 }

@@ -10,6 +10,7 @@ use raftbox_observe::members::{Members, NodeSet};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Tally {
     pub(crate) members: Members,
+    /// The voters that are counted, such as those that are up.
     pub(crate) nodes: NodeSet,
 }
 
@@ -48,9 +49,10 @@ impl Tally {
     /// The count in a figure: `2 of 3 votes`, or `1 of 3 old, 3 of 5 new`.
     pub(crate) fn words(self, noun: &str) -> String {
         let new = self.share(self.members.voters);
-        match self.is_joint() {
-            true => format!("{} old, {new} new", self.share(self.members.outgoing)),
-            false => format!("{new} {noun}"),
+        if self.is_joint() {
+            format!("{} old, {new} new", self.share(self.members.outgoing))
+        } else {
+            format!("{new} {noun}")
         }
     }
 
@@ -61,6 +63,7 @@ impl Tally {
     /// The size of a majority: `2`, or `2 old and 3 new`.
     pub(super) fn needed(self) -> String {
         self.of_each_side(&|side| {
+            // Tries each size, so that `is_quorum` stays the only definition of a majority.
             let alone = Members { voters: NodeSet::first(side.len()), ..Members::default() };
             (1..side.len()).find(|count| alone.is_quorum(NodeSet::first(*count))).unwrap_or(side.len()).to_string()
         })

@@ -5,7 +5,7 @@ use crate::page::state::{Page, page};
 use leptos::prelude::*;
 use raftbox_event::Micros;
 use raftbox_explain::timeline::seconds;
-use raftbox_explain::view::film::script::Weight;
+use raftbox_explain::view::film::line::Weight;
 
 /// How many sentences are in the document at the most.
 const SHOWN: usize = 200;

@@ -5,7 +5,8 @@ use crate::page::inspector;
 use crate::page::state::session::Session;
 use crate::page::state::{Page, library, page, rule, session};
 use leptos::prelude::*;
-use raftbox_explain::view::film::followed_write::{FollowedWrite, LostWrite};
+use raftbox_explain::view::film::followed_write::FollowedWrite;
+use raftbox_explain::view::film::lost_write::LostWrite;
 
 /// Whether the run stands still, and is the only one on the stage.
 fn is_studied(page: Page) -> bool {

@@ -3,7 +3,7 @@
 use super::FIRST;
 use super::session::{self, Session};
 use raftbox_event::{Endpoint, NodeId};
-use raftbox_explain::view::film::script::{ScriptLine, Weight};
+use raftbox_explain::view::film::line::{ScriptLine, Weight};
 use raftbox_explain::view::{EventRef, Recording, View};
 use raftbox_observe::nodes::State;
 use raftbox_scenario::plan::Plan;

@@ -3,7 +3,7 @@
 use crate::page::state::{page, session};
 use leptos::prelude::*;
 use raftbox_explain::timeline::seconds;
-use raftbox_explain::view::film::script::{ScriptLine, Weight};
+use raftbox_explain::view::film::line::{ScriptLine, Weight};
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::why::Why;
 

@@ -1,9 +1,8 @@
-//! Long waits: syncs that a disk does not answer, and messages that a link does not deliver.
+//! Finds slow disks and links: syncs and messages that take unusually long.
 //!
-//! A slow disk or link has no event of its own, only a later answer. So a span begins where a wait began, if the wait
-//! is longer than any in good times.
+//! No event says that a disk or a link is slow. Only the answer comes late. So a long wait becomes a band from its start.
 
-use super::{Band, Fault};
+use super::fault::{Band, Fault};
 use crate::view::{EventRef, Seen};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, Effect, Event, MessageName, Micros, NodeId};
@@ -24,42 +23,43 @@ impl Waits {
     /// Takes the next event into account. Returns the long waits that it ends.
     pub(super) fn observe(&mut self, seen: &Seen<'_>) -> Vec<Band> {
         let moment = seen.moment();
-        let of_sync = |node| move |from| band(Fault::Stalled(node), from, moment, SYNC_US);
+        let ended = |fault, from| Some(Band { until: Some(moment), ..long_wait(fault, from, moment.at)? });
+        let mut bands = Vec::new();
         match seen.observed.event {
             Event::Effect(Effect::Sync { node, sync, .. }) => drop(self.syncs.insert((*node, *sync), moment)),
             Event::Effect(Effect::Sent { message, .. }) => drop(self.messages.insert(*message, moment)),
             Event::Cause(Cause::Synced { node, sync, .. }) => {
-                return self.syncs.remove(&(*node, *sync)).and_then(of_sync(*node)).into_iter().collect();
+                let Some(from) = self.syncs.remove(&(*node, *sync)) else { return bands };
+                bands.extend(ended(Fault::Stalled(*node), from));
             }
-            // A message that is lost and comes back later was not slow.
+            // A loss ends the wait too: a message that is lost and comes back later was not slow.
             Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. }) => {
-                let late = |from| band(Fault::Late((message.from, message.to)), from, moment, MESSAGE_US);
-                return self.messages.remove(message).and_then(late).into_iter().collect();
+                let Some(from) = self.messages.remove(message) else { return bands };
+                bands.extend(ended(Fault::Late((message.from, message.to)), from));
             }
+            // A node that goes down no longer waits for its syncs.
             Event::Cause(Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. })
             | Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => {
-                let open = self.syncs.iter().filter(|((whose, _), _)| whose == node);
-                let late = open.filter_map(|(_, from)| of_sync(*node)(*from)).collect();
+                for (_, from) in self.syncs.iter().filter(|((whose, _), _)| whose == node) {
+                    bands.extend(ended(Fault::Stalled(*node), *from));
+                }
                 self.syncs.retain(|(whose, _), _| whose != node);
-                return late;
             }
             _ => {}
         }
-        Vec::new()
+        bands
     }
 
     /// The long waits at a time that have not ended.
     pub(super) fn at(&self, now: Micros) -> impl Iterator<Item = Band> {
-        let syncs = self.syncs.iter().map(|((node, _), from)| (Fault::Stalled(*node), *from, SYNC_US));
-        let late =
-            |(message, from): (&MessageName, &EventRef)| (Fault::Late((message.from, message.to)), *from, MESSAGE_US);
-        let waiting = syncs.chain(self.messages.iter().map(late));
-        let long = waiting.filter(move |(_, from, least)| now.saturating_sub(from.at) >= *least);
-        long.map(|(fault, from, _)| Band { fault, from, until: None })
+        let syncs = self.syncs.iter().map(|((node, _), from)| (Fault::Stalled(*node), *from));
+        let messages = self.messages.iter().map(|(name, from)| (Fault::Late((name.from, name.to)), *from));
+        syncs.chain(messages).filter_map(move |(fault, from)| long_wait(fault, from, now))
     }
 }
 
-/// The span of a wait, if it was long.
-fn band(fault: Fault, from: EventRef, until: EventRef, least: Micros) -> Option<Band> {
-    (until.at.saturating_sub(from.at) >= least).then_some(Band { fault, from, until: Some(until) })
+/// The band of a wait, without an end; `None` if the wait is not long at the time `now`.
+fn long_wait(fault: Fault, from: EventRef, now: Micros) -> Option<Band> {
+    let least = if matches!(fault, Fault::Stalled(_)) { SYNC_US } else { MESSAGE_US };
+    if now.saturating_sub(from.at) < least { None } else { Some(Band { fault, from, until: None }) }
 }

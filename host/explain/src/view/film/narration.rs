@@ -1,14 +1,15 @@
-//! The story of a cluster of programs, as sentences of its film.
+//! Turns the story of a cluster of programs into lines of its film.
 //!
-//! The page's first module has no story. It gets the narration from the second one, as lines of a [judged run](crate::judged_run).
+//! The page's main wasm module leaves out the code that writes stories. Its second module writes the narration as text, as
+//! a part of a judged run, and the main module reads it.
 
-use super::script::{ScriptLine, Weight, upper};
+use super::line::{ScriptLine, Weight, upper};
 use crate::signs::Tone;
 use crate::timeline::{Details, Entry, Sentence, Topic};
 use crate::turning::{Point, Stop};
-use crate::view::EventRef;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, names, printable};
+use raftbox_observe::EventRef;
 use std::collections::BTreeSet;
 
 /// The first field of a line, for each weight. The other lines of a judged run have none of them.
@@ -29,7 +30,7 @@ impl Narration {
         let shown =
             story.iter().filter(|sentence| sentence.topic != Topic::Starts && sentence.entry.tone != Tone::Faint);
         self.0.extend(shown.map(narrate));
-        self.0.shared_sort_by_key(|told| told.moment.event);
+        self.0.shared_sort_by_key(|line| line.moment.event);
     }
 
     /// Writes a line for each sentence, with tabs between the fields.
@@ -46,17 +47,17 @@ impl Narration {
     /// Reads those lines, and skips all others.
     #[must_use]
     pub fn read(lines: &str) -> Self {
-        let told = |line: &str| {
+        let parse = |line: &str| {
             let [tag, event, at, text, more, because, mark] = Vec::from_iter(line.split('\t'))[..] else { return None };
             let (_, weight) = TAGS.iter().find(|(other, _)| *other == tag)?;
             let moment = EventRef { event: event.parse().ok()?, at: at.parse().ok()? };
             Some(ScriptLine {
                 moment,
-                mark: (!mark.is_empty()).then(|| mark.into()),
+                mark: if mark.is_empty() { None } else { Some(mark.into()) },
                 ..ScriptLine::new(*weight, text, more, because)
             })
         };
-        Self(lines.lines().filter_map(told).collect())
+        Self(lines.lines().filter_map(parse).collect())
     }
 }
 
@@ -64,12 +65,13 @@ fn narrate(sentence: &Sentence) -> ScriptLine {
     let Entry { event, at, mark, tone, ref text } = sentence.entry;
     let moment = EventRef { event, at };
     if mark == '·' {
-        // Output is as the program prints it.
+        // This sign marks output, which stays as the program prints it.
         return ScriptLine { moment, ..ScriptLine::new(Weight::May, upper(text), "", "") };
     }
     // The picture shows faults and repairs at once, so their sentences must not wait.
     let weight = if matches!(tone, Tone::Bad | Tone::Good) { Weight::Now } else { Weight::Must };
     let reason = reason(sentence);
+    // The events that have a reason are the important ones, so they get a mark on the timeline.
     let mark = reason.map(|_| match (sentence.topic, sentence.node) {
         (Topic::Stops(_), Some(node)) => Point::Stops(Stop::Crash).clause(Endpoint::of_node(node)),
         _ => sentence.headline().to_owned(),
@@ -130,7 +132,7 @@ mod tests {
             sentence('✗', "S1 violates the assertion \"one leads\"", Topic::State),
             sentence('‖', "S1 pauses", Topic::Pauses),
         ]);
-        let marks = Vec::from_iter(narration.all().iter().map(|told| (told.weight, told.mark.as_deref())));
+        let marks = Vec::from_iter(narration.all().iter().map(|line| (line.weight, line.mark.as_deref())));
         assert_eq!(marks, [(Weight::May, None), (Weight::Now, None), (Weight::Now, Some("S1 pauses"))]);
         assert_eq!(Narration::read(&format!("h\tliveness\n{}", narration.write())), narration);
     }

@@ -46,6 +46,7 @@ impl Pace {
     pub fn new(mut claims: Vec<Claim>, end: Micros) -> Self {
         claims.retain(|claim| claim.lasts > 0 && claim.from <= end);
         claims.shared_sort_by_key(|claim| (claim.from, claim.until, claim.lasts));
+        // The pace can change only where a claim begins or ends.
         let mut times: Vec<Micros> = claims.iter().flat_map(|claim| [claim.from, claim.until.min(end)]).collect();
         times.extend([0, end]);
         times.shared_sort();
@@ -53,15 +54,15 @@ impl Pace {
         let mut knots: Vec<(Micros, Micros)> = vec![(0, 0)];
         // The current claims, largest first: the pace, and the end.
         let mut active: BinaryHeap<(u64, Micros)> = BinaryHeap::new();
-        let (mut next, mut film, mut pace) = (0, 0_u64, None);
+        let mut waiting = claims.iter().peekable();
+        let (mut film, mut pace) = (0_u64, None);
         for (place, time) in times.iter().enumerate() {
             let mut stop = 0;
-            while let Some(claim) = claims.get(next).filter(|claim| claim.from <= *time) {
+            while let Some(claim) = waiting.next_if(|claim| claim.from <= *time) {
                 match claim.until.saturating_sub(claim.from) {
                     0 => stop = stop.max(claim.lasts),
                     length => active.push(((claim.lasts << BITS) / length, claim.until)),
                 }
-                next += 1;
             }
             while active.peek().is_some_and(|(_, until)| until <= time) {
                 active.pop();
@@ -105,20 +106,20 @@ impl Pace {
     /// The time on the screen of a time of the run; for a stop, its start.
     #[must_use]
     pub fn film(&self, at: Micros) -> Micros {
-        between(&self.knots, at, |(run, _)| *run, |(_, film)| *film)
+        interpolate(&self.knots, at, |(run, _)| *run, |(_, film)| *film)
     }
 
     /// The time of the run at a time on the screen.
     #[must_use]
     pub fn run(&self, film: Micros) -> Micros {
-        between(&self.knots, film, |(_, film)| *film, |(run, _)| *run)
+        interpolate(&self.knots, film, |(_, film)| *film, |(run, _)| *run)
     }
 }
 
 type Knot = (Micros, Micros);
 
-/// Converts one of the two times to the other.
-fn between(knots: &[Knot], value: Micros, from: fn(&Knot) -> Micros, to: fn(&Knot) -> Micros) -> Micros {
+/// Converts one of the two times to the other, by linear interpolation between the knots.
+fn interpolate(knots: &[Knot], value: Micros, from: fn(&Knot) -> Micros, to: fn(&Knot) -> Micros) -> Micros {
     let place = knots.partition_point(|knot| from(knot) < value);
     let Some(after) = knots.get(place) else { return knots.last().map_or(0, to) };
     let Some(before) = place.checked_sub(1).and_then(|place| knots.get(place)) else { return to(after) };

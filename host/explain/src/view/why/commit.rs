@@ -3,19 +3,21 @@
 //! The view knows all disks, so it knows more than the leader. The answer lists the disks that have the entry. It also
 //! names what the leader still needs: a copy, an entry of its own term, or the reply of a follower.
 
-use super::{Why, rule};
+use super::explanation::Why;
+use super::rule;
 use crate::view::node::Node;
 use crate::view::{Tables, View};
 use raftbox_abi::note::Role;
-use raftbox_event::NodeId;
 use raftbox_event::units::seconds;
+use raftbox_event::{Endpoint, NodeId};
 
 /// Explains why the entry at an index is committed in a view, or is not.
 #[must_use]
 pub fn of(tables: &Tables, view: &View, index: u64) -> Why {
-    let now = view.after.map_or(0, |moment| moment.event);
-    let known = tables.entries.committed(index).filter(|commit| commit.moment.event <= now);
-    if let (Some(commit), true) = (known, view.after.is_some()) {
+    if let Some(now) = view.after
+        && let Some(commit) = tables.entries.committed(index)
+        && commit.moment.event <= now.event
+    {
         let headline = format!("entry {index} is committed");
         return Why::new(headline, rule::LEADER_COMMIT)
             .row("known first by", format!("S{}, at {}", commit.node, seconds(commit.moment.at)))
@@ -24,7 +26,7 @@ pub fn of(tables: &Tables, view: &View, index: u64) -> Why {
     // An entry can be committed although no node knows it.
     let unknown = |why: &str| format!("entry {index} is not known to be committed: {why}");
     let not = |why: &str| format!("entry {index} is not committed: {why}");
-    let Some(leader) = view.leader() else {
+    let Some((leader, node)) = view.leader().and_then(|id| Some((id, view.node(id)?))) else {
         let mut why = Why::new(unknown("there is no leader"), rule::NO_LEADER);
         for (id, node) in view.nodes() {
             let role = node.noted.role.map_or(node.noted.state.word(), Role::word);
@@ -32,29 +34,24 @@ pub fn of(tables: &Tables, view: &View, index: u64) -> Why {
         }
         return why;
     };
-    let Some(node) = view.node(leader) else { return Why::new(unknown("there is no leader"), rule::NO_LEADER) };
     let (current, last) = (node.noted.term, node.noted.log.last());
     if index > last || index == 0 {
         let headline = not(&format!("S{leader}, the leader of term {current}, has no such entry"));
         return Why::new(headline, rule::LEADER_APPEND).row(format!("S{leader}'s last index"), last);
     }
     let term = node.noted.log.term(index);
-    let short = missing(view, leader, index, term);
-    // An earlier entry waits for the first one of the leader's own term.
-    let own = node.noted.log.first_of(current);
-    let (headline, rule) = match (&short, own) {
-        (Some(short), _) => (not(short), rule::LEADER_COMMIT),
-        (None, None) if term != current => (
-            unknown(&format!("it is of term {term}, and S{leader} has no entry of term {current} yet")),
-            rule::LEADER_OLD_TERM,
-        ),
-        (None, Some(own)) if term != current => {
-            let waits = missing(view, leader, own, current);
-            let waits =
-                waits.unwrap_or_else(|| format!("S{leader} does not know yet that a majority has {own}@{current}"));
-            (unknown(&format!("it is of term {term}, so it waits for {own}@{current}: {waits}")), rule::LEADER_OLD_TERM)
-        }
-        _ => (format!("entry {index} is committed, and S{leader} does not know it yet"), rule::LEADER_COMMIT),
+    let (headline, rule) = if let Some(shortage) = shortage(view, leader, index, term) {
+        (not(&shortage), rule::LEADER_COMMIT)
+    } else if term == current {
+        (format!("entry {index} is committed, and S{leader} does not know it yet"), rule::LEADER_COMMIT)
+    } else if let Some(own) = node.noted.log.first_of(current) {
+        // An entry of an earlier term waits for the first one of the leader's own term.
+        let waits = shortage(view, leader, own, current)
+            .unwrap_or_else(|| format!("S{leader} does not know yet that a majority has {own}@{current}"));
+        (unknown(&format!("it is of term {term}, so it waits for {own}@{current}: {waits}")), rule::LEADER_OLD_TERM)
+    } else {
+        let why = format!("it is of term {term}, and S{leader} has no entry of term {current} yet");
+        (unknown(&why), rule::LEADER_OLD_TERM)
     };
     let why = Why::new(headline, rule)
         .row("leader", format!("S{leader}, of term {current}"))
@@ -77,21 +74,20 @@ pub(super) fn copies(mut why: Why, view: &View, leader: NodeId, index: u64, term
         if !voters.contains(&id) && !outgoing.contains(&id) {
             continue;
         }
-        let mut where_ = copy(node, index, term);
+        let mut place = copy(node, index, term);
         if !node.noted.state.is_up() || view.is_paused(id) {
-            where_ += &format!("; {}", node.noted.state.word());
+            place += &format!("; {}", node.noted.state.word());
         }
         if id != leader {
-            let ends = [leader, id].map(raftbox_event::Endpoint::Node);
-            let cut = [view.cuts.is_cut(ends[0], ends[1]), view.cuts.is_cut(ends[1], ends[0])];
-            where_ += match cut {
+            let is_cut = |from, to| view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
+            place += match [is_cut(leader, id), is_cut(id, leader)] {
                 [true, true] => "; cut off from the leader",
                 [true, false] => "; gets no messages from the leader",
                 [false, true] => "; cannot reach the leader",
                 [false, false] => "",
             };
         }
-        why = why.row(format!("S{id}"), where_);
+        why = why.row(format!("S{id}"), place);
     }
     why
 }
@@ -100,31 +96,31 @@ pub(super) fn copies(mut why: Why, view: &View, leader: NodeId, index: u64, term
 fn copy(node: &Node, index: u64, term: u64) -> String {
     let (log, durable) = (&node.noted.log, node.noted.durable);
     let held = log.term(index);
-    match (index > log.last(), held == term || term == 0) {
-        (true, _) => format!("missing, log ends at {}", log.last()),
-        (false, false) => format!("has {index}@{held} instead"),
-        (false, true) if durable >= index => "on disk".into(),
-        (false, true) if node.noted.state.is_up() => "in memory only".into(),
-        (false, true) => "was in memory only".into(),
+    if index > log.last() {
+        format!("missing, log ends at {}", log.last())
+    } else if term != 0 && held != term {
+        format!("has {index}@{held} instead")
+    } else if durable >= index {
+        "on disk".into()
+    } else if node.noted.state.is_up() {
+        "in memory only".into()
+    } else {
+        "was in memory only".into()
     }
 }
 
-/// Whether a node has an entry on its disk.
-fn durable(view: &View, node: NodeId, index: u64, term: u64) -> bool {
-    let holds = |node: &Node| node.noted.durable >= index && node.noted.log.term(index) == term;
-    view.node(node).is_some_and(holds)
-}
-
-/// The copies that are missing for a majority; `None` if a majority has the entry.
-fn missing(view: &View, leader: NodeId, index: u64, term: u64) -> Option<String> {
-    let (voters, outgoing) = view.voters(leader);
-    let short = |voters: &[NodeId], which: &str| {
+/// Says how many disks have an entry, if they are too few; `None` if a majority has it.
+fn shortage(view: &View, leader: NodeId, index: u64, term: u64) -> Option<String> {
+    let has_it = |node: &Node| node.noted.durable >= index && node.noted.log.term(index) == term;
+    let of_side = |voters: &[NodeId], which: &str| {
         let (needed, all) = (voters.len() / 2 + 1, voters.len());
-        let have = voters.iter().filter(|voter| durable(view, **voter, index, term)).count();
-        (have < needed).then(|| format!("{have} of {all}{which} disks have it, {needed} are needed"))
+        let have = voters.iter().filter(|voter| view.node(**voter).is_some_and(has_it)).count();
+        if have >= needed { None } else { Some(format!("{have} of {all}{which} disks have it, {needed} are needed")) }
     };
+    let (voters, outgoing) = view.voters(leader);
     if outgoing.is_empty() {
-        return short(&voters, "");
+        return of_side(&voters, "");
     }
-    short(&voters, " new voters'").or_else(|| short(&outgoing, " old voters'"))
+    // A joint configuration needs a majority of each side. One side that lacks it is enough of an answer.
+    [(voters, " new voters'"), (outgoing, " old voters'")].iter().find_map(|(side, which)| of_side(side, which))
 }

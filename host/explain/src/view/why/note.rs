@@ -1,9 +1,11 @@
-//! The rules behind the notes of a node.
+//! The rules behind the notes in which a node reports its state, such as a new role or a commit.
 
 use super::commit::{copies, majority};
-use super::{Why, rule};
+use super::explanation::Why;
+use super::rule;
 use crate::view::message::Shape;
 use crate::view::milestone::{Reason, What};
+use crate::view::node::name_or;
 use crate::view::sentence::Scene;
 use raftbox_abi::note::{Body, EntryKind, ReadMode, Role};
 use raftbox_event::NodeId;
@@ -11,21 +13,19 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_observe::nodes;
 
 /// The rule behind a note, with the compared values.
-pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body, headline: impl Fn() -> String) -> Option<Why> {
+pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body) -> Option<Why> {
     let before = &scene.before.node(node)?.noted;
-    let why = |rule| Why::new(headline(), rule);
     Some(match body {
-        Body::Refused { refusal, .. } => super::refusal::of(headline(), refusal),
-        Body::Role { role, term, leader } => of_role(scene, node, *role, *term, *leader, before, headline()),
+        Body::Refused { refusal, .. } => super::refusal::of(refusal),
+        Body::Role { role, term, leader } => of_role(scene, node, *role, *term, *leader, before),
         Body::HardState { term, vote } => {
-            let vote = if *vote == 0 { "nobody".to_owned() } else { format!("S{vote}") };
-            why(rule::PERSISTENT).row("currentTerm", term).row("votedFor", vote)
+            Why::by(rule::PERSISTENT).row("currentTerm", term).row("votedFor", name_or(*vote, "nobody"))
         }
         Body::Recovered { last, .. } => {
-            why(rule::PERSISTENT).row("last entry on disk", last.0).row("last entry before", before.log.last())
+            Why::by(rule::PERSISTENT).row("last entry on disk", last.0).row("last entry before", before.log.last())
         }
         Body::Durable { last } => {
-            why(rule::PERSISTENT).row("on disk up to", last).row("in memory up to", before.log.last())
+            Why::by(rule::PERSISTENT).row("on disk up to", last).row("in memory up to", before.log.last())
         }
         Body::Append { index, term, kind, .. } => {
             let leads = before.role == Some(Role::Leader);
@@ -34,93 +34,83 @@ pub(super) fn of(scene: &Scene<'_>, node: NodeId, body: &Body, headline: impl Fn
                 EntryKind::Command | EntryKind::Config if leads => rule::LEADER_APPEND,
                 _ => rule::APPEND_NEW,
             };
-            why(rule).row("own last index", before.log.last()).row("new entry", format!("{index}@{term}"))
+            Why::by(rule).row("own last index", before.log.last()).row("new entry", format!("{index}@{term}"))
         }
         Body::Truncate { from } => {
-            let leader = if before.leader == 0 { "unknown".to_owned() } else { format!("S{}", before.leader) };
-            let mut why = why(rule::APPEND_CONFLICT).row("own entry", format!("{from}@{}", before.log.term(*from)));
+            let mut why = Why::by(rule::APPEND_CONFLICT).row("own entry", format!("{from}@{}", before.log.term(*from)));
             let theirs = scene.before.node(before.leader).map(|leader| leader.noted.log.term(*from));
             if let Some(term) = theirs.filter(|term| *term > 0) {
                 why = why.row("leader's entry", format!("{from}@{term}"));
             }
-            why.row("leader", leader).row("own commitIndex", before.commit)
+            why.row("leader", name_or(before.leader, "unknown")).row("own commitIndex", before.commit)
         }
         Body::Commit { index } if before.role == Some(Role::Leader) => {
-            let why = why(rule::LEADER_COMMIT)
+            let why = Why::by(rule::LEADER_COMMIT)
                 .row("currentTerm", before.term)
                 .row("term of the entry", before.log.term(*index))
                 .row("commitIndex before", before.commit);
             copies(why, scene.before, node, *index, before.log.term(*index))
         }
-        Body::Commit { index } => why(rule::COMMIT_FOLLOWER)
+        Body::Commit { index } => Why::by(rule::COMMIT_FOLLOWER)
             .row("commitIndex before", before.commit)
             .row("own last index", before.log.last())
             .row("commitIndex now", index),
         Body::Apply { index, .. } => {
-            why(rule::APPLY).row("commitIndex", before.commit).row("lastApplied", index.saturating_sub(1))
+            Why::by(rule::APPLY).row("commitIndex", before.commit).row("lastApplied", index.saturating_sub(1))
         }
-        Body::Config { index, .. } => why(rule::CONFIGURATION).row("its entry", index),
+        Body::Config { index, .. } => Why::by(rule::CONFIGURATION).row("its entry", index),
         Body::Snapshot { index, .. } | Body::Install { index, .. } => {
-            why(rule::SNAPSHOT).row("covers the log up to", index).row("own last index before", before.log.last())
+            Why::by(rule::SNAPSHOT).row("covers the log up to", index).row("own last index before", before.log.last())
         }
         Body::Read { mode, index, .. } => {
             let safe = if *mode == ReadMode::Local { "nothing: it may miss a write" } else { mode.word() };
-            why(rule::READ).row("made safe by", safe).row("lastApplied", index)
+            Why::by(rule::READ).row("made safe by", safe).row("lastApplied", index)
         }
-        Body::Lease { until } => why(rule::LEASE).row("end on the node's own clock, µs", until),
-        Body::Property { kind, value, .. } => why(rule::PROPERTY).row("claim", kind.word()).row("value", value),
+        Body::Lease { until } => Why::by(rule::LEASE).row("end on the node's own clock, µs", until),
+        Body::Property { kind, value, .. } => Why::by(rule::PROPERTY).row("claim", kind.word()).row("value", value),
     })
 }
 
 /// The rule behind a new role.
-fn of_role(
-    scene: &Scene<'_>,
-    node: NodeId,
-    role: Role,
-    term: u64,
-    leader: NodeId,
-    before: &nodes::Node,
-    headline: String,
-) -> Why {
-    let happens = scene.tables.beats.of(scene.seen.observed.index).map(|beat| &beat.what);
+fn of_role(scene: &Scene<'_>, node: NodeId, role: Role, term: u64, leader: NodeId, before: &nodes::Node) -> Why {
+    let milestone = scene.tables.beats.of(scene.seen.observed.index).map(|milestone| &milestone.what);
     let terms = |why: Why| why.row("currentTerm before", before.term).row("term now", term);
     match role {
         Role::PreCandidate => {
-            let leader = if before.leader == 0 { "none".to_owned() } else { format!("S{}", before.leader) };
-            Why::new(headline, rule::PRE_VOTE).row("currentTerm", term).row("known leader", leader)
+            Why::by(rule::PRE_VOTE).row("currentTerm", term).row("known leader", name_or(before.leader, "none"))
         }
-        Role::Candidate => match happens {
+        Role::Candidate => match milestone {
             Some(What::Asks { told_by: Some(leader), .. }) => {
-                terms(Why::new(headline, rule::TRANSFER)).row("old leader", format!("S{leader}"))
+                terms(Why::by(rule::TRANSFER)).row("old leader", format!("S{leader}"))
             }
-            _ => terms(Why::new(headline, rule::ELECTION_TIMEOUT)),
+            _ => terms(Why::by(rule::ELECTION_TIMEOUT)),
         },
         Role::Leader => {
             // Only the votes that had arrived, because a leader waits for no others.
-            let since = if let Some(What::Leads { since, .. }) = happens { *since } else { 0 };
+            let since = if let Some(What::Leads { since, .. }) = milestone { *since } else { 0 };
             let event = scene.seen.observed.index;
             let mut votes = scene.tables.messages.granted(node, Shape::VoteReply, since, event);
             votes.push(node);
             votes.shared_sort();
             let votes: Vec<String> = votes.into_iter().map(|voter| format!("S{voter}")).collect();
-            Why::new(headline, rule::MAJORITY)
+            Why::by(rule::MAJORITY)
                 .row("term", term)
                 .row("votes so far", votes.join(", "))
                 .row("votes needed", majority(scene.before, node))
         }
-        Role::Follower | Role::Learner if before.role.is_none() => Why::new(headline, rule::FOLLOW).row("term", term),
-        Role::Follower | Role::Learner if term > before.term => terms(Why::new(headline, rule::HIGHER_TERM)),
+        Role::Follower | Role::Learner if before.role.is_none() => Why::by(rule::FOLLOW).row("term", term),
+        Role::Follower | Role::Learner if term > before.term => terms(Why::by(rule::HIGHER_TERM)),
         Role::Follower | Role::Learner if before.role == Some(Role::Leader) => {
-            let rule = match happens {
+            let rule = match milestone {
                 Some(What::StepsDown(Reason::Disk)) => rule::DISK_STALL,
                 Some(What::StepsDown(Reason::Removed)) => rule::REMOVED,
                 _ => rule::CHECK_QUORUM,
             };
-            Why::new(headline, rule).row("term", term)
+            Why::by(rule).row("term", term)
         }
         Role::Follower | Role::Learner => {
             let asked = matches!(before.role, Some(Role::Candidate | Role::PreCandidate));
-            let why = Why::new(headline, if asked { rule::OTHER_LEADER } else { rule::FOLLOW }).row("term", term);
+            let why = Why::by(if asked { rule::OTHER_LEADER } else { rule::FOLLOW }).row("term", term);
             if leader == 0 { why } else { why.row("leader", format!("S{leader}")) }
         }
     }

@@ -1,68 +1,67 @@
 //! The rules behind the refusals of a node.
 
-use super::{Why, rule};
+use super::explanation::Why;
+use super::rule;
 use crate::phrases::milliseconds;
+use crate::view::node::name_or;
 use raftbox_abi::note::Refusal;
 
 /// The values that a node compared, and its rule.
-pub(super) fn of(headline: String, refusal: &Refusal) -> Why {
+pub(super) fn of(refusal: &Refusal) -> Why {
     let entry = |(index, term): (u64, u64)| format!("{index}@{term}");
     let terms = |why: Why, mine: u64, theirs: u64, whose: &str| {
         why.row(format!("term of the {whose}"), theirs).row("own term", mine)
     };
-    let because = |rule| Why::new(headline, rule);
     match *refusal {
-        Refusal::VoteStaleTerm { mine, theirs } => terms(because(rule::VOTE_TERM), mine, theirs, "candidate"),
-        Refusal::AppendStaleTerm { mine, theirs } => terms(because(rule::APPEND_TERM), mine, theirs, "sender"),
+        Refusal::VoteStaleTerm { mine, theirs } => terms(Why::by(rule::VOTE_TERM), mine, theirs, "candidate"),
+        Refusal::AppendStaleTerm { mine, theirs } => terms(Why::by(rule::APPEND_TERM), mine, theirs, "sender"),
         Refusal::VoteTaken { term, by } => {
-            because(rule::VOTE_ONCE).row("term", term).row("own vote in it", format!("S{by}"))
+            Why::by(rule::VOTE_ONCE).row("term", term).row("own vote in it", format!("S{by}"))
         }
-        Refusal::VoteOlderLog { mine, theirs } => because(rule::VOTE_LOG)
+        Refusal::VoteOlderLog { mine, theirs } => Why::by(rule::VOTE_LOG)
             .row("candidate's last entry", entry(theirs))
             .row("own last entry", entry(mine))
             .row("decided by", if mine.1 == theirs.1 { "the index" } else { "the term" }),
-        Refusal::VoteLeaderAlive { leader, heard, minimum } => because(rule::VOTE_ALIVE)
+        Refusal::VoteLeaderAlive { leader, heard, minimum } => Why::by(rule::VOTE_ALIVE)
             .row("leader", format!("S{leader}"))
             .row("heard", format!("{} ago", milliseconds(heard)))
             .row("minimum election timeout", milliseconds(minimum)),
-        Refusal::VotePromised { left } => because(rule::LEASE).row("lease may last another", milliseconds(left)),
-        Refusal::AppendGap { previous, last } => because(rule::APPEND_PREVIOUS)
+        Refusal::VotePromised { left } => Why::by(rule::LEASE).row("lease may last another", milliseconds(left)),
+        Refusal::AppendGap { previous, last } => Why::by(rule::APPEND_PREVIOUS)
             .row("prevLogIndex", previous)
             .row("own last index", last)
             .row("own entry there", "none"),
-        Refusal::AppendMismatch { previous, mine, theirs } => because(rule::APPEND_PREVIOUS)
+        Refusal::AppendMismatch { previous, mine, theirs } => Why::by(rule::APPEND_PREVIOUS)
             .row("prevLogIndex", previous)
             .row("prevLogTerm", theirs)
             .row("own entry there", entry((previous, mine))),
-        Refusal::NotLeader { hint } => {
-            because(rule::REDIRECT).row("known leader", if hint == 0 { "none".to_owned() } else { format!("S{hint}") })
-        }
+        Refusal::NotLeader { hint } => Why::by(rule::REDIRECT).row("known leader", name_or(hint, "none")),
         Refusal::Uncommitted { bytes, bound } => {
-            because(rule::UNCOMMITTED).row("uncommitted bytes", bytes).row("limit", bound)
+            Why::by(rule::UNCOMMITTED).row("uncommitted bytes", bytes).row("limit", bound)
         }
-        Refusal::LogFull { bytes, bound } => because(rule::LOG_FULL).row("bytes in the log", bytes).row("limit", bound),
+        Refusal::LogFull { bytes, bound } => Why::by(rule::LOG_FULL).row("bytes in the log", bytes).row("limit", bound),
         Refusal::ChangeUnderWay { index, commit } => {
-            because(rule::ONE_CHANGE).row("entry of the last change", index).row("commit index", commit)
+            Why::by(rule::ONE_CHANGE).row("entry of the last change", index).row("commit index", commit)
         }
         Refusal::NothingCommitted { term, commit } => {
-            because(rule::OWN_COMMIT).row("own term", term).row("commit index, of an earlier term", commit)
+            Why::by(rule::OWN_COMMIT).row("own term", term).row("commit index, of an earlier term", commit)
         }
-        Refusal::LearnerBehind { learner, matched, needed } => because(rule::CATCH_UP)
+        Refusal::LearnerBehind { learner, matched, needed } => Why::by(rule::CATCH_UP)
             .row("learner", format!("S{learner}"))
             .row("match index", matched)
             .row("index that it needs", needed),
-        Refusal::NoVoters => because(rule::VOTERS).row("voters afterwards", 0),
-        Refusal::NotSimple { changed } => because(rule::ONE_VOTER).row("voters that would change", changed),
-        Refusal::Joint => because(rule::JOINT).row("configuration", "joint"),
-        Refusal::NotJoint => because(rule::JOINT).row("configuration", "not joint"),
-        Refusal::Transferring { to } => because(rule::TRANSFER).row("next leader", format!("S{to}")),
-        Refusal::NoVoter { node } => because(rule::TRANSFER).row("next leader", format!("S{node}")).row("voter", "no"),
-        Refusal::LeadQuorumSilent { heard, voters, within } => because(rule::CHECK_QUORUM)
+        Refusal::NoVoters => Why::by(rule::VOTERS).row("voters afterwards", 0),
+        Refusal::NotSimple { changed } => Why::by(rule::ONE_VOTER).row("voters that would change", changed),
+        Refusal::Joint => Why::by(rule::JOINT).row("configuration", "joint"),
+        Refusal::NotJoint => Why::by(rule::JOINT).row("configuration", "not joint"),
+        Refusal::Transferring { to } => Why::by(rule::TRANSFER).row("next leader", format!("S{to}")),
+        Refusal::NoVoter { node } => Why::by(rule::TRANSFER).row("next leader", format!("S{node}")).row("voter", "no"),
+        Refusal::LeadQuorumSilent { heard, voters, within } => Why::by(rule::CHECK_QUORUM)
             .row("voters heard, itself included", heard)
             .row("voters", voters)
             .row("within", milliseconds(within)),
         Refusal::LeadDiskStalled { stalled, bound } => {
-            because(rule::DISK_STALL).row("sync has taken", milliseconds(stalled)).row("limit", milliseconds(bound))
+            Why::by(rule::DISK_STALL).row("sync has taken", milliseconds(stalled)).row("limit", milliseconds(bound))
         }
     }
 }

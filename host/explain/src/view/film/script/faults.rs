@@ -1,39 +1,39 @@
-//! Faults and repairs of nodes, links, disks and clocks.
+//! The lines about faults of nodes, links, disks and clocks: their starts, their ends, and the violations that follow.
 
-use super::{ScriptLine, Weight, Writer, count, kind, lasts, upper};
+use super::writer::{Writer, lasts};
 use crate::phrases::node_names;
 use crate::turning::{Point, Stop};
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
-use crate::view::film::followed_write::{FollowedWrite, writes};
-use crate::view::{EventRef, Recording};
+use crate::view::entry::Entry;
+use crate::view::film::followed_write::FollowedWrite;
+use crate::view::film::line::{ScriptLine, Weight, count, kind, upper};
+use crate::view::film::lost_write::LostWrite;
+use crate::view::{EventRef, Tables};
+use raftbox_check::{Breach, claim};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Effect, Endpoint, Event, NodeId};
+use raftbox_observe::links::Link;
+
+/// An urgent line about a node, such as "S1 crashes". The timeline gets a mark with the same words.
+fn headline(clause: String, more: impl Into<String>, because: &str) -> ScriptLine {
+    ScriptLine::new(Weight::Now, format!("{clause}."), more, because).mark(clause)
+}
 
 impl Writer<'_> {
-    pub(super) fn breaks(&mut self, band: &Band) -> Option<ScriptLine> {
+    pub(super) fn fault_begins(&mut self, band: &Band) -> Option<ScriptLine> {
         let at = band.from.at;
         if let Fault::Down(_) | Fault::Paused(_) | Fault::Split(_) = band.fault {
-            self.claim(at, at, lasts::TURN);
+            self.stop(at, lasts::STOP);
         }
         Some(match &band.fault {
-            Fault::Down(node) => match (self.crashes(*node, band.from.event), self.recording.event(band.from.event)) {
-                (told, Some((_, Event::Effect(Effect::Trapped { .. } | Effect::Halted { .. })))) => {
-                    let because =
-                        "Its code found a state that must not be, or its disk failed. It stops rather than do harm.";
-                    ScriptLine::new(Weight::Now, format!("S{node} fails."), told.more, because)
-                        .mark(format!("S{node} fails"))
-                }
-                (told, _) => told,
-            },
-            Fault::Paused(node) => ScriptLine::new(
-                Weight::Now,
-                Point::Pauses.clause(Endpoint::Node(*node)) + ".",
+            Fault::Down(node) => self.goes_down(*node, band.from.event),
+            Fault::Paused(node) => headline(
+                Point::Pauses.clause(Endpoint::Node(*node)),
                 "It keeps its memory, but does nothing.",
                 "This happens in real systems: a long garbage collection, a busy host, a laptop that sleeps. The \
                  others can't tell it from a crash.",
-            )
-            .mark(Point::Pauses.clause(Endpoint::Node(*node))),
+            ),
             Fault::Split(_) => splits(self.recording.tables().bands.sides(&band.fault), self.nodes),
             Fault::Lies(node) => ScriptLine::new(
                 Weight::May,
@@ -69,10 +69,12 @@ impl Writer<'_> {
         })
     }
 
-    /// A node goes down in an event.
-    fn crashes(&mut self, node: NodeId, event: u64) -> ScriptLine {
+    /// A node crashes, halts or traps in an event.
+    fn goes_down(&mut self, node: NodeId, event: u64) -> ScriptLine {
         let led = self.leader == Some(node);
-        self.leader = self.leader.filter(|_| !led);
+        if led {
+            self.leader = None;
+        }
         let more = match self.recording.tables().beats.tally(event) {
             None => String::new(),
             Some(up) if up.nodes.is_empty() => "All voters are down.".into(),
@@ -82,18 +84,21 @@ impl Writer<'_> {
             Some(_) if led => "The others wait for their leader.".into(),
             Some(_) => "A majority is still up.".into(),
         };
+        if let Some((_, Event::Effect(Effect::Trapped { .. } | Effect::Halted { .. }))) = self.recording.event(event) {
+            let because = "Its code found a state that must not be, or its disk failed. It stops rather than do harm.";
+            return headline(format!("S{node} fails"), more, because);
+        }
         let because = if led {
             "A leader sends heartbeats all the time. Now none come, and the ring around each server runs out. No \
              message reports the crash: silence is the only sign."
         } else {
             "Each decision needs a majority of the voters, not all of them. So a cluster works while a minority is down."
         };
-        ScriptLine::new(Weight::Now, Point::Stops(Stop::Crash).clause(Endpoint::Node(node)) + ".", more, because)
-            .mark(Point::Stops(Stop::Crash).clause(Endpoint::Node(node)))
+        headline(Point::Stops(Stop::Crash).clause(Endpoint::Node(node)), more, because)
     }
 
-    pub(super) fn uncommitted(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> ScriptLine {
-        self.claim(moment.at, moment.at, 2 * lasts::TURN);
+    pub(super) fn stuck_write(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> ScriptLine {
+        self.stop(moment.at, 2 * lasts::STOP);
         let subject = FollowedWrite::of(&self.recording.tables().entries, operation);
         let because = "A cut-off leader still appends writes to its log. But it commits only what a majority has, and its \
                        client waits until then. A newer leader may replace these entries (paper, 5.3).";
@@ -101,25 +106,22 @@ impl Writer<'_> {
         ScriptLine { subject: Some(subject), ..ScriptLine::new(Weight::Must, text, "It reaches no majority.", because) }
     }
 
-    pub(super) fn mends(&mut self, band: &Band) -> Option<ScriptLine> {
+    pub(super) fn fault_ends(&mut self, band: &Band) -> Option<ScriptLine> {
         let at = band.until?.at;
-        let told = match &band.fault {
+        let line = match &band.fault {
             Fault::Down(node) => {
                 let more = "It starts from what is on its disk.";
                 let because = "A server saves its term, its vote and its log before it answers anybody. So a crash costs \
                                time, but no data (paper, figure 2).";
-                ScriptLine::new(Weight::Now, Point::RESTARTS.clause(Endpoint::Node(*node)) + ".", more, because)
-                    .mark(Point::RESTARTS.clause(Endpoint::Node(*node)))
+                headline(Point::RESTARTS.clause(Endpoint::Node(*node)), more, because)
             }
             Fault::Paused(node) => {
                 let leads = self.leader == Some(*node);
                 let more =
                     if leads { "It still believes that it leads." } else { "It reads the messages that waited." };
                 let because = "A paused server can't know what it missed. It finds out from the first message with a higher term.";
-                let told =
-                    ScriptLine::new(Weight::Now, Point::Resumes.clause(Endpoint::Node(*node)) + ".", more, because)
-                        .mark(Point::Resumes.clause(Endpoint::Node(*node)));
-                if leads { told.of(kind::LEADS_ON) } else { told }
+                let line = headline(Point::Resumes.clause(Endpoint::Node(*node)), more, because);
+                if leads { line.of(kind::LEADS_ON) } else { line }
             }
             Fault::Split(_) => {
                 // A split that changes into another has not healed.
@@ -135,14 +137,14 @@ impl Writer<'_> {
             }
             _ => return None,
         };
-        self.claim(at, at, lasts::TURN);
-        Some(told)
+        self.stop(at, lasts::STOP);
+        Some(line)
     }
 
-    pub(super) fn links(&mut self, moment: EventRef, links: &[(Endpoint, Endpoint)]) -> Option<ScriptLine> {
-        self.claim(moment.at, moment.at, lasts::TURN);
-        let both = |link: &&(Endpoint, Endpoint)| links.contains(&(link.1, link.0));
-        let pairs: Vec<_> = links.iter().filter(both).filter(|(from, to)| from < to).collect();
+    pub(super) fn links_cut(&mut self, moment: EventRef, links: &[Link]) -> ScriptLine {
+        self.stop(moment.at, lasts::STOP);
+        // The pairs of servers that are cut in both directions.
+        let pairs: Vec<_> = links.iter().filter(|(from, to)| from < to && links.contains(&(*to, *from))).collect();
         let because = "Real networks break like this too: a bad cable, a firewall rule, a switch that forgets. Some \
                        servers reach each other, and some don't, so they disagree about who is alive.";
         let (text, more) = match (&pairs[..], links) {
@@ -151,43 +153,49 @@ impl Writer<'_> {
             }
             ([], [(from, to)]) => (format!("{from} can't reach {to}."), format!("The way back from {to} still works.")),
             (pairs, links) if pairs.len() * 2 == links.len() => {
-                let shown: Vec<String> = pairs.iter().take(3).map(|(from, to)| format!("{from} and {to}")).collect();
-                let rest = pairs.len().saturating_sub(3);
-                let more = if rest > 0 {
-                    format!("{}, and {rest} more.", shown.join(", "))
-                } else {
-                    format!("{}.", shown.join(", "))
-                };
+                let shown = Vec::from_iter(pairs.iter().take(3).map(|(from, to)| format!("{from} and {to}")));
+                let more = first_of(&shown, pairs.len(), ", and");
                 (format!("{} pairs of servers can't reach each other.", upper(&count(pairs.len()))), more)
             }
             _ => {
-                let shown =
-                    links.iter().take(4).map(|(from, to)| format!("{from}→{to}")).collect::<Vec<_>>().join(", ");
-                let rest = links.len().saturating_sub(4);
-                let more = if rest > 0 { format!("{shown} and {rest} more.") } else { format!("{shown}.") };
+                let shown = Vec::from_iter(links.iter().take(4).map(|(from, to)| format!("{from}→{to}")));
+                let more = first_of(&shown, links.len(), " and");
                 (format!("{} links break.", upper(&count(links.len()))), more)
             }
         };
-        Some(ScriptLine::new(Weight::Now, text, more, because).mark("links break"))
+        ScriptLine::new(Weight::Now, text, more, because).mark("links break")
+    }
+
+    pub(super) fn violation(&mut self, breach: &Breach) -> ScriptLine {
+        let moment = breach.moment();
+        self.stop(moment.at, 2 * lasts::STOP);
+        // In quotes, or the promise would read as a statement about this run.
+        let promised = format!("Promised: “{}.”", claim(&breach.property));
+        let line = ScriptLine::new(Weight::Now, "A promise is broken.", promised, breach.to_string()).mark("✗ broken");
+        let lost = LostWrite::of(self.recording, &self.recording.view(moment.event));
+        ScriptLine { subject: lost.map(|lost| lost.promised), ..line }
     }
 }
 
-/// Returns the first write that a leader appends while a split cuts it off from the majority, with that node and the event.
-pub(super) fn stuck<'a>(recording: &'a Recording, band: &Band) -> Option<(&'a Operation, (NodeId, EventRef))> {
-    let Fault::Split(_) = band.fault else { return None };
-    let tables = recording.tables();
+/// Lists the first of `all` items, and counts the others after the conjunction.
+fn first_of(shown: &[String], all: usize, conjunction: &str) -> String {
+    let (list, rest) = (shown.join(", "), all - shown.len());
+    if rest == 0 { format!("{list}.") } else { format!("{list}{conjunction} {rest} more.") }
+}
+
+/// Returns the first write that a leader appends while this split cuts it off from the majority, with its entry.
+pub(super) fn first_stuck_write<'a>(tables: &'a Tables, band: &Band) -> Option<(&'a Operation, &'a Entry)> {
+    // Nodes with a bug may commit the write all the same.
+    if tables.has_bugs || !matches!(band.fault, Fault::Split(_)) {
+        return None;
+    }
     let until = band.until.unwrap_or(EventRef { event: u64::MAX, at: u64::MAX });
-    let asked =
-        tables.operations.clients().flat_map(|(client, _)| tables.operations.between(client, band.from.at, until.at));
-    let appended = asked.filter(|operation| writes(&tables.entries, operation)).filter_map(|operation| {
-        let (index, term) = tables.entries.request_of(operation.client, operation.number)?.entry?;
-        Some((operation, tables.entries.get(index, term)?.first))
-    });
+    let during = |(client, _)| tables.operations.between(client, band.from.at, until.at);
+    let writes = tables.operations.clients().flat_map(during).filter(|operation| tables.entries.is_write(operation));
+    let appended = writes.filter_map(|operation| Some((operation, tables.entries.entry_of(operation)?.1)));
+    // An append has a tally only if its leader reaches no majority.
     let is_stuck = |event| (band.from.event..until.event).contains(&event) && tables.beats.tally(event).is_some();
-    // Nodes with a bug may commit it all the same.
-    appended
-        .filter(|(_, (_, moment))| !tables.has_bugs && is_stuck(moment.event))
-        .min_by_key(|(_, (_, moment))| moment.event)
+    appended.filter(|(_, entry)| is_stuck(entry.first.1.event)).min_by_key(|(_, entry)| entry.first.1.event)
 }
 
 /// The network splits into sides. Nodes on none of them reach all others.

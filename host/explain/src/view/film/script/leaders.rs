@@ -1,52 +1,103 @@
-//! Elections, leaders that step down, and membership.
+//! The lines about milestones: elections, leaders that step down, deleted entries, snapshots and new members.
 
-use super::{ScriptLine, Weight, Writer, kind};
-use crate::phrases::{self, names, node_names};
+use super::writer::{Writer, lasts};
+use crate::phrases::{self, INSTALLS, names, node_names};
 use crate::refusals;
 use crate::turning::Point;
-use crate::view::entry::NOOP;
+use crate::view::film::line::{ScriptLine, Weight, kind};
 use crate::view::message::Shape;
-use crate::view::milestone::Reason;
+use crate::view::milestone::{Milestone, Reason, What};
 use crate::view::tally::Tally;
-use raftbox_abi::note::Refusal;
+use raftbox_abi::note::EntryKind;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
 
-/// An election that a node has won. [`What::Leads`](crate::view::milestone::What::Leads) describes the fields.
-pub(super) struct Election {
-    pub(super) since: Micros,
-    pub(super) rival: Option<NodeId>,
-    pub(super) after: Option<Micros>,
-}
+/// The number of failed campaigns of a node that are shown in slow motion. A cut-off node never stops trying.
+const SHOWN_TRIES: u32 = 2;
+/// The minimum time between two failed campaigns that are shown in slow motion.
+const DENIAL_EVERY: Micros = 2_000_000;
 
 impl Writer<'_> {
-    pub(super) fn leads(&self, node: NodeId, event: u64, election: &Election) -> Option<ScriptLine> {
-        let Election { since, rival, after } = *election;
+    /// Claims the time for a milestone, and returns its line if it gets one.
+    pub(super) fn milestone(&mut self, Milestone { moment, node, what }: &Milestone) -> Option<ScriptLine> {
+        let (node, at) = (*node, moment.at);
+        match *what {
+            What::Asks { since, tries, forced, told_by, first, .. } => {
+                let reach = self.recording.tables().beats.tally(moment.event)?;
+                self.claim(since, at, lasts::SILENCE / Micros::from(tries));
+                if tries == 1 && !reach.is_quorum() && at >= self.next_failed_campaign {
+                    self.next_failed_campaign = at + DENIAL_EVERY;
+                    self.stop(at, 3 * lasts::STOP);
+                }
+                if let Some(leader) = told_by {
+                    return Some(transfers(leader, node));
+                }
+                match tries {
+                    _ if forced => Some(forced_to_ask(node, reach)),
+                    1 => Some(asks(node, first, reach)),
+                    2 => Some(asks_again(node, reach)),
+                    _ => None,
+                }
+            }
+            What::Leads { since, rival, after, .. } => {
+                self.claim(since, at, lasts::VOTES);
+                self.stop(at, lasts::STOP);
+                self.leader = Some(node);
+                let more = match (rival, after) {
+                    (Some(rival), _) => format!("S{rival} doesn't know it yet."),
+                    (None, Some(after)) => format!("The change took {}.", seconds(after)),
+                    (None, None) => self.deciding_votes(node, since, moment.event)?,
+                };
+                Some(leads(node, more))
+            }
+            What::Denies { candidate, since, tries, ref refusal } => {
+                // A denied vote does not matter if the candidate wins anyway.
+                if tries > SHOWN_TRIES
+                    || since < self.next_failed_campaign
+                    || self.winners.contains(&(candidate, since))
+                {
+                    return None;
+                }
+                self.next_failed_campaign = at + DENIAL_EVERY;
+                self.claim(since, at, lasts::DENIAL);
+                self.stop(at, 2 * lasts::STOP);
+                let (more, because) = refusals::caption(node, candidate, refusal)?;
+                let weight = if tries == 1 { Weight::Must } else { Weight::May };
+                Some(ScriptLine::new(weight, format!("S{node} denies S{candidate} its vote."), more, because))
+            }
+            What::StepsDown(reason) => {
+                self.stop(at, lasts::STOP / 2);
+                if self.leader == Some(node) {
+                    self.leader = None;
+                }
+                Some(steps_down(node, reason))
+            }
+            What::Drops { ref entries, count, committed } => Some(self.drops(node, entries, count, committed)),
+            What::Installs { index } => Some(installs(node, index)),
+            What::Members { ref voters, ref learners, joint } => Some(members(node, voters, learners, joint)),
+        }
+    }
+
+    /// Names the votes that had arrived when a node won in this event. More may be on their way.
+    fn deciding_votes(&self, node: NodeId, since: Micros, event: u64) -> Option<String> {
         let reach = self.recording.tables().beats.tally(event)?;
         let mut voted = self.recording.tables().messages.granted(node, Shape::VoteReply, since, event);
         voted.retain(|voter| reach.members.voting().has(*voter));
         voted.shared_sort();
-        let more = match (rival, after) {
-            (Some(rival), _) => format!("S{rival} doesn't know it yet."),
-            (None, Some(after)) => format!("The change took {}.", seconds(after)),
-            // More votes may be on their way.
-            (None, None) => match &voted[..] {
-                [] => String::new(),
-                [one] => format!("The vote of S{one} was enough."),
-                _ => format!("The votes of {} were enough.", node_names(&voted)),
-            },
-        };
-        let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
-                       one leader (paper, 5.2).";
-        let text = Point::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
-        Some(ScriptLine::new(Weight::Must, text, more, because).mark(format!("S{node} leads")))
+        Some(match &voted[..] {
+            [] => String::new(),
+            [one] => format!("The vote of S{one} was enough."),
+            _ => format!("The votes of {} were enough.", node_names(&voted)),
+        })
     }
 
-    pub(super) fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> ScriptLine {
+    /// A node deletes `dropped` entries, of which `entries` are the first.
+    fn drops(&self, node: NodeId, entries: &[(u64, u64)], dropped: u64, committed: bool) -> ScriptLine {
         let known = &self.recording.tables().entries;
-        let labels = entries.iter().map(|(index, term)| known.label(*index, *term));
-        let labels: Vec<String> = labels.filter(|label| label != NOOP).collect();
+        let is_noop = |index, term| known.get(index, term).is_some_and(|entry| entry.kind == EntryKind::Noop);
+        let named = entries.iter().filter(|(index, term)| !is_noop(*index, *term));
+        let labels: Vec<String> = named.map(|(index, term)| known.label(*index, *term)).collect();
         let what = match labels.len() as u64 {
             0 => "an entry".into(),
             named if dropped > entries.len() as u64 => format!("{} and {} more", labels.join(", "), dropped - named),
@@ -68,15 +119,17 @@ impl Writer<'_> {
 
 /// The votes that a candidate needs, and the voters that it reaches if they are too few.
 fn needs(node: NodeId, reach: Tally) -> String {
-    match reach.nodes.len() {
-        _ if reach.is_quorum() => format!("It asks for votes, and needs {}.", reach.needed()),
-        1 if reach.nodes.has(node) => "It reaches no other voter.".into(),
-        _ => format!("It reaches only {} voters, and needs {}.", reach.count(), reach.needed()),
+    if reach.is_quorum() {
+        return format!("It asks for votes, and needs {}.", reach.needed());
     }
+    if reach.nodes.len() == 1 && reach.nodes.has(node) {
+        return "It reaches no other voter.".into();
+    }
+    format!("It reaches only {} voters, and needs {}.", reach.count(), reach.needed())
 }
 
-pub(super) fn asks(node: NodeId, first: bool, reach: Tally) -> ScriptLine {
-    let how = if first {
+fn asks(node: NodeId, is_pre_vote: bool, reach: Tally) -> ScriptLine {
+    let how = if is_pre_vote {
         "First it only asks whether it would win, so it doesn't disturb the others (a pre-vote; thesis, 9.6)."
     } else {
         "It starts a new term and votes for itself (paper, 5.2)."
@@ -86,7 +139,7 @@ pub(super) fn asks(node: NodeId, first: bool, reach: Tally) -> ScriptLine {
     ScriptLine::new(Weight::Must, format!("S{node} hears no leader."), needs(node, reach), because)
 }
 
-pub(super) fn asks_again(node: NodeId, reach: Tally) -> ScriptLine {
+fn asks_again(node: NodeId, reach: Tally) -> ScriptLine {
     let (weight, more) = if reach.is_quorum() {
         (Weight::Must, "Nobody got enough votes.".into())
     } else {
@@ -97,29 +150,36 @@ pub(super) fn asks_again(node: NodeId, reach: Tally) -> ScriptLine {
     ScriptLine::new(weight, format!("S{node} asks again."), more, because).of(kind::ASKS_AGAIN)
 }
 
-pub(super) fn forced_to_ask(node: NodeId, reach: Tally) -> ScriptLine {
+fn forced_to_ask(node: NodeId, reach: Tally) -> ScriptLine {
     let because = "Any server may ask for votes at any time. It starts a new term, so the others leave their leader. \
                    They vote for it if its log is as complete as their own (paper, 5.4.1).";
     ScriptLine::new(Weight::Now, format!("S{node}'s timer runs out early."), needs(node, reach), because)
 }
 
-pub(super) fn denies(node: NodeId, candidate: NodeId, refusal: &Refusal) -> Option<ScriptLine> {
-    let (more, because) = refusals::caption(node, candidate, refusal)?;
-    Some(ScriptLine::new(Weight::May, format!("S{node} denies S{candidate} its vote."), more, because))
+fn leads(node: NodeId, more: String) -> ScriptLine {
+    let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
+                   one leader (paper, 5.2).";
+    let text = Point::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
+    ScriptLine::new(Weight::Must, text, more, because).mark(format!("S{node} leads"))
 }
 
-pub(super) fn hands_over(leader: NodeId, node: NodeId) -> ScriptLine {
+fn installs(node: NodeId, index: u64) -> ScriptLine {
+    let because = format!(
+        "A log can't grow forever. So a server saves its data as a snapshot, and deletes the entries behind it. A server \
+         that is too far behind gets the snapshot, here up to entry {index} (paper, 7)."
+    );
+    let more = "The log entries that it missed are gone.";
+    ScriptLine::new(Weight::May, format!("S{node} {INSTALLS}."), more, because).mark("snapshot")
+}
+
+fn transfers(leader: NodeId, node: NodeId) -> ScriptLine {
     let because = "A leader can choose its successor: it brings the log of that server up to date, and tells it to ask \
                    for votes at once (thesis, 3.10).";
-    ScriptLine::new(
-        Weight::Must,
-        format!("S{leader} transfers leadership to S{node}."),
-        format!("S{node} asks for votes at once."),
-        because,
-    )
+    let text = format!("S{leader} transfers leadership to S{node}.");
+    ScriptLine::new(Weight::Must, text, format!("S{node} asks for votes at once."), because)
 }
 
-pub(super) fn steps_down(node: NodeId, reason: Reason) -> ScriptLine {
+fn steps_down(node: NodeId, reason: Reason) -> ScriptLine {
     let (more, because) = match reason {
         Reason::Newer => (
             "It discovers a newer term.",
@@ -143,7 +203,7 @@ pub(super) fn steps_down(node: NodeId, reason: Reason) -> ScriptLine {
     ScriptLine::new(Weight::Must, format!("S{node} steps down."), more, because)
 }
 
-pub(super) fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> ScriptLine {
+fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) -> ScriptLine {
     let because = if joint {
         "While several members change, each decision needs a majority of the old voters and one of the new ones. So \
          the two groups can't decide apart (paper, 6)."

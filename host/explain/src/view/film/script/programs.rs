@@ -1,9 +1,11 @@
-//! The script of a cluster of programs: the story of the terminal, and some of their messages in slow motion.
+//! The script of a cluster of programs: the story that the terminal prints, and some of their messages in slow motion.
 
-use super::{ScriptLine, Weight, Writer, count, lasts, upper};
+use super::writer::{Writer, lasts, slow_motion_gap};
+use crate::view::EventRef;
 use crate::view::client::Outcome;
+use crate::view::film::line::{ScriptLine, Weight, count, kind, upper};
 use crate::view::message::Shape;
-use crate::view::{EventRef, Recording};
+use raftbox_check::Breach;
 use raftbox_event::Micros;
 
 /// The first time between two exchanges in slow motion. It grows later.
@@ -11,8 +13,6 @@ const EXCHANGE_EVERY: Micros = 1_000_000;
 /// The length of such an exchange, and its time on the screen.
 const EXCHANGE: Micros = 4_000;
 const EXCHANGE_LASTS: Micros = 3_000_000;
-/// The number of exchanges before they become rarer.
-const EXCHANGES: u32 = 3;
 
 /// Explanations of the picture.
 const CALM: [[&str; 2]; 3] = [
@@ -34,31 +34,32 @@ impl Writer<'_> {
         let servers = if self.nodes == 1 { "server starts" } else { "servers start" };
         let because = "The programs run in a simulated network. Its messages take milliseconds, so they are shown in slow motion.";
         let text = format!("{} {servers}.", upper(&count(self.nodes)));
-        self.script.told.push(ScriptLine::new(Weight::Must, text, more, because).at(EventRef::default()));
-        for told in self.recording.narration().all() {
-            if told.weight > Weight::May {
-                self.claim(told.moment.at, told.moment.at, lasts::TURN);
+        self.lines.push(ScriptLine::new(Weight::Must, text, more, because));
+        for line in self.recording.narration().all() {
+            if line.weight > Weight::May {
+                self.stop(line.moment.at, lasts::STOP);
             }
-            self.script.told.push(told.clone());
+            self.lines.push(line.clone());
         }
         for violation in self.recording.tables().ticks.violations() {
             let moment = violation.moment();
             self.claim(moment.at.saturating_sub(EXCHANGE), moment.at, EXCHANGE_LASTS);
-            let told = self.wrong_answer(moment, &violation.to_string()).unwrap_or_else(|| self.violates(violation));
-            self.script.told.push(told.at(moment));
+            let line = self.wrong_answer(violation).unwrap_or_else(|| self.violation(violation));
+            self.lines.push(line.at(moment).of(kind::VIOLATION));
         }
         self.exchanges(detail);
     }
 
-    /// The answer that breaks a property, if it is an answer.
-    fn wrong_answer(&mut self, moment: EventRef, text: &str) -> Option<ScriptLine> {
-        let mut all = self.recording.tables().operations.clients().flat_map(|(_, operations)| operations);
+    /// The line for a violation that is an answer to a client; `None` for any other violation.
+    fn wrong_answer(&mut self, breach: &Breach) -> Option<ScriptLine> {
+        let moment = breach.moment();
         let is_it = |(ended, _): &(EventRef, Outcome)| *ended == moment;
-        let operation = all.find(|operation| operation.ended.as_ref().is_some_and(is_it))?;
+        let operation = self.recording.tables().operations.all().find(|one| one.ended.as_ref().is_some_and(is_it))?;
         let Some((_, Outcome::Done(answer))) = &operation.ended else { return None };
-        self.claim(moment.at, moment.at, 2 * lasts::TURN);
-        let told = format!("Wrong answer: P{}'s {} → {answer}.", operation.client, operation.words);
-        Some(ScriptLine::new(Weight::Now, told, "No order of the operations explains it.", text).mark("✗ wrong answer"))
+        self.stop(moment.at, 2 * lasts::STOP);
+        let text = format!("Wrong answer: P{}'s {} → {answer}.", operation.client, operation.words);
+        let more = "No order of the operations explains it.";
+        Some(ScriptLine::new(Weight::Now, text, more, breach.to_string()).mark("✗ wrong answer"))
     }
 
     /// Shows some messages in slow motion, and all of them if the film shows every event.
@@ -69,18 +70,11 @@ impl Writer<'_> {
             let at = message.sent.at;
             if at >= due && messages.shape(message) == Shape::Data {
                 shown += 1;
-                due = at
-                    + ((EXCHANGE_EVERY << shown.saturating_sub(EXCHANGES).min(3)) * (100 - detail) / 100).max(EXCHANGE);
+                due = at + slow_motion_gap(EXCHANGE_EVERY, shown, detail).max(EXCHANGE);
                 self.claim(at, at + EXCHANGE, EXCHANGE_LASTS);
-                let moment = message.sent;
-                let calm = CALM.map(|[text, more]| ScriptLine::new(Weight::Calm, text, more, "").at(moment));
-                self.script.calm.push(calm.to_vec());
+                let calm = CALM.map(|[text, more]| ScriptLine::new(Weight::Calm, text, more, "").at(message.sent));
+                self.calm.push(calm.to_vec());
             }
         }
     }
-}
-
-/// Whether a recording is one of programs.
-pub(super) fn are_in(recording: &Recording) -> bool {
-    recording.tables().programs.is_some()
 }

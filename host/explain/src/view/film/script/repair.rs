@@ -1,7 +1,10 @@
-//! Repairs: a node gets what it missed while it was away, or what the network lost.
+//! The lines about repairs: a follower gets the entries that it missed while it was away, or that the network lost.
+//!
+//! No note reports a repair. So this file looks for the append that brings the entries, and for the answer that confirms them.
 
-use super::{ScriptLine, Weight, Writer, count, lasts};
+use super::writer::{Writer, lasts};
 use crate::view::band::Fault;
+use crate::view::film::line::{ScriptLine, Weight, count};
 use crate::view::message::{Message, Shape, What};
 use crate::view::{EventRef, Recording};
 use raftbox_event::sorted::SharedSort as _;
@@ -16,6 +19,8 @@ const FEW: usize = 3;
 
 /// The repair of a log.
 pub(super) struct Repair {
+    /// The event that brings the entries.
+    pub(super) moment: EventRef,
     node: NodeId,
     /// The number of entries that the node missed.
     missed: u64,
@@ -26,33 +31,33 @@ pub(super) struct Repair {
     until: Micros,
 }
 
-/// The first repairs, each with the event that brings the entries.
-pub(super) fn repairs(recording: &Recording) -> Vec<(EventRef, Repair)> {
-    let returns = recording.tables().bands.all().filter_map(|band| Some((&band.fault, band.until?)));
-    let nodes: Vec<NodeId> = recording.start().nodes().map(|(node, _)| node).collect();
+/// The first repairs of a run, in order.
+pub(super) fn repairs(recording: &Recording) -> Vec<Repair> {
     let mut all = Vec::new();
-    for (fault, since) in returns {
-        match fault {
-            Fault::Down(node) | Fault::Paused(node) => all.extend(after(recording, *node, since)),
-            Fault::Split(_) => all.extend(nodes.iter().filter_map(|node| after(recording, *node, since))),
+    for band in recording.tables().bands.all() {
+        let Some(ended) = band.until else { continue };
+        let repair = |node| after_absence(recording, node, ended);
+        match band.fault {
+            Fault::Down(node) | Fault::Paused(node) => all.extend(repair(node)),
+            Fault::Split(_) => all.extend(recording.start().nodes().filter_map(|(node, _)| repair(node))),
             _ => {}
         }
     }
     let is_lost = |message: &&Message| {
-        // The shape is read from the message's words, so it comes last.
+        // The shape is slow to read, so it comes last.
         message.fates.first().is_some_and(|fate| fate.what == What::Lost)
             && matches!(message.shape(), Shape::Append(1..))
     };
     let lost: Vec<&Message> = recording.tables().messages.all().iter().filter(is_lost).take(FEW + 1).collect();
     if lost.len() <= FEW {
-        all.extend(lost.into_iter().filter_map(|message| again(recording, message)));
+        all.extend(lost.into_iter().filter_map(|message| after_loss(recording, message)));
     }
     // One message may repair several losses.
-    all.shared_sort_by_key(|(moment, repair)| (moment.event, repair.node));
-    all.dedup_by(|(next, more), (moment, repair)| {
-        let is_same = (next.event, more.node) == (moment.event, repair.node);
-        if is_same && more.was_lost && repair.was_lost {
-            repair.missed += more.missed;
+    all.shared_sort_by_key(|repair| (repair.moment.event, repair.node));
+    all.dedup_by(|next, kept| {
+        let is_same = (next.moment.event, next.node) == (kept.moment.event, kept.node);
+        if is_same && next.was_lost && kept.was_lost {
+            kept.missed += next.missed;
         }
         is_same
     });
@@ -60,81 +65,65 @@ pub(super) fn repairs(recording: &Recording) -> Vec<(EventRef, Repair)> {
     all
 }
 
-/// The repair of a node that came back at `since`; `None` if it missed nothing.
-fn after(recording: &Recording, node: NodeId, since: EventRef) -> Option<(EventRef, Repair)> {
+/// The repair of a node that came back at `since`; `None` if it missed no committed entry.
+fn after_absence(recording: &Recording, node: NodeId, since: EventRef) -> Option<Repair> {
     let commits = recording.tables().entries.commits();
-    let passed = commits.partition_point(|commit| commit.moment.event < since.event);
-    let committed = commits[..passed].last()?.index;
-    let (message, prev, _) = arrivals(recording, node, since.at).next()?;
-    let missed = committed.checked_sub(prev).filter(|missed| *missed > 0)?;
-    repair(recording, message, node, committed, missed, false)
+    let committed = commits[..commits.partition_point(|commit| commit.moment.event < since.event)].last()?.index;
+    let (append, prev) = appends_to(recording, node, since.at).next()?;
+    if committed <= prev {
+        return None;
+    }
+    let (moment, until) = (append.arrival()?, confirmed_at(recording, append, committed)?);
+    Some(Repair { moment, node, missed: committed - prev, was_lost: false, from: append.sent.at, until })
 }
 
-/// The message that brings the entries of a lost one.
-fn again(recording: &Recording, lost: &Message) -> Option<(EventRef, Repair)> {
-    let (Endpoint::Node(node), Shape::Append(entries)) = (lost.name.to, lost.shape()) else { return None };
-    let first = lost.number("prev")?;
-    let (message, ..) = arrivals(recording, node, lost.sent.at + 1).find(|(_, prev, _)| *prev <= first)?;
-    repair(recording, message, node, first + entries, entries, true)
+/// The repair that brings the entries of a lost append.
+fn after_loss(recording: &Recording, lost: &Message) -> Option<Repair> {
+    let (Endpoint::Node(node), Shape::Append(missed)) = (lost.name.to, lost.shape()) else { return None };
+    let lost_prev = lost.number("prev")?;
+    let (append, _) = appends_to(recording, node, lost.sent.at + 1).find(|(_, prev)| *prev <= lost_prev)?;
+    let (moment, until) = (append.arrival()?, confirmed_at(recording, append, lost_prev + missed)?);
+    Some(Repair { moment, node, missed, was_lost: true, from: append.sent.at, until })
 }
 
-/// The next messages that bring entries to a node, each with the index before them, and their number.
-fn arrivals(recording: &Recording, node: NodeId, since: Micros) -> impl Iterator<Item = (&Message, u64, u64)> {
+/// The next appends that bring entries to a node, each with the index before its entries.
+fn appends_to(recording: &Recording, node: NodeId, since: Micros) -> impl Iterator<Item = (&Message, u64)> {
     let sent = recording.tables().messages.sent_between(since, since + WITHIN).iter();
-    sent.filter(move |message| message.name.to == Endpoint::Node(node)).filter_map(|message| match message.shape() {
-        Shape::Append(entries) if arrival(message).is_some() => Some((message, message.number("prev")?, entries)),
-        _ => None,
-    })
+    let arrived = sent.filter(move |message| message.name.to == Endpoint::Node(node) && message.arrival().is_some());
+    let appends = arrived.filter(|message| matches!(message.shape(), Shape::Append(_)));
+    appends.filter_map(|append| Some((append, append.number("prev")?)))
 }
 
-fn arrival(message: &Message) -> Option<EventRef> {
-    let arrives = |what| matches!(what, What::Arrives { .. });
-    message.fates.iter().find(|fate| arrives(fate.what)).map(|fate| fate.moment)
-}
-
-/// The repair that begins with a message and ends when the node has confirmed the last index.
-fn repair(
-    recording: &Recording,
-    message: &Message,
-    node: NodeId,
-    last: u64,
-    missed: u64,
-    was_lost: bool,
-) -> Option<(EventRef, Repair)> {
-    let brought = arrival(message)?;
-    let answers = recording.tables().messages.sent_between(brought.at, brought.at + WITHIN).iter();
-    let mut confirms = answers.filter(|answer| {
-        (answer.name.from, answer.name.to) == (message.name.to, message.name.from)
+/// The time at which the leader learns that the receiver of an append has the log up to `last`. If it never does, this is
+/// the arrival of the append.
+fn confirmed_at(recording: &Recording, append: &Message, last: u64) -> Option<Micros> {
+    let arrived = append.arrival()?.at;
+    let mut answers = recording.tables().messages.sent_between(arrived, arrived + WITHIN).iter().filter(|answer| {
+        (answer.name.from, answer.name.to) == (append.name.to, append.name.from)
             && answer.number("match").is_some_and(|index| index >= last)
     });
-    let until = confirms.find_map(arrival).map_or(brought.at, |confirmed| confirmed.at);
-    Some((brought, Repair { node, missed, was_lost, from: message.sent.at, until: until.max(brought.at) }))
+    Some(answers.find_map(Message::arrival).map_or(arrived, |confirmed| confirmed.at))
 }
 
 impl Writer<'_> {
-    pub(super) fn repaired(&mut self, repair: &Repair) -> ScriptLine {
-        let Repair { node, missed, was_lost, from, until } = *repair;
+    pub(super) fn repair(&mut self, repair: &Repair) -> ScriptLine {
+        let Repair { node, missed, was_lost, from, until, .. } = *repair;
         self.claim(from, until.max(from + 1), lasts::REPAIR);
+        if !was_lost {
+            // The leader may have written more since, so a number would differ from the one at the node.
+            let text = format!("S{node} gets the entries that it missed.");
+            let because =
+                "The leader finds the last entry that both logs have, and sends all that follow (paper, 5.3).";
+            return ScriptLine::new(Weight::Must, text, "", because);
+        }
         let entries = match missed {
             1 => "the entry".to_owned(),
             2..10 => format!("the {} entries", count(usize::try_from(missed).unwrap_or_default())),
             _ => format!("the {missed} entries"),
         };
-        if was_lost {
-            ScriptLine::new(
-                Weight::Must,
-                format!("S{node} gets {entries} after all."),
-                if missed == 1 { "The leader sent it again." } else { "The leader sent them again." },
-                "A leader repeats what a server has not confirmed. So the network may lose any message (paper, 5.3).",
-            )
-        } else {
-            ScriptLine::new(
-                Weight::Must,
-                // The leader may have written more since, so a number would differ from the one at the node.
-                format!("S{node} gets the entries that it missed."),
-                "",
-                "The leader finds the last entry that both logs have, and sends all that follow (paper, 5.3).",
-            )
-        }
+        let more = if missed == 1 { "The leader sent it again." } else { "The leader sent them again." };
+        let because =
+            "A leader repeats what a server has not confirmed. So the network may lose any message (paper, 5.3).";
+        ScriptLine::new(Weight::Must, format!("S{node} gets {entries} after all."), more, because)
     }
 }

@@ -1,0 +1,75 @@
+//! The faults that last for a time, and their names.
+
+use crate::phrases::clock;
+use raftbox_event::{Endpoint, NodeId};
+use raftbox_observe::EventRef;
+use raftbox_observe::links::Link;
+
+/// A fault.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Fault {
+    /// A node is down: it crashed, halted or trapped.
+    Down(NodeId),
+    /// A node is paused.
+    Paused(NodeId),
+    /// A node's clock runs fast or slow, by this many parts per million.
+    Clock(NodeId, i32),
+    /// A node's disk reports syncs as done, and saves nothing.
+    Lies(NodeId),
+    /// The network is split into these sides.
+    Split(String),
+    /// A link is cut in one direction.
+    Cut(Link),
+    /// A node's disk does not answer a sync.
+    Stalled(NodeId),
+    /// Messages on a link take long.
+    Late(Link),
+}
+
+impl Fault {
+    /// Its name, such as `S1's disk lies`.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let Some(node) = self.node() else { return self.label() };
+        let possessive = if matches!(self, Self::Down(_) | Self::Paused(_)) { "" } else { "'s" };
+        format!("{}{possessive} {}", Endpoint::of_node(node), self.label())
+    }
+
+    /// Its name without its node, for the lane of that node.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn label(&self) -> String {
+        match self {
+            Self::Down(_) => "is down".into(),
+            Self::Paused(_) => "is paused".into(),
+            Self::Clock(_, ppm) => format!("clock {}", clock(0, *ppm)),
+            Self::Lies(_) => "disk lies".into(),
+            Self::Split(sides) => format!("the network is split: {sides}"),
+            Self::Cut((from, to)) => format!("{from}→{to} is cut"),
+            Self::Stalled(_) => "disk does not answer".into(),
+            Self::Late((from, to)) => format!("{from}→{to} is slow"),
+        }
+    }
+
+    /// The node with the fault; `None` if the fault is in the network.
+    #[must_use]
+    pub fn node(&self) -> Option<NodeId> {
+        match self {
+            Self::Down(node) | Self::Paused(node) | Self::Clock(node, _) | Self::Lies(node) | Self::Stalled(node) => {
+                Some(*node)
+            }
+            Self::Split(_) | Self::Cut(_) | Self::Late(_) => None,
+        }
+    }
+}
+
+/// A span of time with a fault.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Band {
+    /// The fault.
+    pub fault: Fault,
+    /// Its first event.
+    pub from: EventRef,
+    /// The event that ended it; `None` if it has not ended.
+    pub until: Option<EventRef>,
+}

@@ -1,0 +1,104 @@
+//! A line of a film's script: the text of a caption, such as "S1 crashes. A majority is still up."
+
+use super::followed_write::FollowedWrite;
+use raftbox_observe::EventRef;
+
+/// How urgently a line must be shown.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Weight {
+    /// It explains the picture in a quiet time.
+    Calm,
+    /// It is shown if there is time, but not again soon.
+    Once,
+    /// It is shown if there is time.
+    May,
+    /// It is always shown, but may be late.
+    Must,
+    /// It is shown at once.
+    Now,
+}
+
+/// A line of the script.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct ScriptLine {
+    /// Its event.
+    pub moment: EventRef,
+    /// What happens.
+    pub text: String,
+    /// A second sentence with more details.
+    pub more: String,
+    /// The reason, which the page shows on request.
+    pub because: String,
+    /// Its text on the timeline, if it has a mark there.
+    pub mark: Option<String>,
+    /// Its weight.
+    pub weight: Weight,
+    /// Its topic. It says which fact the line needs, and prevents repeated lines of [`Weight::Once`].
+    pub kind: &'static str,
+    /// The write that it is about, if it is about one.
+    pub subject: Option<FollowedWrite>,
+}
+
+impl ScriptLine {
+    /// A line with more details and a reason.
+    #[must_use]
+    pub fn new(weight: Weight, text: impl Into<String>, more: impl Into<String>, because: impl Into<String>) -> Self {
+        let (text, more, because) = (text.into(), more.into(), because.into());
+        Self { moment: EventRef::default(), text, more, because, mark: None, weight, kind: kind::NONE, subject: None }
+    }
+
+    /// Whether it reports a violation.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_violation(&self) -> bool {
+        self.kind == kind::VIOLATION
+    }
+
+    pub(super) fn at(self, moment: EventRef) -> Self {
+        Self { moment, ..self }
+    }
+
+    pub(super) fn mark(self, mark: impl Into<String>) -> Self {
+        Self { mark: Some(mark.into()), ..self }
+    }
+
+    pub(super) fn of(self, kind: &'static str) -> Self {
+        Self { kind, ..self }
+    }
+}
+
+/// The topics of lines. `validity.rs` decides for each how long its lines are true. They are texts, because the field is released.
+pub(super) mod kind {
+    /// The line reports an event, and stays true.
+    pub(crate) const NONE: &str = "";
+    pub(crate) const VIOLATION: &str = "violation";
+    pub(crate) const START: &str = "start";
+    pub(crate) const MILESTONE: &str = "beat";
+    pub(crate) const ASKS_AGAIN: &str = "asks again";
+    pub(crate) const FAULT: &str = "fault";
+    pub(crate) const DISK: &str = "disk";
+    pub(crate) const CLOCK: &str = "clock";
+    pub(crate) const LATE: &str = "late";
+    pub(crate) const FAULT_ENDS: &str = "repair";
+    /// A paused leader resumes. The second sentence says that it still believes to lead.
+    pub(crate) const LEADS_ON: &str = "leads on";
+    pub(crate) const RETRY: &str = "retry";
+    pub(crate) const STUCK: &str = "stuck";
+    /// A later write. While the film plays, its caption does not count the copies.
+    pub(crate) const BRIEF: &str = "brief";
+    /// An explanation of the picture, whose second sentence needs the leader.
+    pub(crate) const LEADER: &str = "leader";
+}
+
+/// A small number as a word.
+pub(super) fn count(number: usize) -> String {
+    const WORDS: [&str; 10] = ["none", "one", "two", "three", "four", "five", "six", "seven", "eight", "nine"];
+    WORDS.get(number).map_or_else(|| number.to_string(), |word| (*word).to_owned())
+}
+
+/// A text with a capital first letter.
+#[must_use]
+pub fn upper(text: &str) -> String {
+    let mut letters = text.chars();
+    letters.next().map_or_else(String::new, |first| format!("{}{}", first.to_ascii_uppercase(), letters.as_str()))
+}

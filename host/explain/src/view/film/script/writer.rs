@@ -1,0 +1,78 @@
+//! The state of a script while it is written, and the times on the screen that its events claim.
+
+use crate::view::Recording;
+use crate::view::film::line::ScriptLine;
+use crate::view::film::pace::Claim;
+use raftbox_event::sorted::Set;
+use raftbox_event::{Micros, NodeId};
+
+/// Time on the screen, in microseconds.
+pub(super) mod lasts {
+    use raftbox_event::Micros;
+
+    /// A timer runs out because a node hears no leader.
+    pub(crate) const SILENCE: Micros = 1_700_000;
+    /// From the first request for votes to the new leader.
+    pub(crate) const VOTES: Micros = 3_000_000;
+    /// From the first request for votes to the first refusal.
+    pub(crate) const DENIAL: Micros = 1_600_000;
+    /// From a client's request to its answer.
+    pub(crate) const WRITE: Micros = 2_800_000;
+    /// A stop when another node has the entry, and when a majority has it.
+    pub(crate) const COPY: Micros = 400_000;
+    pub(crate) const MAJORITY: Micros = 1_200_000;
+    /// An explanation in a quiet time.
+    pub(crate) const ASIDE: Micros = 2_800_000;
+    /// From the message that repairs a log to its confirmation.
+    pub(crate) const REPAIR: Micros = 1_800_000;
+    /// The flight of an important message.
+    pub(crate) const MESSAGE: Micros = 400_000;
+    /// The flight of any message, if the film shows every event.
+    pub(crate) const ANY_MESSAGE: Micros = 700_000;
+    /// A short stop for a crash, a split or a new leader.
+    pub(crate) const STOP: Micros = 700_000;
+}
+
+/// The number of writes, or of exchanges between programs, that are shown in slow motion before they become rarer.
+pub(super) const FIRST_FEW: u32 = 3;
+
+/// The time of the run until the next slow motion, after this number of them. It starts at `first`, and later doubles up to
+/// three times. More `detail` shortens it.
+pub(super) fn slow_motion_gap(first: Micros, shown: u32, detail: u64) -> Micros {
+    (first << shown.saturating_sub(FIRST_FEW).min(3)) * (100 - detail) / 100
+}
+
+/// Writes a script. `lines`, `claims` and `calm` become its fields.
+pub(super) struct Writer<'a> {
+    pub(super) recording: &'a Recording,
+    /// The number of machines at the start. Not all of them need to be voters.
+    pub(super) nodes: usize,
+    /// The leader, as far as the lines so far have reported.
+    pub(super) leader: Option<NodeId>,
+    /// The winners of elections, with the starts of their campaigns.
+    pub(super) winners: Set<(NodeId, Micros)>,
+    /// A failed campaign is shown in slow motion only if it begins at this time or later.
+    pub(super) next_failed_campaign: Micros,
+    pub(super) lines: Vec<ScriptLine>,
+    pub(super) claims: Vec<Claim>,
+    pub(super) calm: Vec<Vec<ScriptLine>>,
+}
+
+impl<'a> Writer<'a> {
+    pub(super) fn new(recording: &'a Recording) -> Self {
+        let nodes = recording.start().shown().count();
+        let winners = recording.tables().beats.elections().map(|(won, since)| (won.node, since)).collect();
+        let (lines, claims, calm) = (Vec::new(), Vec::new(), Vec::new());
+        Self { recording, nodes, leader: None, winners, next_failed_campaign: 0, lines, claims, calm }
+    }
+
+    /// Shows a part of the run for at least this long on the screen.
+    pub(super) fn claim(&mut self, from: Micros, until: Micros, lasts: Micros) {
+        self.claims.push(Claim { from, until, lasts });
+    }
+
+    /// Stops the film at a time of the run, for this long on the screen.
+    pub(super) fn stop(&mut self, at: Micros, lasts: Micros) {
+        self.claim(at, at, lasts);
+    }
+}
