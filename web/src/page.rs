@@ -121,12 +121,12 @@ fn run_film(page: Page) {
         }
     });
     // The first run is there: from now on something can be done.
-    Effect::new(move |told: Option<bool>| {
+    Effect::new(move |was_there: Option<bool>| {
         let there = page.run.get() > 0;
-        if there && told != Some(true) {
+        if there && was_there != Some(true) {
             browser::interactive();
         }
-        there || told == Some(true)
+        there || was_there == Some(true)
     });
     Effect::new(move |_| {
         page.run.track();

@@ -19,7 +19,7 @@ use std::rc::Rc;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
 
-/// Runs once, when the page's module is ready: what is wrong with the page itself is told where its makers look.
+/// Runs once, when the page's module is ready: it sends the page's own panics to the browser's console.
 #[wasm_bindgen(start)]
 fn start() {
     #[wasm_bindgen]
@@ -107,7 +107,7 @@ impl Plan {
         let (identity, head) = (file.identity().to_vec(), file.head);
         Ok(Self {
             identity,
-            digest: head.digest.filter(|_| head.events > 0).map(|digest| digest.to_string()),
+            digest: if head.events > 0 { head.digest.map(|digest| digest.to_string()) } else { None },
             header: head.header.load(),
         })
     }
@@ -195,8 +195,8 @@ impl Run {
         };
         let ours = brought.as_ref().map_or_else(self::guest, |guest| guest.sha256.clone());
         if let Some(theirs) = plan.header.guests.iter().find(|theirs| **theirs != ours) {
-            let told = format!("this run was made with another guest: {theirs}, and the one here is {ours}");
-            return Err(JsError::new(&told));
+            let problem = format!("this run was made with another guest: {theirs}, and the one here is {ours}");
+            return Err(JsError::new(&problem));
         }
         let engine = engine(&ours, arena, || brought.unwrap_or_else(|| built_in(arena)))?;
         let simulation = Simulation::start_as(engine, &plan.header, &plan.identity, Keep::All)?;
@@ -263,7 +263,7 @@ impl Run {
         Ok(fact.ask(facts).1)
     }
 
-    /// What guests told, a line each, and why they trapped; in no digest.
+    /// The lines that guests have logged, and the reasons of their traps. No digest includes them.
     #[must_use]
     pub fn log(&self) -> Vec<String> {
         self.simulation.record().log.iter().map(|(_, line)| line.line.clone()).collect()

@@ -2,7 +2,7 @@
 
 /** @import { Beats, Lesson } from "./lessons.js" */
 
-const FRAME = { topic: "The lecture", level: "beginner", learnt: "", word: null, rule: null, beats: 0, scenarios: [], goal: null, opens: 0, exercise: false, lecture: true, isFrame: true };
+const FRAME = { topic: "The lecture", level: "beginner", learnt: "", word: null, rule: null, scenarios: [], goal: null, opens: 0, exercise: false, lecture: true, isFrame: true };
 
 /** @type {Lesson} */
 const PROBLEM = {

@@ -7,7 +7,7 @@ import { localLinkNote } from "./local.js";
  * These are the types of `host/src/site/lessons.rs` and `host/explain/src/lesson.rs`.
  * @typedef {{ what: string, scenario: string, violates: string | null, fact: string | null }} Goal
  * @typedef {{ name: string, title: string, topic: string, level: string, minutes: number | null, keywords: string[], why: string, learnt: string,
- *   read: string[], word: string | null, rule: { name: string, on: string, off: string } | null, beats: number, scenarios: string[],
+ *   read: string[], word: string | null, rule: { name: string, on: string, off: string } | null, scenarios: string[],
  *   goal: Goal | null, opens: number, exercise: boolean, lecture: boolean, own?: boolean, isFrame?: boolean }} Lesson
  * @typedef {{ name: string, title: string, bug: string, moves: number, hints: string[], rule: string, section: string, goal: Goal }} Challenge
  * @typedef {{ say: string, more?: string, tag?: string, scenario: string, at: number, diagram?: Element, figure?: import("./figure-layout.js").Figure, options?: string[],

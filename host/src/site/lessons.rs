@@ -21,7 +21,6 @@ fn listed(name: &str, lesson: &Lesson, named: impl Fn(&str) -> String) -> Value 
     let task = lesson.task.as_ref();
     let mut listed = json!({
         "name": name,
-        "beats": lesson.sides.iter().map(Vec::len).sum::<usize>(),
         "scenarios": lesson.sides.iter().flatten().map(|beat| named(&beat.run)).collect::<BTreeSet<_>>(),
         "goal": task.map(|task| goal(&task.what, &named(&task.run), task.violates.as_ref(), task.fact.as_ref())),
         "opens": task.map_or(0, |task| task.from / 1000),

@@ -57,7 +57,7 @@ enum Due {
     /// The timeout of a node ends, if it still ends at that time.
     Ring(NodeId, Micros),
     /// The alarm of a leader.
-    Beat(NodeId, u32, u64),
+    Heartbeat(NodeId, u32, u64),
     /// The reader looks whether the request has to be repeated.
     Look,
     /// A vote request is about to reach the node whose vote the reader decides.
@@ -213,7 +213,7 @@ impl<E: Engine<Turn>> Cluster<E> {
     /// The index of the other client's write in a node's log.
     #[must_use]
     pub fn other_of(&self, node: &Computer) -> Option<u64> {
-        node.find(self.other).filter(|_| self.other != 0).map(|(index, _)| index)
+        if self.other == 0 { None } else { node.find(self.other).map(|(index, _)| index) }
     }
 
     /// The word of the other client.
@@ -316,7 +316,7 @@ impl<E: Engine<Turn>> Cluster<E> {
                     self.campaign(node)?;
                 }
             }
-            Due::Beat(node, boot, alarm) => {
+            Due::Heartbeat(node, boot, alarm) => {
                 let computer = self.computer(node);
                 if computer.leads() && (computer.boot, computer.alarm) == (boot, alarm) {
                     self.wake(node)?;
@@ -355,7 +355,7 @@ impl<E: Engine<Turn>> Cluster<E> {
                 self.computer_mut(node).alarm = alarm;
                 if self.computer(node).leads() {
                     let boot = self.computer(node).boot;
-                    self.schedule(at.max(self.now), Due::Beat(node, boot, alarm));
+                    self.schedule(at.max(self.now), Due::Heartbeat(node, boot, alarm));
                 } else {
                     self.wait(node);
                 }

@@ -97,7 +97,7 @@ fn part(begins: Micros, now: Micros, ends: Micros) -> u64 {
 
 impl Node {
     fn of<E: Engine<Turn>>(cluster: &Cluster<E>, node: &Computer) -> Self {
-        let ring = node.ring.filter(|_| node.is_up && !node.leads());
+        let ring = if node.is_up && !node.leads() { node.ring } else { None };
         let entry =
             |index, write, word| Entry { write, word, term: node.term_of(index), committed: index <= node.commit };
         let own = cluster.word_of(node).map(|(index, _)| index);
@@ -192,7 +192,7 @@ impl Picture {
     /// The picture of a chapter.
     #[must_use]
     pub fn of<E: Engine<Turn>>(tale: &Tale<E>) -> Self {
-        let names = tale.chapter().names().filter(|_| tale.clusters.len() == 2);
+        let names = if tale.clusters.len() == 2 { tale.chapter().names() } else { None };
         let name = |place: usize| {
             let is_own = tale.own_vote() == Some(place == 1);
             names.map(|names| format!("{}{}", names[place], if is_own { ", like you" } else { "" }))

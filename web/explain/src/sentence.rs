@@ -79,9 +79,9 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
         } else {
             format!("{on}, on one side of the cut.")
         };
-        let meaning = match cluster.leader().filter(|_| cluster.decides()) {
-            Some(leader) => format!("Only S{}’s side can still save new words.", leader.node),
-            None => "The smaller side can’t save anything now.".into(),
+        let meaning = match cluster.leader() {
+            Some(leader) if cluster.decides() => format!("Only S{}’s side can still save new words.", leader.node),
+            _ => "The smaller side can’t save anything now.".into(),
         };
         return say(stuck(cluster).unwrap_or(fact), meaning);
     }
@@ -99,7 +99,10 @@ fn of_safe<E: Engine<Turn>>(cluster: &Cluster<E>, on: &str, copies: usize, down:
 /// The fact that a cut-off leader has the other client's write, and cannot commit it.
 fn stuck<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
     let have = || cluster.nodes.iter().filter(|node| cluster.other_of(node).is_some());
-    let leader = have().find(|node| node.leads()).filter(|_| have().count() < cluster.majority())?;
+    if have().count() >= cluster.majority() {
+        return None;
+    }
+    let leader = have().find(|node| node.leads())?;
     Some(format!(
         "S{} has the next word, “{}”, on only {} of 5: no “done”.",
         leader.node,

@@ -260,9 +260,8 @@ impl<E: Engine<Turn>> Tale<E> {
                 let goes_on = !first.side.is_empty() && first.decides() && first.now > first.cut_at + 5 * SECOND / 2;
                 goes_on.then_some("one")
             }
-            Chapter::OldLog => {
-                self.vote.filter(|_| is_lost && first.elections > 0).map(|yes| if yes { "yes" } else { "no" })
-            }
+            Chapter::OldLog if is_lost && first.elections > 0 => self.vote.map(|yes| if yes { "yes" } else { "no" }),
+            Chapter::OldLog => None,
             Chapter::Repair => when(first.copies() == 5),
             Chapter::Bug => when(is_lost && first.attempts > 1),
         }

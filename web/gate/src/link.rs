@@ -27,7 +27,9 @@ impl Linked {
     pub fn new(text: &str, guest: String) -> Result<Linked, JsError> {
         let written = Written::decode(text)?;
         let link = &written.link;
-        if let Some(release) = release::with_guest(link.guest).filter(|_| !link.is_by(&guest)) {
+        if let Some(release) = release::with_guest(link.guest)
+            && !link.is_by(&guest)
+        {
             let texts = release.texts();
             let hash = |name: &Option<&str>| {
                 let name = name.unwrap_or(release::NODE);

@@ -28,7 +28,7 @@ mod js {
         pub(super) fn linked(text: &str, guest: &str, done: &Closure<dyn FnMut(Option<Vec<u8>>, f64, String, String)>);
         pub(super) fn link(file: &[u8], events: f64, digest: &str, done: &Closure<dyn FnMut(String, String)>);
         pub(super) fn copy(done: &Closure<dyn FnMut(bool)>);
-        pub(super) fn film(name: &str, told: &Closure<dyn FnMut(String)>);
+        pub(super) fn film(name: &str, progress: &Closure<dyn FnMut(String)>);
         pub(super) fn fragments(changed: &Closure<dyn FnMut(String)>);
     }
 }
@@ -188,7 +188,7 @@ pub(crate) struct Linked {
     pub(crate) file: Vec<u8>,
     /// How many events had happened.
     pub(crate) events: u64,
-    /// The first digits of the digest; empty if it is not told.
+    /// The first digits of the digest; empty if the link has none.
     pub(crate) digest: String,
 }
 
@@ -227,18 +227,18 @@ pub(crate) fn is_within(event: &web_sys::Event, what: &str) -> bool {
     target.is_some_and(|element| matches!(element.closest(what), Ok(Some(_))))
 }
 
-/// Copies the address; `then` is told whether that worked.
+/// Copies the address; `then` receives whether that worked.
 pub(crate) fn copy(then: impl FnMut(bool) + 'static) {
     let done = Closure::new(then);
     js::copy(&done);
     done.forget();
 }
 
-/// Films the cluster until the run pauses, and saves the film. `told` receives the progress as text.
-pub(crate) fn film(name: &str, told: impl FnMut(String) + 'static) {
-    let told = Closure::new(told);
-    js::film(name, &told);
-    told.forget();
+/// Films the cluster until the run pauses, and saves the film. `progress` receives the progress as text.
+pub(crate) fn film(name: &str, progress: impl FnMut(String) + 'static) {
+    let progress = Closure::new(progress);
+    js::film(name, &progress);
+    progress.forget();
 }
 
 /// Lets somebody save bytes as a file.

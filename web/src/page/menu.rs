@@ -286,7 +286,7 @@ fn Keeping() -> impl IntoView {
     };
     let film = move |_| {
         page.playing.set(true);
-        browser::film(&file_name(""), move |told| page.notice.set(Some(told).filter(|told| !told.is_empty())));
+        browser::film(&file_name(""), move |text| page.notice.set(Some(text).filter(|text| !text.is_empty())));
     };
     let picked = move |_| {
         browser::picked("open", move |read| match read {

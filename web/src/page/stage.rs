@@ -1,7 +1,7 @@
-//! The stage: the cluster in the middle of the page, and what a hand does to it.
+//! The drawing of the cluster in the middle of the page, called the stage, and the user's gestures on it.
 //!
-//! It is drawn on a canvas by `stage.js`, which knows how a picture looks and decides nothing. Here it gets its pictures, and
-//! what people do to nodes, messages and the network becomes a step of the run.
+//! `stage.js` draws it on a canvas, and decides nothing. This module sends it the pictures. It also turns gestures into steps
+//! of the run: for example, a line that the user draws between the nodes splits the network.
 //!
 //! | file | concept |
 //! |---|---|
@@ -33,7 +33,7 @@ use raftbox_event::units::Span;
 use raftbox_event::{Endpoint, MessageName, NodeId};
 use raftbox_scenario::step::{Act, Later, Mail, Message, Name};
 
-/// How fast time goes while a hand is near something, in thousandths.
+/// How fast time goes while the pointer is near something, in thousandths.
 const SLOW: u64 = 60;
 
 /// Where something stands on the stage: across, down, and its radius.
@@ -77,8 +77,8 @@ pub(crate) fn reconnect(page: Page, node: NodeId) -> Act {
     Act::Heal(names(joined.iter().copied()), names(joined))
 }
 
-/// What the pointer does on the stage, as `hands.js` tells it.
-fn hand(page: Page, what: &str) {
+/// Handles a gesture that `hands.js` reports as a verb with its arguments, such as `split 1 2`.
+fn on_gesture(page: Page, what: &str) {
     let (word, about) = what.split_once(' ').unwrap_or((what, ""));
     let message = |text: &str| text.parse::<Message>().ok().map(|Message(name)| name);
     let timed = || {
@@ -122,7 +122,7 @@ fn hand(page: Page, what: &str) {
 pub(crate) fn Stage() -> impl IntoView {
     let page = page();
     let spots = RwSignal::new(Spots::default());
-    let subject = Signal::derive(move || page.told.read().as_ref()?.subject.clone());
+    let subject = Signal::derive(move || page.caption.read().as_ref()?.subject.clone());
     let hint = move || page.run.get() <= 1 && page.can_act.get();
     view! {
         <div class="scene" id="scene">

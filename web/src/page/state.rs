@@ -128,7 +128,7 @@ pub(crate) struct Page {
     stops: RwSignal<Option<Micros>>,
     /// The only property whose violation stops the film; empty if any does.
     pub(crate) aim: StoredValue<String>,
-    /// How fast the film plays, in thousandths: slower while a hand is near something.
+    /// How fast the film plays, in thousandths: slower while the pointer is near something.
     pub(crate) haste: RwSignal<u64>,
     /// Whether somebody wants nothing to move: the film is then a row of still pictures.
     pub(crate) still: bool,
@@ -154,7 +154,7 @@ pub(crate) struct Page {
     /// What was done last, for people.
     pub(crate) notice: RwSignal<Option<String>>,
     /// The sentence that stands below the cluster.
-    pub(crate) told: Memo<Option<ScriptLine>>,
+    pub(crate) caption: Memo<Option<ScriptLine>>,
     /// The first digits of the digest that the link tells by which the run was opened.
     pub(crate) linked: RwSignal<Option<String>>,
     /// The run that was opened, if an earlier release recorded it.
@@ -188,7 +188,7 @@ impl Page {
             Arc::new(session::with(|session| session.picture(events, since)).unwrap_or_default())
         });
         let (playing, still) = (RwSignal::new(false), browser::still());
-        let told = Memo::new(move |_| {
+        let caption = Memo::new(move |_| {
             let _ = (run.get(), known.get());
             let (film, place, events, stands) = (film.read(), place.get(), cursor.get(), still || !playing.get());
             let said = |session: &mut session::Session| {
@@ -236,7 +236,7 @@ impl Page {
             branched: RwSignal::new(0),
             problem: RwSignal::new(None),
             notice: RwSignal::new(None),
-            told,
+            caption,
             linked: RwSignal::new(None),
             recorded: RwSignal::new(None),
             picture,
@@ -473,8 +473,8 @@ impl Page {
         }
     }
 
-    /// To the next thing that the story tells, or the one before; it goes on playing if it did.
-    pub(crate) fn tell(self, forward: bool) {
+    /// Goes to the next caption, or to the one before. A film that plays goes on playing.
+    pub(crate) fn skip_caption(self, forward: bool) {
         let (film, place) = (self.film.get_untracked(), self.place.get_untracked());
         // The beginning of a sentence that is still read is no way back.
         let next = film.captions.partition_point(|caption| caption.from <= place + 100_000);
@@ -537,9 +537,9 @@ impl Page {
         }
         if self.is_at_end() {
             // What somebody has changed ends; what the page opened with begins again.
-            match self.film.read_untracked().opening().filter(|_| is_untouched()) {
-                Some(opening) => self.seek_time(opening),
-                None => {
+            match self.film.read_untracked().opening() {
+                Some(opening) if is_untouched() => self.seek_time(opening),
+                _ => {
                     self.playing.set(false);
                     self.notice.set(Some("The run ends here. Go back, and change something.".into()));
                 }
@@ -562,7 +562,7 @@ impl Page {
     /// Plays from one time of the run to another, and stops there.
     pub(crate) fn play_between(self, from: Micros, until: Micros) {
         self.seek_time(from);
-        self.stops.set(Some(until).filter(|_| !self.still));
+        self.stops.set(if self.still { None } else { Some(until) });
         if self.still { self.seek_time(until) } else { self.playing.set(true) }
     }
 

@@ -164,8 +164,9 @@ impl<E: Engine<Turn>> Cluster<E> {
         if !side.is_empty() {
             (self.cuts, self.cut_at) = (self.cuts + 1, self.now);
         }
-        if let Some(leader) =
-            self.leader().map(|leader| leader.node).filter(|_| !self.decides() && self.scene.other == "new")
+        if let Some(leader) = self.leader().map(|leader| leader.node)
+            && !self.decides()
+            && self.scene.other == "new"
         {
             self.schedule(self.now + SECOND / 2, Due::Wish(Wish::Other(leader)));
         }

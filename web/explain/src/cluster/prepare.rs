@@ -45,7 +45,7 @@ impl<E: Engine<Turn>> Cluster<E> {
 
     /// The scene begins: from here on messages take time.
     fn begin(&mut self) -> Result<(), Abort> {
-        self.queue.retain(|_, due| matches!(due, Due::Beat(..)));
+        self.queue.retain(|_, due| matches!(due, Due::Heartbeat(..)));
         (self.is_quick, self.elections, self.campaigns, self.copies_at_crash) = (false, 0, 0, None);
         self.has_question = false;
         for node in 1..=self.scene.nodes {

@@ -86,19 +86,19 @@ pub(super) fn groups(page: Page, nodes: u32) -> AnyView {
         None => page.fail("A split needs at least two groups: put some nodes into A and others into B."),
     };
     let node = move |node: usize| {
-        let told = move || format!("S{} {}", node + 1, letter(groups.read()[node]));
+        let text = move || format!("S{} {}", node + 1, letter(groups.read()[node]));
         // Whoever speaks to the page says what is to be read there, so the name begins with that.
         let label = move || {
             let group = groups.read()[node];
             let word = group.map_or("reaches all nodes".to_owned(), |_| format!("is in group {}", letter(group)));
-            format!("{}: {word}", told())
+            format!("{}: {word}", text())
         };
         let turn = move |_| {
             let mut groups = groups.get_untracked();
             groups[node] = next(&groups, node);
             by_hand.set(Some(groups));
         };
-        view! { <button type="button" class="act" aria-label=label on:click=turn>{told}</button> }
+        view! { <button type="button" class="act" aria-label=label on:click=turn>{text}</button> }
     };
     let way = move |(words, make): (&'static str, Make)| {
         view! { <button type="button" class="act" on:click=move |_| by_hand.set(Some(make(nodes, untrack(leader))))>{words}</button> }

@@ -93,7 +93,7 @@ const CONFLICTS_SHOWN: usize = 8;
 
 impl Impossible {
     fn of(found: &Contradiction, operations: &Operations, letter: char) -> Option<Self> {
-        let told = |asked: u64| {
+        let described = |asked: u64| {
             let mut all = operations.clients().flat_map(|(_, operations)| operations);
             let operation = all.find(|operation| operation.asked.event == asked)?;
             let (_, _, ends) = outcome(operation);
@@ -101,9 +101,9 @@ impl Impossible {
             Some((format!("{letter}{}'s {} → {ends}, asked at {at}", operation.client, operation.words), asked))
         };
         Some(Self {
-            culprit: told(found.culprit)?,
+            culprit: described(found.culprit)?,
             instead: found.instead.join(" or "),
-            conflict: found.conflict.iter().filter_map(|asked| told(*asked)).collect(),
+            conflict: found.conflict.iter().filter_map(|asked| described(*asked)).collect(),
             seen: !found.seen.is_empty(),
         })
     }

@@ -1,5 +1,5 @@
 //! Every event, a sentence each: those around the one that is shown. And the same for who listens: when a person steps,
-//! the sentence of the event is told aloud.
+//! the sentence of the event is read aloud.
 
 use crate::page::list::keyed;
 use crate::page::state::session::{self, Session};
@@ -15,7 +15,7 @@ const BEFORE: usize = 4;
 const AFTER: usize = 10;
 /// How far those of one lane are looked for.
 const REACH: u64 = 1500;
-/// How long a person must have stayed at an event before it is told aloud.
+/// How long a person must have stayed at an event before it is read aloud.
 const PAUSE: Duration = Duration::from_millis(400);
 
 /// Puts what nodes logged behind the sentences of their events.
@@ -69,7 +69,7 @@ pub(crate) fn Events() -> impl IntoView {
     let of = RwSignal::new(None::<Endpoint>);
     let rows = Memo::new(move |_| {
         let run = page.run.get();
-        // There may be more to tell once more of the run is known.
+        // There may be more sentences once more of the run is known.
         page.over.track();
         let (events, of) = (page.cursor.get(), of.get());
         let entries = session::with(|session| with_log(session, around(session, events, of), of)).unwrap_or_default();
@@ -108,19 +108,22 @@ pub(crate) fn Events() -> impl IntoView {
 #[component]
 pub(crate) fn Aloud() -> impl IntoView {
     let page = page();
-    let told = RwSignal::new(String::new());
-    let mut tell = debounce(PAUSE, move |(run, cursor): (u64, u64)| {
+    let spoken = RwSignal::new(String::new());
+    let mut speak = debounce(PAUSE, move |(run, cursor): (u64, u64)| {
         let same = page.run.get_untracked() == run && page.cursor.get_untracked() == cursor;
-        let Some(last) = cursor.checked_sub(1).filter(|_| same && !page.playing.get_untracked()) else { return };
-        if let Some(Some(entry)) = session::with(|session| session.recording().sentence(last)) {
-            told.set(format!("{}: {}", seconds(entry.at), entry.text));
+        if same
+            && !page.playing.get_untracked()
+            && let Some(last) = cursor.checked_sub(1)
+            && let Some(Some(entry)) = session::with(|session| session.recording().sentence(last))
+        {
+            spoken.set(format!("{}: {}", seconds(entry.at), entry.text));
         }
     });
     Effect::new(move |_| {
         let (playing, at) = (page.playing.get(), (page.run.get(), page.cursor.get()));
         if !playing {
-            tell(at);
+            speak(at);
         }
     });
-    view! { <div class="aloud" id="aloud" role="log" aria-live="polite" aria-label="The event that is shown">{move || told.get()}</div> }
+    view! { <div class="aloud" id="aloud" role="log" aria-live="polite" aria-label="The event that is shown">{move || spoken.get()}</div> }
 }

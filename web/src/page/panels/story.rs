@@ -29,9 +29,10 @@ pub(super) fn Story() -> impl IntoView {
         page.run.track();
         let script = &page.film.read().script;
         // What explains a calm cluster is no part of the story.
-        let told = (0..).zip(script).filter(|(_, told)| told.weight != Weight::Calm);
-        told.enumerate()
-            .map(|(place, (line, told))| (place, line, told.moment.at, format!("{} {}", told.text, told.more)))
+        let lines = (0..).zip(script).filter(|(_, line)| line.weight != Weight::Calm);
+        lines
+            .enumerate()
+            .map(|(place, (number, line))| (place, number, line.moment.at, format!("{} {}", line.text, line.more)))
             .collect::<Vec<Line>>()
     });
     let passed = Memo::new(move |_| {

@@ -101,7 +101,7 @@ fn Differences(parting: Memo<Option<Parting>>, others: Memo<u64>) -> impl IntoVi
         let (events, others) = (page.cursor.get(), others.get());
         if page.playing.get() { Vec::new() } else { differences(events, others) }
     });
-    let told = move || {
+    let verdict = move || {
         match (parting.get(), over.get()) {
         (Some(Parting { event, at, here, beside }), _) => view! {
             <p id="parting">"They diverge at event "{event}", at "{seconds(at)}". "
@@ -124,7 +124,7 @@ fn Differences(parting: Memo<Option<Parting>>, others: Memo<u64>) -> impl IntoVi
         }
     };
     view! {
-        {told}
+        {verdict}
         {move || (!rows.read().is_empty()).then(|| view! {
             <table class="fields" id="differences">
                 <thead><tr><th scope="col">"at this time"</th><th scope="col">"this run"</th><th scope="col">"other run"</th></tr></thead>

@@ -1,6 +1,6 @@
 //! The canvas on which `stage.js` draws a cluster.
 
-use super::{Spots, hand};
+use super::{Spots, on_gesture};
 use crate::page::state::{Selected, page};
 use leptos::prelude::*;
 use raftbox_explain::view::film::followed_write::FollowedWrite;
@@ -36,11 +36,11 @@ extern "C" {
 #[wasm_bindgen(raw_module = "./opening.js")]
 extern "C" {
     #[wasm_bindgen(js_name = stageIn)]
-    fn stage_in(scene: &web_sys::Element, first: bool, tell: Option<&Closure<dyn FnMut(String)>>) -> Stage;
+    fn stage_in(scene: &web_sys::Element, first: bool, listener: Option<&Closure<dyn FnMut(String)>>) -> Stage;
 }
 
-/// The cluster of a picture, and the write that it shows in full colour. `spots` is told where things stand on it, if something can be
-/// done to them.
+/// The cluster of a picture, and the write that it shows in full colour. If the user can act on it, `spots` receives the places
+/// of its nodes.
 #[component]
 pub(super) fn Canvas(
     picture: Memo<Arc<Picture>>,
@@ -67,15 +67,18 @@ pub(super) fn Canvas(
         });
     };
     Effect::new(move |_| {
-        let Some(scene) = scene.get().filter(|_| stage.with_value(Option::is_none)) else { return };
-        let tell = spots.map(|_| Closure::new(move |what: String| hand(page, &what)));
-        let made = stage_in(&scene, spots.is_some(), tell.as_ref());
+        let Some(scene) = scene.get() else { return };
+        if stage.with_value(Option::is_some) {
+            return;
+        }
+        let listener = spots.map(|_| Closure::new(move |what: String| on_gesture(page, &what)));
+        let made = stage_in(&scene, spots.is_some(), listener.as_ref());
         let moved = Closure::new(look);
         made.set_moved(&moved);
         stage.set_value(Some(made));
         // They are called for as long as there is a page.
         moved.forget();
-        tell.into_iter().for_each(Closure::forget);
+        listener.into_iter().for_each(Closure::forget);
     });
     let pace = Memo::new(move |_| page.film.read().pace.clone());
     // Effects run in any order, so all that is drawn is handed over by one, before it has it drawn.

@@ -96,7 +96,9 @@ pub(super) fn NodeMenu(spots: RwSignal<Spots>) -> impl IntoView {
     let page = page();
     let menu = NodeRef::<leptos::html::Div>::new();
     Effect::new(move |_| {
-        if let Some(menu) = menu.get().filter(|_| page.menu.get().is_some()) {
+        if let Some(menu) = menu.get()
+            && page.menu.get().is_some()
+        {
             browser::focus_in(&menu);
         }
     });

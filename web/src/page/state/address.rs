@@ -99,8 +99,8 @@ fn whole(origin: &str) -> String {
     format!("{lesson}{origin}{guest}")
 }
 
-/// Copies the address of what is shown, and tells whether that worked.
-pub(crate) fn share(page: Page, told: impl FnMut(bool) + 'static) {
+/// Copies the address of what is shown, and calls `then` with whether that worked.
+pub(crate) fn share(page: Page, then: impl FnMut(bool) + 'static) {
     let at = seconds(page.time.get_untracked());
     let shown = session::with(|session| {
         let digest = if page.over.get_untracked() { session.digest().to_string() } else { String::new() };
@@ -109,14 +109,14 @@ pub(crate) fn share(page: Page, told: impl FnMut(bool) + 'static) {
     let Some((plain, plan, digest)) = shown else { return };
     if let Some(plain) = plain {
         browser::address(&format!("{}&at={at}", whole(&plain)), false);
-        return browser::copy(told);
+        return browser::copy(then);
     }
-    let mut told = Some(told);
+    let mut then = Some(then);
     browser::link(&plan, page.cursor.get_untracked(), &digest, move |link| match link {
         Ok(link) => {
             browser::address(&format!("{}&at={at}", whole(&format!("link={link}"))), false);
-            if let Some(told) = told.take() {
-                browser::copy(told);
+            if let Some(then) = then.take() {
+                browser::copy(then);
             }
         }
         Err(problem) => page.fail(format!("This run has no link: {problem}.")),
@@ -160,7 +160,7 @@ fn open_run(page: Page, text: &str) {
     }
     let at = value("at").and_then(time);
     let name = value("scenario").or(value("lesson")).map(|name| name.replace("%3A", ":"));
-    let shown = name.as_deref().filter(|_| value("run").is_none());
+    let shown = if value("run").is_none() { name.as_deref() } else { None };
     // A lesson shows its own run if the address asks for no other.
     let begins = ["run", "link", "at"].iter().all(|key| value(key).is_none()) && shown == value("lesson");
     browser::lesson(value("lesson").unwrap_or_default(), begins);

@@ -133,8 +133,8 @@ fn find() -> Option<Parting> {
     let parting = session::with_both(|shown, beside| {
         let (shown, beside) = (shown.recording(), beside.recording());
         let event = shown.parts_from(beside)?;
-        let told = |sentence: Option<Entry>| sentence.map(|entry| entry.text).unwrap_or_default();
-        let (here, beside) = (told(shown.sentence(event)), told(beside.sentence(event)));
+        let text = |sentence: Option<Entry>| sentence.map(|entry| entry.text).unwrap_or_default();
+        let (here, beside) = (text(shown.sentence(event)), text(beside.sentence(event)));
         Some(Parting { event, at: shown.event(event)?.0, here, beside })
     });
     parting.flatten()

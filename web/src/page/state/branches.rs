@@ -51,7 +51,7 @@ impl Kept {
     /// The run of a branch.
     fn run(&self, id: BranchId) -> Option<Opened> {
         let run = Opened::of(Header::by(self.tree.plan(id).ok()?.load(), self.guests.clone()));
-        let identity = self.identity.clone().filter(|_| id == 0);
+        let identity = if id == 0 { self.identity.clone() } else { None };
         Some(Opened { identity: identity.unwrap_or(run.identity), header: run.header, recorded: None })
     }
 
@@ -120,12 +120,12 @@ pub(crate) fn former() -> Vec<(String, Plan)> {
         let is_usual = |plan: Plan| session::missing(&plan).is_some() || session::guests(&plan) == kept.guests;
         kept.tree.plan(kept.shown).is_ok_and(|plan| is_usual(plan.load()))
     };
-    let told = |kept: &Kept| {
+    let describe = |kept: &Kept| {
         let plan = kept.tree.plan(kept.shown).ok()?.load();
         let count = kept.tree.iter().count();
         Some((format!("{}, seed {}, {count} branches", plan.scenario.name, plan.seed), plan))
     };
-    FORMER.with_borrow(|former| former.iter().rev().filter(is_here).filter_map(told).collect())
+    FORMER.with_borrow(|former| former.iter().rev().filter(is_here).filter_map(describe).collect())
 }
 
 /// Opens another seed of the shown run of programs.
@@ -147,7 +147,7 @@ pub(crate) fn once_loaded(page: Page, plan: &Plan, then: impl FnOnce() + 'static
     );
 }
 
-/// Has the guests that a plan names loaded; `then` is told what went wrong, if anything did.
+/// Has the guests that a plan names loaded; `then` receives what went wrong, if anything did.
 fn load_guests(plan: Plan, then: Box<dyn FnOnce(Result<(), String>)>) {
     let Some(name) = session::missing(&plan) else { return then(Ok(())) };
     browser::bring_from(&format!("guests/{name}.wasm"), plan.scenario.arena.0, move |read| match read {
@@ -176,7 +176,7 @@ pub(crate) fn open_file(page: Page, bytes: &[u8], goal: Goal) {
 }
 
 /// Opens the run of a run file as it was recorded: its guests are here, or in the file, or they are those of an earlier release, or the
-/// broken nodes that its scenario names. `then` is told whether it is open.
+/// broken nodes that its scenario names. `then` receives whether it is open.
 pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(bool)>) {
     if file.head.header.plan.scenario.has_programs() || raftbox_explain::recorded::is_one(&file.header()) {
         return open_programs(page, file, goal, then);
@@ -200,7 +200,9 @@ pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn
                 then(true);
             }
         });
-        if let Some(then) = then.take().filter(|_| !is_open) {
+        if let Some(then) = then.take()
+            && !is_open
+        {
             then(false);
         }
         return;
@@ -246,14 +248,16 @@ fn open_programs(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(boo
 /// The earlier release that recorded a run.
 fn release(file: &RunFile) -> Option<&'static str> {
     let by = |release: &&Release| file.head.header.guests.iter().any(|hash| hash == release.guest);
-    // Broken nodes and guests of users: each of the first three releases had a format of its own.
     let format = file.header().format_of(file.identity());
     let own = RELEASES.get(usize::from(format) - 1);
     // A release may have had the node of today.
     let is_current = |release: &&Release| format == FORMAT && release.guest == session::built_in_hash();
     // Two releases can have the same node.
-    let with_node = own.into_iter().chain(RELEASES).find(by).filter(|release| !is_current(release));
-    with_node.or(own.filter(|_| format <= 3)).map(|release| release.version)
+    if let Some(release) = own.into_iter().chain(RELEASES).find(by).filter(|release| !is_current(release)) {
+        return Some(release.version);
+    }
+    // Broken nodes and guests of users: each of the first three releases had a format of its own.
+    if format <= 3 { Some(own?.version) } else { None }
 }
 
 /// Runs the plan of a recorded run with the current node, or shows the recorded run again, at the same time.
@@ -459,7 +463,7 @@ pub(crate) fn remove(page: Page, id: BranchId) {
 
 /// What was done to the run that is shown, in the order in which it was done: in words.
 pub(crate) fn changes() -> Vec<String> {
-    let told = |recording: &raftbox_explain::view::Recording, step: &Step| {
+    let describe = |recording: &raftbox_explain::view::Recording, step: &Step| {
         use raftbox_scenario::step::When;
         let at = match step.when {
             When::At(at) => Some(at.0),
@@ -471,7 +475,7 @@ pub(crate) fn changes() -> Vec<String> {
     };
     let changes = session::with(|session| {
         let recording = session.recording();
-        session.header().plan.interventions.iter().map(|step| told(recording, step)).collect()
+        session.header().plan.interventions.iter().map(|step| describe(recording, step)).collect()
     });
     changes.unwrap_or_default()
 }

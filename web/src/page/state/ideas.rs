@@ -40,7 +40,10 @@ impl Advice {
 
 /// Suggests acts to people who have just done something for the first time. The suggestions come after their act.
 pub(super) fn ideas(plan: &Plan, recording: &Recording) -> Vec<ScriptLine> {
-    let Some(last) = plan.interventions.last().filter(|_| plan.scenario.name == FIRST) else { return Vec::new() };
+    if plan.scenario.name != FIRST {
+        return Vec::new();
+    }
+    let Some(last) = plan.interventions.last() else { return Vec::new() };
     let at = match last.when {
         When::At(at) => at.0,
         When::After(events) => recording.event(events).map_or(0, |(at, _)| at),

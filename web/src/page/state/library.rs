@@ -97,7 +97,10 @@ pub(crate) fn open_first_if_none(page: Page) -> RwSignal<bool> {
     let is_lost = RwSignal::new(false);
     Effect::new(move |tried: Option<bool>| {
         let tried = tried.unwrap_or(false);
-        let Some(problem) = page.problem.get().filter(|_| page.run.get_untracked() == 0) else { return tried };
+        let Some(problem) = page.problem.get() else { return tried };
+        if page.run.get_untracked() != 0 {
+            return tried;
+        }
         if tried {
             is_lost.set(true);
         } else {
@@ -134,7 +137,9 @@ fn changed(page: Page, list: RwSignal<Vec<Listed>>) -> RwSignal<Vec<String>> {
         let run = page.run.get_untracked();
         browser::load(&format!("scenarios/{}.run", ours.name.replace(':', ".")), move |read| {
             let theirs = read.ok().and_then(|file| RunFile::read(&file).ok());
-            if let Some(theirs) = theirs.filter(|_| page.run.get_untracked() == run) {
+            if let Some(theirs) = theirs
+                && page.run.get_untracked() == run
+            {
                 changed.set(settings::changed(&theirs.header().plan.scenario, &ours));
             }
         });

@@ -27,7 +27,7 @@ pub(crate) fn lacks_one(page: Page) -> Memo<bool> {
     Memo::new(move |_| {
         page.run.track();
         // The node of a user may follow rules of its own.
-        let has_bug = |session: &mut Session| session::has_bug(session.header());
+        let has_bug = |session: &mut Session| session::has_planted_bug(session.header());
         session::brought().is_none() && (!settings.read().is_empty() || session::with(has_bug).unwrap_or(false))
     })
 }

@@ -10,7 +10,7 @@ use crate::built_in::built_in;
 use crate::engine::{Browser, BrowserNode};
 use crate::guest::Admitted;
 use crate::page::browser;
-use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling, is_only_shown, is_step_rule};
+use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling, ends_the_run};
 use raftbox_event::trace::{Digest, Keep, Trace};
 use raftbox_event::{Endpoint, Micros, NodeId, datagram};
 use raftbox_explain::event_lines::log_line;
@@ -239,22 +239,21 @@ pub(crate) fn close_beside() {
     BESIDE.set(None);
 }
 
-/// Whether a node runs a guest with a planted bug.
-pub(crate) fn has_bug(header: &Header) -> bool {
+/// Whether a node runs one of raftbox's broken nodes. Unlike `Tables::has_bugs`, the module of a user does not count.
+pub(crate) fn has_planted_bug(header: &Header) -> bool {
     header.plan.scenario.guests().into_iter().flatten().any(|name| !is_module(name))
 }
 
 /// Whether the nodes lack a rule on purpose, and the scenario names no violation. They take wrong steps all the time, so the film waits for harm.
 fn awaits_harm(header: &Header) -> bool {
-    header.plan.scenario.expect.iter().all(|expect| expect.violates.is_empty()) && has_bug(header)
+    header.plan.scenario.expect.iter().all(|expect| expect.violates.is_empty()) && has_planted_bug(header)
 }
 
 /// Returns the rulings without the step rules that only the list of checks shows.
 pub(crate) fn in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<Ruling> {
     let expected = header.plan.scenario.expect.as_ref().map_or(&[][..], |expect| &expect.violates);
-    rulings.retain(|Ruling { property, .. }| {
-        !(is_only_shown(property, expected) || is_step_rule(property) && awaits_harm(header))
-    });
+    let awaits_harm = awaits_harm(header);
+    rulings.retain(|ruling| ends_the_run(&ruling.property, expected, awaits_harm));
     rulings
 }
 

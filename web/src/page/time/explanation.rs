@@ -10,7 +10,7 @@ use raftbox_explain::view::why::Why;
 #[component]
 pub(crate) fn Caption() -> impl IntoView {
     let page = page();
-    let (told, asked) = (page.told, RwSignal::new(false));
+    let (line, asked) = (page.caption, RwSignal::new(false));
     // The answer stays until somebody goes on.
     Effect::new(move |_| {
         if page.playing.get() {
@@ -20,7 +20,7 @@ pub(crate) fn Caption() -> impl IntoView {
     // The caption of a paused run can be about a later write.
     let about = StoredValue::new(None);
     let ask = move |_| {
-        about.set_value(told.get_untracked());
+        about.set_value(line.get_untracked());
         page.playing.set(false);
         asked.set(true);
     };
@@ -32,7 +32,9 @@ pub(crate) fn Caption() -> impl IntoView {
     };
     let on = NodeRef::<leptos::html::Button>::new();
     Effect::new(move |_| {
-        if let Some(on) = on.get().filter(|_| asked.get()) {
+        if let Some(on) = on.get()
+            && asked.get()
+        {
             drop(on.focus());
         }
     });
@@ -43,14 +45,14 @@ pub(crate) fn Caption() -> impl IntoView {
     // News about single servers would distract from a cluster that is stuck.
     let is_silent = move || {
         outlook.read().as_ref().is_some_and(Outlook::is_stuck)
-            && told.read().as_ref().is_some_and(|told| told.weight < Weight::Now)
+            && line.read().as_ref().is_some_and(|line| line.weight < Weight::Now)
     };
     view! {
         <div class="caption" id="caption">
         <div class="commits" id="commits" role="status">{move || { page.run.track(); outlook.get().as_ref().map(commits) }}</div>
         <p aria-live="polite" class:silent=is_silent>
-            {move || told.get().map(|told| view! { <span id="sentence">{told.text}</span>" "<i>{told.more}</i>" " })}
-            {move || told.read().as_ref().is_some_and(|told| !told.because.is_empty()).then(|| view! {
+            {move || line.get().map(|line| view! { <span id="sentence">{line.text}</span>" "<i>{line.more}</i>" " })}
+            {move || line.read().as_ref().is_some_and(|line| !line.because.is_empty()).then(|| view! {
                 <button type="button" class="why" id="why" aria-expanded=move || asked.get().to_string() on:click=ask>"Why?"</button>
             })}
         </p></div>
@@ -76,11 +78,11 @@ fn commits(outlook: &Outlook) -> AnyView {
 }
 
 /// Why something is so: in plain words, then the values that were compared, and the rule.
-fn because(told: &ScriptLine) -> impl IntoView + use<> {
-    let why = session::with(|session| session.recording().why(told.moment.event)).flatten();
+fn because(line: &ScriptLine) -> impl IntoView + use<> {
+    let why = session::with(|session| session.recording().why(line.moment.event)).flatten();
     view! {
         <div>
-            <p><b>{told.text.clone()}</b>" "{told.because.clone()}</p>
+            <p><b>{line.text.clone()}</b>" "{line.because.clone()}</p>
             {why.filter(|why| !why.rows.is_empty()).map(|why| view! {
                 <details><summary>"Compared values"</summary>{compared(why)}</details>
             })}

@@ -61,9 +61,9 @@ struct Mark {
 fn marks(film: &Film, width: f64) -> Vec<Mark> {
     let mut free = 0.0;
     let mut last = None;
-    let mark = |told: &raftbox_explain::view::film::line::ScriptLine| {
-        let words = told.mark.clone()?;
-        let place = film.pace.film(told.moment.at);
+    let mark = |line: &raftbox_explain::view::film::line::ScriptLine| {
+        let words = line.mark.clone()?;
+        let place = film.pace.film(line.moment.at);
         let half = words.chars().count() as f64 * LETTER.0 / 2.0 + LETTER.1 / 2.0;
         let middle = width * place as f64 / film.pace.length().max(1) as f64;
         let middle = middle.clamp(half, (width - half).max(half));
@@ -74,7 +74,7 @@ fn marks(film: &Film, width: f64) -> Vec<Mark> {
         let at = percent(place, film);
         // Of marks without words that fall on one place the first is shown.
         let is_new = last.replace(at.clone()) != Some(at.clone());
-        (worded || is_new).then(|| Mark { place, at, worded, bad: words.starts_with('✗'), words })
+        (worded || is_new).then(|| Mark { place, at, worded, bad: line.is_violation(), words })
     };
     film.script.iter().filter_map(mark).collect()
 }
@@ -84,7 +84,7 @@ pub(crate) fn Transport() -> impl IntoView {
     let page = page();
     let step = move |label: &'static str, forward: bool, path: &'static str| {
         view! {
-            <button type="button" class="step" aria-label=label title=label on:click=move |_| page.tell(forward)>
+            <button type="button" class="step" aria-label=label title=label on:click=move |_| page.skip_caption(forward)>
                 <svg width="18" height="18" viewBox="0 0 18 18" aria-hidden="true"><path d=path fill="currentColor" stroke="currentColor" stroke-width="2" stroke-linejoin="round" /></svg>
             </button>
         }

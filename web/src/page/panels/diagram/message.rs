@@ -77,7 +77,7 @@ impl Letter {
 
     /// How it belongs to the event that is shown.
     fn relation(&self, current: Option<&Current>) -> &'static str {
-        let Some(current) = current.filter(|_| self.end == End::Arrives) else { return "" };
+        let (Some(current), End::Arrives) = (current, self.end) else { return "" };
         let (from, to) = (self.name.from, self.name.to);
         if current.cone.is_past(to, self.ends.0) && current.cone.is_past(from, self.sent.0) {
             " past"
