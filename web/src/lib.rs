@@ -1,14 +1,16 @@
-//! raftbox in a browser: the same guest, world and agenda as in the command, over the browser's own WebAssembly engine.
+//! raftbox in a browser: the same guest, world and scheduler as in the command, over the browser's own WebAssembly engine.
 //!
 //! | file | what it does |
 //! |---|---|
-//! | `run` | a run, a few steps at a time: what the page's script calls |
+//! | `run` | the functions that JavaScript calls |
 //! | [`settings`] | the settings of a run that differ from its scenario |
 //!
 //! A page is one thread that also draws and listens, so nothing here runs to its end at once: whoever calls gives a budget
 //! of steps. What few need is left out of the page's module, so that it loads quickly: the gate, which is a module of its own
 //! (`raftbox-web-gate`), and TOML, since the bundler reads the built-in scenarios. The engine and what is exported exist on `wasm32` alone; elsewhere the crate is there to be tested.
 
+#[cfg(target_arch = "wasm32")]
+mod last_engine;
 #[cfg(target_arch = "wasm32")]
 mod page;
 #[cfg(target_arch = "wasm32")]

@@ -1,21 +1,17 @@
-//! Plans and runs, a few steps at a time: what the page's script calls.
+//! The functions that JavaScript calls.
 //!
-//! A [`Plan`] is read from a run file: one of somebody's, or one of the built-in scenarios, which the bundler leaves as run
-//! files. A [`Run`] runs it. Whatever is wrong is thrown as an `Error` with a message for people; a run that is already
-//! there is not touched by it.
+//! The page's scripts use the free functions. [`Plan`] and [`Run`] run a file without the page, so that tests and benchmarks can
+//! compare the browser's engine with wasmtime. Each error is thrown as an `Error` with a message for people.
 
 use crate::built_in::built_in;
 use crate::engine::{Browser, Image};
 use crate::guest::Admitted;
-use raftbox_check::Status;
+use crate::last_engine;
 use raftbox_event::trace::Keep;
 use raftbox_guest_bytes::BYTES;
-use raftbox_scenario::fact::Fact;
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_sim::simulation::{self, Simulation};
 use raftbox_tools::run_file::RunFile;
-use std::cell::RefCell;
-use std::rc::Rc;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -93,7 +89,6 @@ pub struct Plan {
     header: Header,
     /// The bytes with which the digest starts.
     identity: Vec<u8>,
-    digest: Option<String>,
 }
 
 #[wasm_bindgen]
@@ -104,32 +99,7 @@ impl Plan {
     /// If the file is none, or damaged.
     pub fn read(file: &[u8]) -> Result<Plan, JsError> {
         let file = RunFile::read(file)?;
-        let (identity, head) = (file.identity().to_vec(), file.head);
-        Ok(Self {
-            identity,
-            digest: if head.events > 0 { head.digest.map(|digest| digest.to_string()) } else { None },
-            header: head.header.load(),
-        })
-    }
-
-    /// The same under another seed.
-    #[must_use]
-    pub fn with_seed(&self, seed: u64) -> Plan {
-        let mut header = self.header.clone();
-        header.plan.seed = seed;
-        Self { identity: header.bytes(), header, digest: None }
-    }
-
-    /// The name of the scenario.
-    #[must_use]
-    pub fn scenario(&self) -> String {
-        self.header.plan.scenario.name.clone()
-    }
-
-    /// The seed.
-    #[must_use]
-    pub fn seed(&self) -> u64 {
-        self.header.plan.seed
+        Ok(Self { identity: file.identity().to_vec(), header: file.head.header.load() })
     }
 
     /// How much memory each node has, in bytes.
@@ -137,34 +107,6 @@ impl Plan {
     pub fn arena(&self) -> u64 {
         self.header.plan.scenario.arena.0
     }
-
-    /// The digest of the run that the file was kept of, if it was run.
-    #[must_use]
-    pub fn digest(&self) -> Option<String> {
-        self.digest.clone()
-    }
-}
-
-/// The engine of a guest, by its hash, with so much memory for each node.
-type Kept = (String, u64, Rc<Browser>);
-
-thread_local! {
-    /// The last run's engine: the next run's nodes are its instances again.
-    static ENGINE: RefCell<Option<Kept>> = const { RefCell::new(None) };
-}
-
-/// The engine for a guest.
-fn engine(sha256: &str, arena: u64, admitted: impl FnOnce() -> Admitted) -> Result<Rc<Browser>, JsError> {
-    let kept = ENGINE.with_borrow(|kept| match kept {
-        Some((guest, size, engine)) if guest == sha256 && *size == arena => Some(Rc::clone(engine)),
-        _ => None,
-    });
-    if let Some(engine) = kept {
-        return Ok(engine);
-    }
-    let engine = Rc::new(Browser::new(vec![admitted()])?);
-    ENGINE.set(Some((sha256.to_owned(), arena, Rc::clone(&engine))));
-    Ok(engine)
 }
 
 /// A moment of a run.
@@ -174,7 +116,6 @@ pub struct Moment(simulation::SavedState<Image>);
 /// A run.
 #[wasm_bindgen]
 pub struct Run {
-    header: Header,
     simulation: Simulation<Browser>,
 }
 
@@ -198,9 +139,10 @@ impl Run {
             let problem = format!("this run was made with another guest: {theirs}, and the one here is {ours}");
             return Err(JsError::new(&problem));
         }
-        let engine = engine(&ours, arena, || brought.unwrap_or_else(|| built_in(arena)))?;
+        let admitted = || Ok(vec![brought.unwrap_or_else(|| built_in(arena))]);
+        let engine = last_engine::get(&[ours], arena, admitted).map_err(|problem| JsError::new(&problem))?;
         let simulation = Simulation::start_as(engine, &plan.header, &plan.identity, Keep::All)?;
-        Ok(Self { header: plan.header.clone(), simulation })
+        Ok(Self { simulation })
     }
 
     /// Takes so many steps, or as many as are left; `false` when the run is over.
@@ -234,45 +176,10 @@ impl Run {
         self.simulation.world().turns()
     }
 
-    /// The virtual time, in microseconds.
-    #[must_use]
-    pub fn time(&self) -> u64 {
-        self.simulation.record().trace.at()
-    }
-
-    /// What is known of each property so far, a line each.
-    #[must_use]
-    pub fn verdicts(&self) -> Vec<String> {
-        let word = |status: &Status| match status {
-            Status::Held => "holds".to_owned(),
-            Status::Violated(breach) => format!("violated at event {}", breach.event),
-            Status::Unobserved(_) => "not observed".to_owned(),
-            Status::Unknown(_) => "unknown".to_owned(),
-        };
-        let rulings = self.simulation.record().checkers.rulings();
-        rulings.iter().map(|ruling| format!("{}: {}", ruling.property, word(&ruling.status))).collect()
-    }
-
-    /// Whether a fact is so; when the run is over, whether it was when the faults' time was.
-    ///
-    /// # Errors
-    /// If that is no fact, or nobody keeps facts of this run, since its scenario expects nothing.
-    pub fn ask(&self, fact: &str) -> Result<bool, JsError> {
-        let fact: Fact = fact.parse().map_err(|what: String| JsError::new(&format!("the fact {what}")))?;
-        let facts = self.simulation.facts().ok_or_else(|| JsError::new("nothing is expected of this run"))?;
-        Ok(fact.ask(facts).1)
-    }
-
     /// The lines that guests have logged, and the reasons of their traps. No digest includes them.
     #[must_use]
     pub fn log(&self) -> Vec<String> {
         self.simulation.record().log.iter().map(|(_, line)| line.line.clone()).collect()
-    }
-
-    /// The run so far as a run file, with every event.
-    #[must_use]
-    pub fn file(&self) -> Vec<u8> {
-        RunFile::of(self.header.store(), &self.simulation.record().trace).write()
     }
 
     /// All of the run now, to come back to.
@@ -285,7 +192,7 @@ impl Run {
         self.simulation.restore(&moment.0);
     }
 
-    /// What a node tells of itself; nothing while it is down.
+    /// The description that a node gives of its state; nothing while it is down.
     #[must_use]
     pub fn inspect(&mut self, node: u32) -> Option<String> {
         self.simulation.world().inspect(node)

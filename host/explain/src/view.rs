@@ -77,6 +77,3 @@ pub use recording::Recording;
 pub(crate) use seen::note;
 pub use seen::{Seen, in_order, lane};
 pub use tables::Tables;
-
-/// The names of release 0.1.0.
-pub use self::{EventRef as Moment, marker as tick};

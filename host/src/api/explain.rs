@@ -60,7 +60,7 @@ pub mod timeline {
 pub mod view {
     #[doc(no_inline)]
     pub use self::marker as tick;
-    pub use raftbox_explain::view::{EventRef, Moment, Recording, Seen, Tables, View, in_order, lane};
+    pub use raftbox_explain::view::{EventRef, EventRef as Moment, Recording, Seen, Tables, View, in_order, lane};
 
     /// Spans of time with a fault: a node is down or paused, links are cut or slow, a clock drifts, a disk lies or
     /// stalls.

@@ -84,8 +84,7 @@ pub fn describe(message: &[u8]) -> Option<String> {
 #[wasm_bindgen]
 pub fn seek(event: u64) {
     if let Some(page) = PAGE.get() {
-        page.playing.set(false);
-        page.seek(event + 1);
+        page.pause_after(event);
     }
 }
 

@@ -441,6 +441,12 @@ impl Page {
         self.place.set(place);
     }
 
+    /// Pauses the run right after an event.
+    pub(crate) fn pause_after(self, event: u64) {
+        self.playing.set(false);
+        self.seek(event + 1);
+    }
+
     /// Shows the run when so many events have happened.
     pub(crate) fn seek(self, events: u64) {
         let events = events.min(self.known.get_untracked());

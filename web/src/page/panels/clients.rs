@@ -281,20 +281,15 @@ fn bar_view(page: Page, chosen: RwSignal<Option<u64>>, bar: Bar) -> impl IntoVie
     view! {
         <button type="button" class=bar.class title=bar.title.clone() aria-label=bar.title style:left=percent(from) style:width=percent(width)
             style:top=format!("{}px", 5 + bar.row * ROW_PX)
-            on:click=move |_| { chosen.set(Some(bar.event)); go(page, bar.event); }>
+            on:click=move |_| { chosen.set(Some(bar.event)); page.pause_after(bar.event); }>
             <span>{format!("{} {}", bar.sign, bar.words)}</span>{ticks.map(tick).collect_view()}
         </button>
     }
 }
 
-fn go(page: Page, event: u64) {
-    page.playing.set(false);
-    page.seek(event + 1);
-}
-
 fn impossible_view(page: Page, Impossible { culprit, instead, conflict, seen }: Impossible) -> impl IntoView {
     let to = move |(words, event): (String, u64)| {
-        view! { <button type="button" class="linked" on:click=move |_| go(page, event)>{words}</button> }
+        view! { <button type="button" class="linked" on:click=move |_| page.pause_after(event)>{words}</button> }
     };
     let more = conflict.len().saturating_sub(CONFLICTS_SHOWN);
     let listed = conflict.into_iter().take(CONFLICTS_SHOWN).map(|one| view! { <li>"≠ "{to(one)}</li> });
@@ -311,7 +306,7 @@ fn impossible_view(page: Page, Impossible { culprit, instead, conflict, seen }: 
 
 fn row_view(page: Page, row: Row) -> impl IntoView {
     let to = move |(event, at): (u64, Micros)| {
-        view! { <button type="button" on:click=move |_| go(page, event)>{seconds(at)}</button> }
+        view! { <button type="button" on:click=move |_| page.pause_after(event)>{seconds(at)}</button> }
     };
     view! {
         <tr>

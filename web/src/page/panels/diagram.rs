@@ -245,7 +245,7 @@ fn mark(page: Page, marked: Marked, drawn: &Drawn) -> impl IntoView + use<> {
     view! {
         <g class=class role="button" tabindex="-1" aria-label=label
             transform=moved_to(x, y)
-            on:click=move |_| { page.playing.set(false); page.seek(event + 1); }>
+            on:click=move |_| page.pause_after(event)>
             <title>{words}</title>
             <circle class="target" r="9" />
             <text class="sign" y="4">{mark.mark.to_string()}</text>

@@ -54,7 +54,7 @@ fn item(page: Page, entry: Entry) -> impl IntoView {
     };
     view! {
         <li class=state aria-current=move || (state() == "now").then_some("true")>
-            <button type="button" on:click=move |_| { page.playing.set(false); page.seek(event + 1); }>
+            <button type="button" on:click=move |_| page.pause_after(event)>
                 <span class="when">{seconds(entry.at)}</span>
                 <span class="sign" aria-hidden="true">{entry.mark.to_string()}</span>
                 <span>{entry.text}</span>

@@ -105,7 +105,7 @@ fn Differences(parting: Memo<Option<Parting>>, others: Memo<u64>) -> impl IntoVi
         match (parting.get(), over.get()) {
         (Some(Parting { event, at, here, beside }), _) => view! {
             <p id="parting">"They diverge at event "{event}", at "{seconds(at)}". "
-                <button type="button" class="linked" id="go-parting" on:click=move |_| { page.playing.set(false); page.seek(event + 1); }>"Go there"</button>
+                <button type="button" class="linked" id="go-parting" on:click=move |_| page.pause_after(event)>"Go there"</button>
             </p>
             <dl>
                 <div><dt>"this run"</dt><dd>{here}</dd></div>

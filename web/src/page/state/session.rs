@@ -9,6 +9,7 @@
 use crate::built_in::built_in;
 use crate::engine::{Browser, BrowserNode};
 use crate::guest::Admitted;
+use crate::last_engine;
 use crate::page::browser;
 use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling, ends_the_run};
 use raftbox_event::trace::{Digest, Keep, Trace};
@@ -71,9 +72,6 @@ impl Opened {
     }
 }
 
-/// An engine, with its guests and the memory of its nodes.
-type Made = (Vec<String>, u64, Rc<Browser>);
-
 thread_local! {
     /// The run that is shown. Nodes of an engine belong to this thread, and signals do not hold what does.
     static SESSION: RefCell<Option<Session>> = const { RefCell::new(None) };
@@ -87,8 +85,6 @@ thread_local! {
     static BROKEN: RefCell<Vec<(String, String)>> = const { RefCell::new(Vec::new()) };
     /// The programs that the command behind this page can run.
     static SERVED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
-    /// The last engine: its instances serve the next run too.
-    static ENGINE: RefCell<Option<Made>> = const { RefCell::new(None) };
 }
 
 /// Where the events of a run come from.
@@ -173,13 +169,6 @@ pub(crate) fn guests(plan: &Plan) -> Vec<String> {
 }
 
 fn engine(guests: &[String], arena: u64) -> Result<Rc<Browser>, String> {
-    let kept = ENGINE.with_borrow(|kept| match kept {
-        Some((of, size, engine)) if of == guests && *size == arena => Some(Rc::clone(engine)),
-        _ => None,
-    });
-    if let Some(engine) = kept {
-        return Ok(engine);
-    }
     let admitted = |hash: &String| {
         if *hash == sha256(BYTES) {
             return Ok(built_in(arena));
@@ -187,10 +176,7 @@ fn engine(guests: &[String], arena: u64) -> Result<Rc<Browser>, String> {
         let admitted = browser::admitted(hash, arena).and_then(|bytes| Admitted::read(&bytes));
         admitted.ok_or("The guest in use cannot have as much memory as this run gives it.")
     };
-    let admitted = guests.iter().map(admitted).collect::<Result<_, _>>()?;
-    let engine = Rc::new(Browser::new(admitted).map_err(|abort| abort.to_string())?);
-    ENGINE.set(Some((guests.to_vec(), arena, Rc::clone(&engine))));
-    Ok(engine)
+    last_engine::get(guests, arena, || Ok(guests.iter().map(admitted).collect::<Result<_, _>>()?))
 }
 
 /// The hash of the built-in guest.
