@@ -1,18 +1,14 @@
 //! Campaigns as a user writes them, for a guest of their own: what holds is silent, what breaks is told with all that it takes
 //! to see it again, and what a guest says of itself is judged.
 
+use crate::hooked::{HookedEngine, Hooks};
 use raftbox::scenario::Setting;
 use raftbox::sim::engine::native::Native;
 use raftbox::tools::campaign::{Campaign, Report};
 use raftbox_abi::note::PropertyKind;
-use raftbox_abi::{Boot, Guest, Imports, property};
+use raftbox_abi::{Imports, property};
 use raftbox_guest_bytes::BYTES;
 use raftbox_node::Node;
-
-#[test]
-fn the_built_in_guest_survives_chaos() {
-    Campaign::wasm(BYTES).scenario("chaos").run_for("15s").seeds(0..8).check();
-}
 
 #[test]
 fn a_guest_in_rust_needs_no_wasm() {
@@ -31,46 +27,36 @@ fn what_breaks_is_told_with_the_seed_and_how_to_see_it_again() {
     assert!(story.contains("leads term") && story.contains("liveness: Violated"), "{story}");
 }
 
-/// The built-in node, which says something of itself.
+/// Makes claims about the node. It counts the alarms.
 #[derive(Clone)]
-struct Claims(Node, u64);
+struct Claims(u64);
 
-impl Guest for Claims {
-    fn boot<I: Imports>(imports: &mut I, boot: &Boot<'_>) -> Self {
+impl Hooks for Claims {
+    fn boot(imports: &mut impl Imports) -> Self {
         property::declare(imports, PropertyKind::Reachable, "a hundred alarms");
         property::declare(imports, PropertyKind::Reachable, "a million alarms");
-        Self(Node::boot(imports, boot), 0)
+        Self(0)
     }
 
-    fn deliver<I: Imports>(&mut self, imports: &mut I, from: u32, datagram: &[u8]) {
+    fn deliver(&mut self, imports: &mut impl Imports, datagram: &[u8]) {
         property::always(imports, "a datagram is short", datagram.len() < 60_000);
-        self.0.deliver(imports, from, datagram);
     }
 
-    fn wake<I: Imports>(&mut self, imports: &mut I) {
-        self.1 += 1;
-        if self.1 == 100 {
+    fn wake(&mut self, imports: &mut impl Imports) {
+        self.0 += 1;
+        if self.0 == 100 {
             property::reachable(imports, "a hundred alarms");
         }
         let odd = imports.now() % 2 == 1;
         property::sometimes(imports, "an alarm rings at an odd time", odd);
-        if self.1 == 1_000 {
+        if self.0 == 1_000 {
             property::unreachable(imports, "a thousand alarms");
         }
-        self.0.wake(imports);
-    }
-
-    fn request<I: Imports>(&mut self, imports: &mut I, client: u32, operation: u64, body: &[u8]) {
-        self.0.request(imports, client, operation, body);
-    }
-
-    fn synced<I: Imports>(&mut self, imports: &mut I, ticket: u64, status: i32) {
-        self.0.synced(imports, ticket, status);
     }
 }
 
 fn claims(duration: &str) -> (Report, Option<String>) {
-    let campaign = Campaign::<Native<Claims>>::native().scenario("calm").nodes(3).run_for(duration).seeds(0..2);
+    let campaign = Campaign::<HookedEngine<Claims>>::native().scenario("calm").nodes(3).run_for(duration).seeds(0..2);
     let report = campaign.run().unwrap();
     let message = campaign.message(&report);
     (report, message)
@@ -94,38 +80,25 @@ fn what_a_guest_says_cannot_be_is_a_violation() {
     assert!(broken[0].what.contains("reached \"a thousand alarms\""), "{}", broken[0].what);
 }
 
-/// The built-in node, which has a bug in its alarm.
+/// Panics at the second alarm.
 #[derive(Clone)]
-struct Buggy(Node, Vec<u64>);
+struct Buggy(Vec<u64>);
 
-impl Guest for Buggy {
-    fn boot<I: Imports>(imports: &mut I, boot: &Boot<'_>) -> Self {
-        Self(Node::boot(imports, boot), vec![1, 2, 3])
+impl Hooks for Buggy {
+    fn boot(_: &mut impl Imports) -> Self {
+        Self(vec![1, 2, 3])
     }
 
-    fn deliver<I: Imports>(&mut self, imports: &mut I, from: u32, datagram: &[u8]) {
-        self.0.deliver(imports, from, datagram);
-    }
-
-    fn wake<I: Imports>(&mut self, imports: &mut I) {
-        self.1.pop();
+    fn wake(&mut self, imports: &mut impl Imports) {
+        self.0.pop();
         imports.log(3, "one less\x1b[2J<b>");
-        assert_eq!(self.1.len(), 2, "too few");
-        self.0.wake(imports);
-    }
-
-    fn request<I: Imports>(&mut self, imports: &mut I, client: u32, operation: u64, body: &[u8]) {
-        self.0.request(imports, client, operation, body);
-    }
-
-    fn synced<I: Imports>(&mut self, imports: &mut I, ticket: u64, status: i32) {
-        self.0.synced(imports, ticket, status);
+        assert_eq!(self.0.len(), 2, "too few");
     }
 }
 
 #[test]
 fn a_panic_of_a_native_guest_has_its_message_file_and_line() {
-    let campaign = Campaign::<Native<Buggy>>::native().scenario("calm").nodes(3).run_for("2s").seeds(0..1);
+    let campaign = Campaign::<HookedEngine<Buggy>>::native().scenario("calm").nodes(3).run_for("2s").seeds(0..1);
     let report = campaign.run().unwrap();
     let (_, broken) = &report.broken[0];
     assert_eq!(broken[0].property, "guest-trap");

@@ -47,72 +47,12 @@ use raftbox_scenario::judgement::CauseKey;
 use std::collections::{BTreeMap, BTreeSet};
 use std::error::Error;
 use std::fmt::Write as _;
-use std::path::Path;
+
 use std::str::FromStr;
 
-macro_rules! scripts {
-    ($($name:ident)+) => {
-        const SCRIPTS: &[&str] = &[$(stringify!($name),)+];
-        $(#[test] fn $name() { run(stringify!($name)); })+
-    };
-}
-
-scripts! {
-    ack_matches_leader
-    acknowledged_writes
-    assumptions
-    commit_is_durable
-    commit_monotonic
-    commit_rule
-    configuration_safety
-    durable_is_synced
-    durable_state_monotonic
-    election_ends
-    election_restriction
-    election_safety
-    exactly_once
-    good_runs
-    groups
-    guest_trap
-    keeps_matching_entries
-    leader_append_only
-    leader_completeness
-    leader_has_votes
-    lease_safety
-    linearizability
-    log_matching
-    member_catches_up
-    members_follow_log
-    notes
-    numbers_used_again
-    one_change_at_a_time
-    one_durable_vote
-    read_is_confirmed
-    read_safety
-    saved_before_reply
-    snapshot_safety
-    state_machine_safety
-    term_monotonic
-    unknown_logs
-}
-
-fn folder() -> &'static Path {
-    Path::new(concat!(env!("CARGO_MANIFEST_DIR"), "/scripts/check"))
-}
-
-fn run(name: &str) {
-    goldenscript::run(&mut Trace::new(3, 2), folder().join(name).with_extension("txt")).unwrap();
-}
-
 #[test]
-fn every_script_is_run() {
-    let mut found: Vec<_> = folder()
-        .read_dir()
-        .unwrap()
-        .map(|file| file.unwrap().path().file_stem().unwrap().to_str().unwrap().to_owned())
-        .collect();
-    found.sort();
-    assert_eq!(found, SCRIPTS);
+fn scripts() {
+    crate::script::run_all("check", 36, || Trace::new(3, 2));
 }
 
 #[test]

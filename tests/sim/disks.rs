@@ -7,11 +7,11 @@ use raftbox::event::{Cause, Event, NodeId};
 use raftbox::explain::timeline::Timeline;
 use raftbox::explain::view::Recording;
 use raftbox::observe::unsynced::{Fate, Unsynced, follow};
+use raftbox::scenario::Recurring;
 use raftbox::scenario::plan::Header;
 use raftbox::scenario::step::{Act, Damage, Step, Target, When};
-use raftbox::scenario::{Recurring, Scenario};
 use raftbox::sim::simulation::Simulation;
-use raftbox_test_support::{header, native, on_all_cores, recorded};
+use raftbox_test_support::{header, header_of, native, on_all_cores, recorded};
 
 /// Chaos with every fault of disks, also those that Raft does not survive.
 fn broken_disks(seed: u64) -> Header {
@@ -125,10 +125,8 @@ fn the_story_loses_what_the_disks_lose() {
 
 /// The sentences of the story of a scenario without random faults, and those of the page about each restart.
 fn sentences(steps: &str) -> (Vec<String>, Vec<String>) {
-    let text = format!("profile = \"scripted\"\nnodes = 3\nfor = \"3s\"\n[disk]\nsurvive = \"0\"\n{steps}");
-    let scenario = Scenario::read("disks.toml", &text, None).unwrap_or_else(|mistake| panic!("{mistake}"));
-    let header = header("calm", 1, |other| *other = scenario);
-    let recording = recorded(&header);
+    let text = format!("profile = 'scripted'\nnodes = 3\nfor = '3s'\ndisk.survive = '0'\nstep = [{steps}]");
+    let recording = recorded(&header_of(&text, 1));
     let page = (0..recording.events()).filter_map(|event| recording.sentence(event)).map(|sentence| sentence.text);
     let story = recording.story().iter().map(|entry| entry.text.clone()).collect();
     (story, page.filter(|text| text.contains(" restarts (")).collect())
@@ -136,48 +134,19 @@ fn sentences(steps: &str) -> (Vec<String>, Vec<String>) {
 
 /// S1 leads, and crashes with an entry that is not on its disk.
 const CRASH: &str = r#"
-    [[step]]
-    at = "100ms"
-    do = "timeout"
-    node = "S1"
-    [[step]]
-    once = "winner of term 1 = S1"
-    do = "stall"
-    node = "S1"
-    [[step]]
-    then = "0s"
-    do = "request"
-    client = "C1"
-    ask = "put"
-    key = "x"
-    value = "1"
-    node = "S1"
-    [[step]]
-    then = "100ms"
-    do = "crash"
-    node = "S1"
-    [[step]]
-    then = "0s"
-    do = "crash"
-    node = "S2"
+    { at = "100ms", do = "timeout", node = "S1" },
+    { once = "winner of term 1 = S1", do = "stall", node = "S1" },
+    { then = "0s", do = "request", client = "C1", ask = "put", key = "x", value = "1", node = "S1" },
+    { then = "100ms", do = "crash", node = "S1" },
+    { then = "0s", do = "crash", node = "S2" },
 "#;
 
 #[test]
 fn after_a_swap_each_node_finds_the_writes_of_the_other() {
     let swap = r#"
-        [[step]]
-        then = "100ms"
-        do = "swap"
-        node = "S1"
-        other = "S2"
-        [[step]]
-        then = "0s"
-        do = "restart"
-        node = "S1"
-        [[step]]
-        then = "10ms"
-        do = "restart"
-        node = "S2"
+        { then = "100ms", do = "swap", node = "S1", other = "S2" },
+        { then = "0s", do = "restart", node = "S1" },
+        { then = "10ms", do = "restart", node = "S2" },
     "#;
     let (_, restarts) = sentences(&[CRASH, swap].concat());
     assert_eq!(restarts[..2], ["S1 restarts (2nd boot)", "S2 restarts (2nd boot); 2 unsynced writes: 2 lost"]);
@@ -186,18 +155,9 @@ fn after_a_swap_each_node_finds_the_writes_of_the_other() {
 #[test]
 fn a_failed_sync_loses_its_writes_in_the_story() {
     let fail = r#"
-        [[step]]
-        at = "100ms"
-        do = "fail"
-        node = "S1"
-        [[step]]
-        at = "100ms"
-        do = "timeout"
-        node = "S1"
-        [[step]]
-        at = "500ms"
-        do = "restart"
-        node = "S1"
+        { at = "100ms", do = "fail", node = "S1" },
+        { at = "100ms", do = "timeout", node = "S1" },
+        { at = "500ms", do = "restart", node = "S1" },
     "#;
     let (story, _) = sentences(fail);
     let failed = story.iter().find(|text| text.contains("fails, with status"));
@@ -213,57 +173,23 @@ const LOST_COMMIT: &str = r#"
     nodes = 3
     for = "8s"
     settle = "2s"
-    [[step]]
-    at = "100ms"
-    do = "timeout"
-    node = "S1"
-    [[step]]
-    once = "winner of term 1 = S1"
-    do = "partition"
-    groups = [["S1", "S2", "C1"], ["S3"]]
-    [[step]]
-    then = "100ms"
-    do = "backup"
-    node = "S2"
-    [[step]]
-    then = "0s"
-    do = "request"
-    client = "C1"
-    ask = "put"
-    key = "x"
-    value = "1"
-    node = "S1"
-    answer = "done"
-    [[step]]
-    once = "answer to C1 = done"
-    do = "crash"
-    node = "S1"
-    [[step]]
-    then = "0s"
-    do = "crash"
-    node = "S2"
-    [[step]]
-    then = "100ms"
-    do = "restore"
-    node = "S2"
-    [[step]]
-    then = "0s"
-    do = "restart"
-    node = "S2"
-    [[step]]
-    then = "0s"
-    do = "heal"
-    [[step]]
-    then = "3s"
-    do = "timeout"
-    node = "S3"
+    step = [
+        { at = "100ms", do = "timeout", node = "S1" },
+        { once = "winner of term 1 = S1", do = "partition", groups = [["S1", "S2", "C1"], ["S3"]] },
+        { then = "100ms", do = "backup", node = "S2" },
+        { then = "0s", do = "request", client = "C1", ask = "put", key = "x", value = "1", node = "S1", answer = "done" },
+        { once = "answer to C1 = done", do = "crash", node = "S1" },
+        { then = "0s", do = "crash", node = "S2" },
+        { then = "100ms", do = "restore", node = "S2" },
+        { then = "0s", do = "restart", node = "S2" },
+        { then = "0s", do = "heal" },
+        { then = "3s", do = "timeout", node = "S3" },
+    ]
 "#;
 
 /// The verdicts of a scenario without random faults, with the remarks about its steps.
 fn outcome(text: &str) -> (Vec<String>, Vec<String>) {
-    let scenario = Scenario::read("disks.toml", text, None).unwrap_or_else(|mistake| panic!("{mistake}"));
-    let mut simulation =
-        Simulation::new(native(), &header("calm", 1, |other| *other = scenario), Keep::Nothing).unwrap();
+    let mut simulation = Simulation::new(native(), &header_of(text, 1), Keep::Nothing).unwrap();
     simulation.run().unwrap();
     let verdicts = simulation.record().checkers.verdicts().into_iter();
     let violated = verdicts.filter_map(|(name, verdict)| match verdict {
@@ -290,9 +216,7 @@ fn an_old_backup_loses_committed_entries_and_is_named() {
 
 /// How long the syncs of a node took, from the first second on, in milliseconds: the shortest and the longest time.
 fn syncs(text: &str, node: NodeId) -> [u64; 2] {
-    let scenario = Scenario::read("disks.toml", text, None).unwrap_or_else(|mistake| panic!("{mistake}"));
-    let mut simulation =
-        Simulation::new(native(), &header("calm", 1, |other| *other = scenario), Keep::Nothing).unwrap();
+    let mut simulation = Simulation::new(native(), &header_of(text, 1), Keep::Nothing).unwrap();
     let (mut asked, mut took) = (std::collections::BTreeMap::new(), Vec::new());
     while simulation
         .step(|observed| match observed.event {

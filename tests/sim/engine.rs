@@ -10,7 +10,7 @@ use raftbox::sim::simulation::{Record, Simulation};
 use raftbox::sim::world::injector::Injector;
 use raftbox::sim::world::turn::{NodeContext, Turn};
 use raftbox_guest_bytes::BYTES;
-use raftbox_test_support::hostile::{IMPORT, MISBEHAVING, MORE, UNABLE_TO_START, WAKE, alone, edited, guest};
+use raftbox_test_support::hostile::{HALTS, IMPORT, MISBEHAVING, MORE, UNABLE_TO_START, WAKE, alone, edited, guest};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -46,11 +46,6 @@ fn a_guest_that_does_nothing_is_run_and_nothing_is_said_to_hold() {
     let passes: Vec<_> =
         verdicts.iter().filter(|(_, verdict)| *verdict == Verdict::Pass).map(|(name, _)| name).collect();
     assert_eq!(passes, [&"guest-trap"], "a missing note is no pass");
-}
-
-#[test]
-fn a_panic_is_a_trap() {
-    assert_eq!(trap(&guest("", "unreachable", "", "")), "wasm trap: wasm `unreachable` instruction executed");
 }
 
 #[test]
@@ -105,15 +100,6 @@ fn a_log_keeps_the_first_lines_and_those_before_a_failure_within_a_limit() {
     assert!((11_000..=12_000).contains(&lines.len()), "{}", lines.len());
     let trap = lines.iter().position(|line| line.starts_with("wasm trap: ")).expect("the reason is kept");
     assert!(trap >= 11_000 && lines[trap - 1_000..trap].iter().all(|line| *line == "a reason"));
-}
-
-#[test]
-fn a_file_that_no_disk_has_is_a_trap() {
-    let import = r#"(import "raftbox" "disk_truncate" (func $truncate (param i32 i64) (result i32)))"#;
-    let wake = "i32.const 256 i64.const 0 call $truncate drop";
-    assert_eq!(trap(&guest(import, wake, "", "")), "there is no file 256; the highest is 255");
-    let wake = "i32.const 0 i64.const -1 call $truncate drop";
-    assert_eq!(trap(&guest(import, wake, "", "")), "file 0 would exceed 1073741824 bytes");
 }
 
 #[test]
@@ -213,9 +199,7 @@ fn a_program_of_wasi_runs_as_a_guest() {
 
 #[test]
 fn a_halt_is_no_trap_and_tells_its_reason() {
-    let halt = r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#;
-    let record =
-        run(&guest(halt, "i32.const 7 i32.const 64 i32.const 8 call $halt", "", ""), &Options::default()).unwrap();
+    let record = run(&edited(HALTS), &Options::default()).unwrap();
     let halted = record.trace.iter().find_map(|(_, event)| match event {
         Event::Effect(Effect::Halted { node, code, reason }) => Some((node, code, reason.to_vec())),
         _ => None,

@@ -4,12 +4,13 @@ use raftbox::event::units::Size;
 use raftbox::sim::draw::{Concern, Draw};
 use raftbox::sim::engine::wasmtime::Wasmtime;
 use raftbox::sim::world::turn::Turn;
+use raftbox_mutants::{all, build, here};
 use raftbox_test_support::wasmtime_by;
 use raftbox_web_explain::cluster::ARENA;
 use raftbox_web_explain::picture::Picture;
 use raftbox_web_explain::scene::{BROKEN, Chapter};
 use raftbox_web_explain::tale::Tale;
-use std::path::Path;
+
 use std::rc::Rc;
 
 /// A frame of the screen.
@@ -19,9 +20,7 @@ type Engine = Rc<Wasmtime<Turn>>;
 
 /// The correct node, and the broken ones of the last chapters.
 fn nodes() -> Engine {
-    let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap();
-    let all = raftbox_mutants::all(checkout).unwrap();
-    let broken = raftbox_mutants::build(checkout, &all, Some(&BROKEN)).unwrap();
+    let broken = build(here(), &all(here()).unwrap(), Some(&BROKEN)).unwrap();
     let guests = [raftbox_guest_bytes::BYTES, &broken[BROKEN[0]], &broken[BROKEN[1]]];
     wasmtime_by(&guests, Size(ARENA)).unwrap()
 }

@@ -1,6 +1,7 @@
 //! The hunt finds what it is for: leaks of what the host does not decide, clusters that stand still, and the same whatever the
 //! number of threads.
 
+use crate::hooked::{HookedEngine, Hooks};
 use raftbox::check::{Checkers, Observed, Verdict};
 use raftbox::event::trace::{Keep, causes, difference};
 use raftbox::event::units::Span;
@@ -8,13 +9,12 @@ use raftbox::scenario::Setting;
 use raftbox::scenario::plan::Header;
 use raftbox::scenario::step::{Act, Step, Target, When};
 use raftbox::sim::engine::Engine;
-use raftbox::sim::engine::native::Native;
+
 use raftbox::sim::simulation::replay;
 use raftbox::sim::world::turn::Turn;
 use raftbox::tools::hunt::tally::Tally;
 use raftbox::tools::hunt::{Difference, Hunt, Outcome, judge, judge_and_observe, twice};
-use raftbox_abi::{Boot, Guest, Imports};
-use raftbox_node::Node;
+use raftbox_abi::Imports;
 use raftbox_test_support::{header, run, wasmtime};
 use std::marker::PhantomData;
 use std::rc::Rc;
@@ -70,33 +70,17 @@ impl Leak for Nothing {
     }
 }
 
-/// The built-in node, which notes at each boot what it reads and nobody gave it.
+/// Notes at each boot a value that nobody gave to the node.
 #[derive(Clone)]
-struct Leaky<L>(Node, PhantomData<L>);
+struct Leaky<L>(PhantomData<L>);
 
 /// The kind of the note: one of the guest's own.
 const LEAK: u32 = 0x8000_0001;
 
-impl<L: Leak> Guest for Leaky<L> {
-    fn boot<I: Imports>(imports: &mut I, boot: &Boot<'_>) -> Self {
+impl<L: Leak> Hooks for Leaky<L> {
+    fn boot(imports: &mut impl Imports) -> Self {
         imports.note(LEAK, &L::leaks().to_le_bytes());
-        Self(Node::boot(imports, boot), PhantomData)
-    }
-
-    fn deliver<I: Imports>(&mut self, imports: &mut I, from: u32, datagram: &[u8]) {
-        self.0.deliver(imports, from, datagram);
-    }
-
-    fn wake<I: Imports>(&mut self, imports: &mut I) {
-        self.0.wake(imports);
-    }
-
-    fn request<I: Imports>(&mut self, imports: &mut I, client: u32, operation: u64, body: &[u8]) {
-        self.0.request(imports, client, operation, body);
-    }
-
-    fn synced<I: Imports>(&mut self, imports: &mut I, ticket: u64, status: i32) {
-        self.0.synced(imports, ticket, status);
+        Self(PhantomData)
     }
 }
 
@@ -115,7 +99,7 @@ fn found<E: Engine<Turn>>(engine: impl Fn() -> Rc<E>) -> Option<Difference> {
 
 /// The first event in which a replay differs.
 fn replayed<L: Leak>() -> Option<u64> {
-    let engine = || Rc::new(Native::<Leaky<L>>::new());
+    let engine = || Rc::new(HookedEngine::<Leaky<L>>::new());
     let (record, _) = run(engine(), &short(), Keep::All).unwrap();
     let causes = causes(record.trace.iter());
     let (again, _) = replay(engine(), &short(), &causes, Keep::All, |_| ()).unwrap();
@@ -125,7 +109,7 @@ fn replayed<L: Leak>() -> Option<u64> {
 #[test]
 fn whatever_leaks_is_found_by_running_twice_and_by_replaying_and_the_event_is_named() {
     fn leak<L: Leak>() {
-        let found = found(|| Rc::new(Native::<Leaky<L>>::new())).expect("it leaks");
+        let found = found(|| Rc::new(HookedEngine::<Leaky<L>>::new())).expect("it leaks");
         // The first event is the first node's boot, and the next its first note.
         assert_eq!((found.event, found.at), (1, 0), "{found:?}");
         assert!(found.what.iter().all(|what| what.contains("2147483649")), "{found:?}");
@@ -138,7 +122,7 @@ fn whatever_leaks_is_found_by_running_twice_and_by_replaying_and_the_event_is_na
 
 #[test]
 fn where_nothing_leaks_nothing_is_found() {
-    assert_eq!(found(|| Rc::new(Native::<Leaky<Nothing>>::new())), None);
+    assert_eq!(found(|| Rc::new(HookedEngine::<Leaky<Nothing>>::new())), None);
     assert_eq!(replayed::<Nothing>(), None);
     for seed in 0..4 {
         assert_eq!(twice([wasmtime(), wasmtime()], &header("chaos", seed, |_| ())), Ok(None), "seed {seed}");

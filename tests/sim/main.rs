@@ -14,6 +14,7 @@ mod explain;
 mod film;
 mod fork;
 mod histories;
+mod hooked;
 mod hunt;
 mod large_steps;
 mod mutants;

@@ -3,10 +3,10 @@
 
 use raftbox::event::trace::Keep;
 use raftbox::event::{Cause, Event};
-use raftbox::scenario::Scenario;
+
 use raftbox::sim::engine::native::Native;
 use raftbox_abi::{Boot, Guest, Imports};
-use raftbox_test_support::{header, run};
+use raftbox_test_support::{header_of, run};
 use std::collections::VecDeque;
 use std::rc::Rc;
 
@@ -78,43 +78,15 @@ impl Guest for Trusting {
 
 /// How many syncs were asked and answered in a run with so long syncs.
 fn syncs(seed: u64, sync: &str) -> [usize; 2] {
-    let text = format!(
-        r#"
-name = "trusting"
-about = ""
-profile = "calm"
-nodes = 3
-for = "2s"
-settle = "1s"
-[clients]
-think = "24h"
-[disk]
-sync = {sync}
-[[step]]
-at = "300ms"
-do = "pause"
-node = "S1"
-[[step]]
-at = "400ms"
-do = "resume"
-node = "S1"
-[[step]]
-at = "700ms"
-do = "crash"
-node = "S2"
-[[step]]
-at = "750ms"
-do = "restart"
-node = "S2"
-[[step]]
-at = "900ms"
-do = "clock"
-node = "S3"
-jump = "5ms"
-"#
-    );
-    let mine = Scenario::read("trusting.toml", &text, None).unwrap();
-    let header = header("calm", seed, |scenario| *scenario = mine);
+    let steps = r#"
+        { at = "300ms", do = "pause", node = "S1" },
+        { at = "400ms", do = "resume", node = "S1" },
+        { at = "700ms", do = "crash", node = "S2" },
+        { at = "750ms", do = "restart", node = "S2" },
+        { at = "900ms", do = "clock", node = "S3", jump = "5ms" },
+    "#;
+    let keys = format!("nodes = 3\nfor = '2s'\nsettle = '1s'\nclients.think = '24h'\ndisk.sync = {sync}");
+    let header = header_of(&format!("{keys}\nstep = [{steps}]"), seed);
     let (record, _) = run(Rc::new(Native::<Trusting>::new()), &header, Keep::All).unwrap();
     let trap = record.log.iter().map(|(_, line)| &line.line).next();
     let verdicts = record.checkers.verdicts();

@@ -46,8 +46,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::error::Error;
 use std::fmt::Write as _;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::path::Path;
+
 use std::rc::Rc;
 
 use crate::disk::Disk;
@@ -60,13 +59,7 @@ use raftbox_node::raft::{
 
 #[test]
 fn scripts() {
-    let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/raft");
-    let mut scripts: Vec<_> = std::fs::read_dir(folder).unwrap().map(|f| f.unwrap().path()).collect();
-    scripts.sort();
-    let run =
-        |path: &Path| catch_unwind(AssertUnwindSafe(|| goldenscript::run(&mut Cluster::default(), path).unwrap()));
-    let failed: Vec<_> = scripts.iter().filter(|path| run(path).is_err()).collect();
-    assert!(failed.is_empty(), "run again with UPDATE_GOLDENFILES=1, and judge the diff: {failed:#?}");
+    crate::script::run_all("raft", 1, Cluster::default);
 }
 
 /// The draws that a script wrote down; 0 otherwise.

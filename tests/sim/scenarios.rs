@@ -28,21 +28,14 @@ use raftbox::scenario::plan::{Header, Plan, sha256};
 use raftbox::sim::engine::{Engine as _, Node as _};
 use raftbox::sim::simulation::{Simulation, replay};
 use raftbox_guest_bytes::BYTES;
-use raftbox_test_support::{on_all_cores, wasmtime_with};
+use raftbox_test_support::wasmtime_with;
 use std::error::Error;
 use std::fmt::Write as _;
 use std::rc::Rc;
 
 #[test]
 fn scripts() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/scenarios");
-    let mut scripts: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    scripts.sort();
-    assert!(scripts.len() >= 12);
-    on_all_cores(&scripts, |script| {
-        goldenscript::run(&mut Runner::default(), script)
-            .unwrap_or_else(|error| panic!("{}: {error}", script.display()));
-    });
+    crate::script::run_all("scenarios", 12, Runner::default);
 }
 
 /// What a script has said and run so far.

@@ -1,6 +1,19 @@
-//! What scripts that run scenarios share: keys of commands, as TOML.
+//! Runs the scripts of a folder, and reads the arguments of their commands.
 
-use goldenscript::Command;
+use goldenscript::{Command, Runner};
+use raftbox_test_support::{on_all_cores, scripts_in};
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::path::PathBuf;
+
+/// Runs each script in a folder of `tests/scripts` with a new runner. The folder must have `least` or more.
+pub(crate) fn run_all<R: Runner>(folder: &str, least: usize, runner: impl Fn() -> R + Sync) {
+    let run = |script: PathBuf| {
+        let result = catch_unwind(AssertUnwindSafe(|| goldenscript::run(&mut runner(), &script).unwrap()));
+        result.is_err().then_some(script)
+    };
+    let failed = Vec::from_iter(on_all_cores(scripts_in(folder, least), run).into_iter().flatten());
+    assert!(failed.is_empty(), "run again with UPDATE_GOLDENFILES=1, and judge the diff: {failed:#?}");
+}
 
 /// A command's keys as lines of TOML: what does not look like a number, a list, a table or a switch is a text.
 pub(crate) fn keys(command: &Command) -> String {

@@ -6,7 +6,7 @@ use raftbox::scenario::plan::{Header, Plan};
 use raftbox::scenario::{Recurring, Scenario, Setting};
 use raftbox::tools::hunt::judge;
 use raftbox::tools::shrink::{Failure, Shrunk, materialized, shrink, shrink_on, shrink_until, told};
-use raftbox_test_support::{first_difference, header, run, wasmtime};
+use raftbox_test_support::{first_difference, header, header_of, run, wasmtime};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Chaos, with disks that lie.
@@ -39,7 +39,7 @@ fn violates(header: &Header, property: &str) -> bool {
 }
 
 #[test]
-fn what_is_left_violates_the_same_property_and_no_step_of_it_can_go() {
+fn the_result_violates_the_same_property_needs_each_step_and_is_printed_as_a_scenario() {
     let (header, property) = violating(lies);
     let mut runs = 0;
     let shrunk = shrink(wasmtime(), None, &header, None, &mut |count, _| runs = count).unwrap();
@@ -51,6 +51,11 @@ fn what_is_left_violates_the_same_property_and_no_step_of_it_can_go() {
         less.plan.scenario.step.remove(gone);
         assert!(!violates(&less, &property), "step {} could go", gone + 1);
     }
+    let text = told(&shrunk, "What is left.");
+    let read = Scenario::read("left.toml", &text, None).unwrap_or_else(|mistake| panic!("{mistake}\n{text}"));
+    let expected = Scenario { profile: "calm".into(), about: "What is left.".into(), ..shrunk.plan.scenario.clone() };
+    assert_eq!(read, expected, "{text}");
+    assert_eq!(text.matches("[[step]]").count(), shrunk.len());
 }
 
 #[test]
@@ -111,17 +116,6 @@ fn each_better_result_is_reported_and_threads_change_none() {
 }
 
 #[test]
-fn what_is_printed_is_a_scenario_that_is_what_is_left() {
-    let (header, _) = violating(lies);
-    let shrunk = shrink(wasmtime(), None, &header, None, &mut |_, _| ()).unwrap();
-    let text = told(&shrunk, "What is left.");
-    let read = Scenario::read("left.toml", &text, None).unwrap_or_else(|mistake| panic!("{mistake}\n{text}"));
-    let expected = Scenario { profile: "calm".into(), about: "What is left.".into(), ..shrunk.plan.scenario.clone() };
-    assert_eq!(read, expected, "{text}");
-    assert_eq!(text.matches("[[step]]").count(), shrunk.len());
-}
-
-#[test]
 fn what_the_reference_violates_too_is_shrunk_all_the_same_and_what_violates_nothing_is_told() {
     let (header, property) = violating(lies);
     let shrunk = shrink(wasmtime(), Some(wasmtime()), &header, Some(&property), &mut |_, _| ()).unwrap();
@@ -152,8 +146,7 @@ fn a_failure_before_the_random_faults_does_not_become_later() {
     let text = format!(
         "profile = 'chaos'\nfor = '30s'\ndisk.survive = '0'\nfaults = {{ from = '10s', until = '25s', lie = {{ every = '1s', lasts = '2s' }} }}\nstep = {early}"
     );
-    let (header, property) =
-        violating(|seed| header("calm", seed, |own| *own = Scenario::read("a.toml", &text, None).unwrap()));
+    let (header, property) = violating(|seed| header_of(&text, seed));
     let time =
         |header: &Header| run(wasmtime(), header, Keep::Nothing).unwrap().0.checkers.first_violation().unwrap().1.at;
     let shrunk = of(&header, &shrink(wasmtime(), None, &header, Some(&property), &mut |_, _| ()).unwrap());

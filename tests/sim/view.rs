@@ -48,14 +48,7 @@ type Failure = Box<dyn Error>;
 
 #[test]
 fn scripts() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/view");
-    let mut scripts: Vec<_> = std::fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path()).collect();
-    scripts.sort();
-    assert!(scripts.len() >= 25);
-    for script in scripts {
-        goldenscript::run(&mut Runner::default(), &script)
-            .unwrap_or_else(|error| panic!("{}: {error}", script.display()));
-    }
+    crate::script::run_all("view", 25, Runner::default);
 }
 
 /// What a script has said, run and looked at so far.

@@ -54,20 +54,22 @@ pub type Misbehaving = (&'static str, &'static [(&'static str, &'static str)], &
 
 const LOOPS: &str = "it did more than 200 million loops and calls in one turn";
 const STACK: &str = "it recursed too deeply";
+const UNREACHABLE: &str = "wasm trap: wasm `unreachable` instruction executed";
+const BOUNDS: &str = "wasm trap: out of bounds memory access";
 const OUTSIDE: &str = "7 bytes at 1048570 lie outside the guest's memory";
 
 /// Guests that misbehave in a turn.
 pub const MISBEHAVING: &[Misbehaving] = &[
+    ("panic", &[(WAKE, "unreachable")], UNREACHABLE),
+    ("panic in `buffer`", &[(BUFFER, "unreachable")], UNREACHABLE),
+    ("divide by zero", &[(WAKE, "i32.const 1 i32.const 0 i32.div_u drop")], "wasm trap: integer divide by zero"),
+    ("load beyond the memory", &[(WAKE, "i32.const 0x7fffffff i32.load drop")], BOUNDS),
     ("loop in `wake`", &[(WAKE, "(loop br 0)")], LOOPS),
     ("loop in `boot`", &[("(; boot ;)", "(loop br 0)")], LOOPS),
     ("loop in `buffer`", &[(BUFFER, "(loop br 0)")], LOOPS),
     (
         "loop in `deliver`",
-        &[
-            (IMPORT, r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))"#),
-            (WAKE, "i32.const 1 i32.const 0 i32.const 8 call $send"),
-            ("(; deliver ;)", "(loop br 0)"),
-        ],
+        &[(IMPORT, SEND), (WAKE, "i32.const 1 i32.const 0 i32.const 8 call $send"), ("(; deliver ;)", "(loop br 0)")],
         LOOPS,
     ),
     (
@@ -128,34 +130,22 @@ pub const MISBEHAVING: &[Misbehaving] = &[
     ),
     (
         "send without end",
-        &[
-            (IMPORT, r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))"#),
-            (WAKE, "(loop i32.const 1 i32.const 0 i32.const 8 call $send br 0)"),
-        ],
+        &[(IMPORT, SEND), (WAKE, "(loop i32.const 1 i32.const 0 i32.const 8 call $send br 0)")],
         "a turn had more than 65536 effects",
     ),
     (
         "send everything that they have",
-        &[
-            (IMPORT, r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))"#),
-            (WAKE, "(loop i32.const 9 i32.const 0 i32.const 1048576 call $send br 0)"),
-        ],
+        &[(IMPORT, SEND), (WAKE, "(loop i32.const 9 i32.const 0 i32.const 1048576 call $send br 0)")],
         "a turn handed over more than 16777216 bytes",
     ),
     (
         "reply without end",
-        &[
-            (IMPORT, r#"(import "raftbox" "reply" (func $reply (param i32 i64 i32 i32)))"#),
-            (WAKE, "(loop i32.const 1 i64.const 0 i32.const 0 i32.const 8 call $reply br 0)"),
-        ],
+        &[(IMPORT, REPLY), (WAKE, "(loop i32.const 1 i64.const 0 i32.const 0 i32.const 8 call $reply br 0)")],
         "a turn had more than 65536 effects",
     ),
     (
         "note without end",
-        &[
-            (IMPORT, r#"(import "raftbox" "note" (func $note (param i32 i32 i32)))"#),
-            (WAKE, "(loop i32.const 1000 i32.const 0 i32.const 8 call $note br 0)"),
-        ],
+        &[(IMPORT, NOTE), (WAKE, "(loop i32.const 1000 i32.const 0 i32.const 8 call $note br 0)")],
         "a turn had more than 65536 notes and log lines",
     ),
     (
@@ -174,79 +164,67 @@ pub const MISBEHAVING: &[Misbehaving] = &[
     ),
     (
         "write beyond a file",
-        &[
-            (IMPORT, r#"(import "raftbox" "disk_write" (func $write (param i32 i64 i32 i32) (result i32)))"#),
-            (WAKE, "i32.const 3 i64.const 0x7fffffffffffffff i32.const 0 i32.const 8 call $write drop"),
-        ],
+        &[(IMPORT, WRITE), (WAKE, "i32.const 3 i64.const 0x7fffffffffffffff i32.const 0 i32.const 8 call $write drop")],
         "file 3 would exceed 1073741824 bytes",
+    ),
+    (
+        "truncate a file that no disk has",
+        &[(IMPORT, TRUNCATE), (WAKE, "i32.const 256 i64.const 0 call $truncate drop")],
+        "there is no file 256; the highest is 255",
+    ),
+    (
+        "truncate beyond a file",
+        &[(IMPORT, TRUNCATE), (WAKE, "i32.const 0 i64.const -1 call $truncate drop")],
+        "file 0 would exceed 1073741824 bytes",
+    ),
+    (
+        "send from the last address",
+        &[(IMPORT, SEND), (WAKE, "i32.const 2 i32.const -1 i32.const -1 call $send")],
+        "4294967295 bytes at 4294967295 lie outside the guest's memory",
     ),
     (
         "take all memory",
         &[(WAKE, "(loop i32.const 1 memory.grow i32.const -1 i32.ne br_if 0) i32.const -1 i32.load8_u drop")],
-        "wasm trap: out of bounds memory access",
+        BOUNDS,
     ),
     (
         "send what is not theirs",
-        &[
-            (IMPORT, r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))"#),
-            (WAKE, "i32.const 2 i32.const 1048570 i32.const 7 call $send"),
-        ],
+        &[(IMPORT, SEND), (WAKE, "i32.const 2 i32.const 1048570 i32.const 7 call $send")],
         OUTSIDE,
     ),
     (
         "reply what is not theirs",
-        &[
-            (IMPORT, r#"(import "raftbox" "reply" (func $reply (param i32 i64 i32 i32)))"#),
-            (WAKE, "i32.const 1 i64.const 0 i32.const 1048570 i32.const 7 call $reply"),
-        ],
+        &[(IMPORT, REPLY), (WAKE, "i32.const 1 i64.const 0 i32.const 1048570 i32.const 7 call $reply")],
         OUTSIDE,
     ),
     (
         "note what is not theirs",
-        &[
-            (IMPORT, r#"(import "raftbox" "note" (func $note (param i32 i32 i32)))"#),
-            (WAKE, "i32.const 1 i32.const 1048570 i32.const 7 call $note"),
-        ],
+        &[(IMPORT, NOTE), (WAKE, "i32.const 1 i32.const 1048570 i32.const 7 call $note")],
         OUTSIDE,
     ),
     (
         "log what is not theirs",
-        &[
-            (IMPORT, r#"(import "raftbox" "log" (func $log (param i32 i32 i32)))"#),
-            (WAKE, "i32.const 1 i32.const 1048570 i32.const 7 call $log"),
-        ],
+        &[(IMPORT, LOG), (WAKE, "i32.const 1 i32.const 1048570 i32.const 7 call $log")],
         OUTSIDE,
     ),
     (
         "halt for what is not theirs",
-        &[
-            (IMPORT, r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#),
-            (WAKE, "i32.const 1 i32.const 1048570 i32.const 7 call $halt"),
-        ],
+        &[(IMPORT, HALT), (WAKE, "i32.const 1 i32.const 1048570 i32.const 7 call $halt")],
         OUTSIDE,
     ),
     (
         "write what is not theirs",
-        &[
-            (IMPORT, r#"(import "raftbox" "disk_write" (func $write (param i32 i64 i32 i32) (result i32)))"#),
-            (WAKE, "i32.const 0 i64.const 0 i32.const 1048570 i32.const 7 call $write drop"),
-        ],
+        &[(IMPORT, WRITE), (WAKE, "i32.const 0 i64.const 0 i32.const 1048570 i32.const 7 call $write drop")],
         OUTSIDE,
     ),
     (
         "read into what is not theirs",
-        &[
-            (IMPORT, r#"(import "raftbox" "disk_read" (func $read (param i32 i64 i32 i32) (result i32)))"#),
-            (WAKE, "i32.const 0 i64.const 0 i32.const 1048570 i32.const 7 call $read drop"),
-        ],
+        &[(IMPORT, READ), (WAKE, "i32.const 0 i64.const 0 i32.const 1048570 i32.const 7 call $read drop")],
         OUTSIDE,
     ),
     (
         "note too much",
-        &[
-            (IMPORT, r#"(import "raftbox" "note" (func $note (param i32 i32 i32)))"#),
-            (WAKE, "i32.const 1 i32.const 0 i32.const 65537 call $note"),
-        ],
+        &[(IMPORT, NOTE), (WAKE, "i32.const 1 i32.const 0 i32.const 65537 call $note")],
         "a note has 65537 bytes; at most 65536 are allowed",
     ),
     ("call the host in `buffer`", &[(BUFFER, "i64.const 5 call $wake_at")], "an import was called outside a turn"),
@@ -254,6 +232,18 @@ pub const MISBEHAVING: &[Misbehaving] = &[
     ("have a buffer at the end", &[(BUFFER, "i32.const 1048575 return")], "the guest's buffer lies outside its memory"),
 ];
 
+/// The edits of a guest that halts with the code 7, which is no trap.
+pub const HALTS: &[(&str, &str)] = &[(IMPORT, HALT), (WAKE, "i32.const 7 i32.const 64 i32.const 8 call $halt")];
+
+/// The import `send`.
+pub const SEND: &str = r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))"#;
+const REPLY: &str = r#"(import "raftbox" "reply" (func $reply (param i32 i64 i32 i32)))"#;
+const NOTE: &str = r#"(import "raftbox" "note" (func $note (param i32 i32 i32)))"#;
+const LOG: &str = r#"(import "raftbox" "log" (func $log (param i32 i32 i32)))"#;
+const HALT: &str = r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#;
+const WRITE: &str = r#"(import "raftbox" "disk_write" (func $write (param i32 i64 i32 i32) (result i32)))"#;
+const READ: &str = r#"(import "raftbox" "disk_read" (func $read (param i32 i64 i32 i32) (result i32)))"#;
+const TRUNCATE: &str = r#"(import "raftbox" "disk_truncate" (func $truncate (param i32 i64) (result i32)))"#;
 const NOW: &str = r#"(import "raftbox" "now" (func $now (result i64)))"#;
 const DOWN: &str =
     "(func $down (param i32) (result i32) local.get 0 i32.const 1 i32.add call $down i32.const 1 i32.add)";

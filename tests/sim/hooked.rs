@@ -1,0 +1,44 @@
+//! The built-in node, with more code that runs before its turns.
+
+use raftbox::sim::engine::native::Native;
+use raftbox_abi::{Boot, Guest, Imports};
+use raftbox_node::Node;
+
+/// The added code, and its state.
+pub(crate) trait Hooks: Clone + 'static {
+    fn boot(imports: &mut impl Imports) -> Self;
+
+    fn deliver(&mut self, _imports: &mut impl Imports, _datagram: &[u8]) {}
+
+    fn wake(&mut self, _imports: &mut impl Imports) {}
+}
+
+/// The engine that runs the node with some hooks.
+pub(crate) type HookedEngine<H> = Native<Hooked<H>>;
+
+#[derive(Clone)]
+pub(crate) struct Hooked<H>(H, Node);
+
+impl<H: Hooks> Guest for Hooked<H> {
+    fn boot<I: Imports>(imports: &mut I, boot: &Boot<'_>) -> Self {
+        Self(H::boot(imports), Node::boot(imports, boot))
+    }
+
+    fn deliver<I: Imports>(&mut self, imports: &mut I, from: u32, datagram: &[u8]) {
+        self.0.deliver(imports, datagram);
+        self.1.deliver(imports, from, datagram);
+    }
+
+    fn wake<I: Imports>(&mut self, imports: &mut I) {
+        self.0.wake(imports);
+        self.1.wake(imports);
+    }
+
+    fn request<I: Imports>(&mut self, imports: &mut I, client: u32, operation: u64, body: &[u8]) {
+        self.1.request(imports, client, operation, body);
+    }
+
+    fn synced<I: Imports>(&mut self, imports: &mut I, ticket: u64, status: i32) {
+        self.1.synced(imports, ticket, status);
+    }
+}
