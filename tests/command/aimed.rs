@@ -2,7 +2,7 @@
 
 use crate::folder::Folder;
 use raftbox_test_support::manual::toml_blocks;
-use raftbox_test_support::wasi::{HEAD, with_file};
+use raftbox_test_support::wasi::{module, with_file};
 
 /// Returns the stories of six seeds. Each server syncs the file `a.blk`, and prints "ready". Then it prints "tick" each second.
 fn stories(keys: &str) -> Vec<String> {
@@ -10,10 +10,9 @@ fn stories(keys: &str) -> Vec<String> {
         (drop (call $write (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8))) (drop (call $sync (local.get $fd)))
         (call $print (i32.const 300) (i32.const 6))
         (loop (call $sleep (i64.const 1000000000)) (call $print (i32.const 306) (i32.const 5)) (br 0))";
-    let module =
-        format!("(module {HEAD} (data (i32.const 300) \"ready\\ntick\\n\") {})", with_file("a.blk", 1, serves));
+    let data = r#"(data (i32.const 300) "ready\ntick\n")"#;
     let folder = Folder::new();
-    folder.write("server.wasm", wat::parse_str(module).unwrap());
+    folder.write("server.wasm", module(&format!("{data} {}", with_file("a.blk", 1, serves))));
     folder.write("c.toml", format!("nodes = 3\nfor = '5s'\nprogram.wasm = 'server.wasm'\n{keys}"));
     let story = |seed| {
         let (said, code) = folder.command(&format!("cluster @c.toml --seeds {seed}"));
@@ -85,7 +84,7 @@ fn the_cluster_file_of_the_manual_is_valid() {
 fn a_pack_has_the_file_of_each_drawn_value() {
     let folder = Folder::new();
     // The program ends with an error unless it finds the file.
-    folder.write("server.wasm", wat::parse_str(format!("(module {HEAD} {})", with_file("etc/conf", 0, ""))).unwrap());
+    folder.write("server.wasm", module(&with_file("etc/conf", 0, "")));
     let sources = tempfile::tempdir().unwrap();
     ["a", "b"].into_iter().for_each(|mode| std::fs::write(sources.path().join(mode), "").unwrap());
     let files = format!("{{ '/etc/conf' = {:?} }}", sources.path().join("{mode}"));

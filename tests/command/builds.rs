@@ -1,5 +1,6 @@
 //! Clusters whose nodes run different builds: an old one and a new one, at the same time or one after the other.
 
+use crate::folder::Folder;
 use raftbox::event::trace::{Keep, difference};
 use raftbox::event::units::Span;
 use raftbox::scenario::Scenario;
@@ -12,7 +13,6 @@ use raftbox_test_support::command::command;
 use raftbox_test_support::hostile::edited;
 use raftbox_test_support::wasmtime_by;
 use std::fs;
-use tempfile::TempDir;
 
 /// The built-in node with another hash: a custom section at its end has a name and no content.
 pub(crate) fn rebuilt() -> Vec<u8> {
@@ -26,21 +26,17 @@ fn cannot_read_the_disk() -> Vec<u8> {
 }
 
 /// A folder with a new and an old build.
-fn builds(old: &[u8]) -> TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    fs::write(folder.path().join("new.wasm"), BYTES).unwrap();
-    fs::write(folder.path().join("old.wasm"), old).unwrap();
+fn builds(old: &[u8]) -> Folder {
+    let folder = Folder::new();
+    folder.write("new.wasm", BYTES);
+    folder.write("old.wasm", old);
     folder
-}
-
-fn path(folder: &TempDir, name: &str) -> String {
-    folder.path().join(name).to_string_lossy().into_owned()
 }
 
 #[test]
 fn each_node_restarts_with_the_new_build_and_then_with_the_old_one() {
     let folder = builds(&rebuilt());
-    let [new, old, run] = ["new.wasm", "old.wasm", "a.run"].map(|name| path(&folder, name));
+    let [new, old, run] = ["new.wasm", "old.wasm", "a.run"].map(|name| folder.path(name));
     let args = ["run", "rolling-upgrade", "--guest", &new, "--old", &old];
     let (text, code) = command(&[&args[..], &["--out", &run]].concat());
     assert_eq!(code, 0, "{text}");
@@ -54,7 +50,7 @@ fn each_node_restarts_with_the_new_build_and_then_with_the_old_one() {
     fs::remove_file(&old).unwrap();
     let (text, code) = command(&["replay", &run, "--quiet"]);
     assert!(code == 0 && text.contains("✓ as recorded"), "{text}");
-    let newer = path(&folder, "newer.wasm");
+    let newer = folder.path("newer.wasm");
     fs::write(&newer, rebuilt()).unwrap();
     let (text, code) = command(&["replay", &run, "--quiet", "--current", "--guest", &newer]);
     assert!(code == 0 && text.contains("every event is the same"), "{text}");
@@ -65,7 +61,7 @@ fn each_node_restarts_with_the_new_build_and_then_with_the_old_one() {
 #[test]
 fn every_second_node_runs_the_old_build() {
     let folder = builds(&rebuilt());
-    let old = path(&folder, "old.wasm");
+    let old = folder.path("old.wasm");
     let args = ["run", "calm", "--for", "1s", "--old", &old];
     let (text, code) = command(&args);
     assert!(code == 0 && text.contains("S1, S3 and S5 run the built-in node; S2 and S4 run old.wasm"), "{text}");
@@ -89,7 +85,7 @@ fn members_are_replaced_only_if_the_old_build_declares_that_too() {
     for (old, is_declared) in [(rebuilt(), true), (undeclared(), false)] {
         let folder = builds(&old);
         let (text, code) =
-            command(&["hunt", "deep", "--seeds", "0..16", "--old", &path(&folder, "old.wasm"), "--format", "json"]);
+            command(&["hunt", "deep", "--seeds", "0..16", "--old", &folder.path("old.wasm"), "--format", "json"]);
         assert_eq!((code, text.contains(r#""disks wiped":"#)), (0, is_declared), "{text}");
         let report = Campaign::wasm(BYTES).old(&old).scenario("deep").seeds(0..16).run().unwrap();
         assert_eq!(report.tally.befell.get("disks wiped").is_some_and(|count| *count > 0), is_declared);
@@ -117,7 +113,7 @@ const BACK: &str = r#"
 #[test]
 fn a_build_that_cannot_read_the_disk_of_the_other_is_named() {
     let folder = builds(&cannot_read_the_disk());
-    let file = path(&folder, "back.toml");
+    let file = folder.path("back.toml");
     fs::write(&file, BACK).unwrap();
     let (text, code) = command(&["run", &file]);
     assert!(code == 1 && text.contains("S2 (old.wasm) traps"), "{text}");

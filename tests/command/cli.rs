@@ -24,23 +24,19 @@
 //! | `list` | lists the files |
 
 use goldenscript::{Command, Context, Runner};
-use raftbox::cli::{Environment, main_with};
+use raftbox::cli::Environment;
 use raftbox::event::trace::{Keep, Trace};
 use raftbox::event::{Encoder, Event};
 use raftbox::tools::run_file::RunFile;
+use raftbox_test_support::command::{environment, streams};
 use std::error::Error;
 use std::fmt::Write as _;
 use std::fs;
-use std::path::{Path, PathBuf};
 
 /// The scripts run one after the other, since each has the process's folder for itself.
 #[test]
 fn scripts() {
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/cli");
-    let mut scripts: Vec<PathBuf> = fs::read_dir(scripts).unwrap().map(|entry| entry.unwrap().path()).collect();
-    scripts.sort();
-    assert!(!scripts.is_empty());
-    for script in scripts {
+    for script in raftbox_test_support::scripts_in("cli", 1) {
         let folder = tempfile::tempdir().unwrap();
         std::env::set_current_dir(folder.path()).unwrap();
         goldenscript::run(&mut Shell, script).unwrap();
@@ -68,13 +64,8 @@ fn words(line: &str) -> Vec<String> {
 }
 
 fn raftbox(line: &str) -> Done {
-    let args: Vec<String> = std::iter::once("raftbox".to_owned()).chain(words(line)).collect();
-    let environment = Environment { cache: raftbox_test_support::cache(), ..Environment::default() };
-    let mut out = anstream::StripStream::new(Vec::new());
-    let mut err = anstream::StripStream::new(Vec::new());
-    let code = main_with(args, &environment, &mut out, &mut err);
-    let text = |bytes| mask(&String::from_utf8(bytes).unwrap());
-    Done { out: text(out.into_inner()), err: text(err.into_inner()), code }
+    let (out, err, code) = streams(&environment(), &Vec::from_iter(words(line).iter().map(String::as_str)));
+    Done { out: mask(&out), err: mask(&err), code }
 }
 
 /// Masks what depends on the machine or on the build of the guest.
@@ -126,11 +117,8 @@ fn taken(line: &str) -> Result<String, Box<dyn Error>> {
     fs::create_dir_all(checkout.path().join("web/dist"))?;
     fs::write(checkout.path().join("web/dist/index.html"), "")?;
     let environment = Environment { checkout: Some(checkout.path().to_owned()), ..Environment::default() };
-    let (mut out, mut err) = (Vec::new(), anstream::StripStream::new(Vec::new()));
-    let args = ["raftbox", line, "--port", &port];
-    let code = main_with(args, &environment, &mut out, &mut err);
-    let err = String::from_utf8(err.into_inner())?.replace(&port, "PORT");
-    Ok(Done { out: String::from_utf8(out)?, err, code }.text(""))
+    let (out, err, code) = streams(&environment, &[line, "--port", &port]);
+    Ok(Done { out, err: err.replace(&port, "PORT"), code }.text(""))
 }
 
 /// A place in a file of `len` bytes, counted from its start, or, if it is below 0, from its end.

@@ -11,7 +11,7 @@ use raftbox::sim::engine::programs::{Kind, Programs};
 use raftbox::sim::simulation::{Simulation, replay};
 use raftbox_programs::{Program, Settings};
 use raftbox_test_support::command::command;
-use raftbox_test_support::wasi::{HEAD, with_file};
+use raftbox_test_support::wasi::{module, module_with, with_file};
 use std::fs;
 use std::path::Path;
 use std::rc::Rc;
@@ -35,7 +35,7 @@ fn program(body: &str) -> Kind {
 
 /// The same, with more imports.
 fn importing(imports: &str, body: &str) -> Kind {
-    let program = Program::new(&wat::parse_str(format!("(module {imports} {HEAD} {body})")).unwrap(), None).unwrap();
+    let program = Program::new(&module_with(imports, body), None).unwrap();
     Kind { program, settings: Settings::new("program".into()) }
 }
 
@@ -165,9 +165,7 @@ fn a_program_that_crashes_while_it_asks_for_a_sync_does_nothing_more() {
         (i32.store8 (i32.const 600) (i32.const 33)) (i32.store8 (i32.const 601) (i32.const 10))
         (call $print (i32.const 600) (i32.const 2)) {WAIT}"
     );
-    let text = format!("(module {import} {HEAD} {})", with_file("tmp/file", 1, &then));
-    let program = Program::new(&wat::parse_str(text).unwrap(), None).unwrap();
-    let kind = [Kind { program, settings: Settings::new("program".into()) }];
+    let kind = [importing(import, &with_file("tmp/file", 1, &then))];
     let crash = steps(&[(1, &format!("{CRASH}\neffect = \"sync\""))]);
     assert_eq!(run(&kind, "nodes = 2\n", 1).output, "! !");
     assert_eq!(run(&kind, &format!("nodes = 2\n{crash}"), 1).output, "!", "S2 alone goes on");
@@ -202,8 +200,7 @@ fn a_signal_ends_a_program_without_a_failure_and_keeps_its_writes() {
 fn random_signals_restart_programs_and_only_sigkill_ends_one_that_ignores_sigterm() {
     let import = "(import \"raftbox\" \"on_sigterm\" (func $on_sigterm (param i32)))";
     let start = format!(r#"(func (export "_start") (call $on_sigterm (i32.const 1)) (loop {WAIT} (br 0)))"#);
-    let program = Program::new(&wat::parse_str(format!("(module {import} {HEAD} {start})")).unwrap(), None).unwrap();
-    let ignores = Kind { program, settings: Settings::new("program".into()) };
+    let ignores = importing(import, &start);
     let exits = |kind: &Kind, faults: &str| {
         let (_, simulation) = simulate(std::slice::from_ref(kind), &format!("nodes = 1\n{faults}"), 1);
         assert_eq!(simulation.record().checkers.programs().unwrap().failures(), []);
@@ -308,7 +305,7 @@ fn a_module_in_a_folder_sees_the_files_beside_the_cluster_file_and_a_saved_run_n
     let folder = crate::folder::Folder::new();
     fs::create_dir(folder.path("in")).unwrap();
     let reads = with_file("note", 0, "(drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))");
-    folder.write("in/a.wasm", wat::parse_str(format!("(module {HEAD} {reads})")).unwrap());
+    folder.write("in/a.wasm", module(&reads));
     folder.write("c.toml", "nodes = 1\nprogram.wasm = 'in/a.wasm'");
     assert_eq!(folder.command("run @c.toml").1, 1);
     folder.write("note", "secret");
@@ -320,10 +317,7 @@ fn a_module_in_a_folder_sees_the_files_beside_the_cluster_file_and_a_saved_run_n
 fn a_client_has_its_own_name_everywhere() {
     let folder = crate::folder::Folder::new();
     folder.server(&[""]);
-    folder.write(
-        "trap.wasm",
-        wat::parse_str(format!(r#"(module {HEAD} (func (export "_start") unreachable))"#)).unwrap(),
-    );
+    folder.write("trap.wasm", module(r#"(func (export "_start") unreachable)"#));
     folder.write("c.toml", "nodes = 1\nprogram.wasm = 'server.wasm'\nclient.wasm = 'trap.wasm'");
     for (flags, expected) in [("", "C1 traps and is down"), (" --node C1", "C1       ✗ traps")] {
         let (said, code) = folder.command(&format!("cluster @c.toml{flags}"));
@@ -411,7 +405,7 @@ fn a_small_run_has_a_link_and_a_large_one_is_refused() {
     let folder = tempfile::tempdir().unwrap();
     let server = r#"(data (i32.const 100) "ready\n") (func (export "_start")
         (loop (call $print (i32.const 100) (i32.const 6)) (call $sleep (i64.const 1000000)) (br 0)))"#;
-    fs::write(folder.path().join("server.wasm"), wat::parse_str(format!("(module {HEAD} {server})")).unwrap()).unwrap();
+    fs::write(folder.path().join("server.wasm"), module(server)).unwrap();
     let share = |time: &str, format: &str| {
         let file = folder.path().join("cluster.toml");
         fs::write(&file, format!("nodes = 3\nfor = '{time}'\n[program]\nwasm = 'server.wasm'")).unwrap();
@@ -471,7 +465,7 @@ fn run_and_hunt_take_clusters_and_check_their_expectations() {
     let body = format!(
         r#"(data (i32.const 500) "ready\0a") (func (export "_start") (call $print (i32.const 500) (i32.const 6)) {WAIT})"#
     );
-    fs::write(path("a.wasm"), wat::parse_str(format!("(module {HEAD} {body})")).unwrap()).unwrap();
+    fs::write(path("a.wasm"), module(&body)).unwrap();
     let write = |name: &str, fact: &str| {
         let text = format!("nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n[expect]\nfacts = [\"{fact}\"]\n");
         fs::write(path(name), text).unwrap();
@@ -527,7 +521,7 @@ fn a_saved_run_needs_neither_its_programs_nor_their_files() {
         (drop (call $random (i32.const 16) (i32.const 1)))
         (call $exit (i32.and (i32.load8_u (i32.const 16)) (i32.const 1)))",
     );
-    fs::write(path("a.wasm"), wat::parse_str(format!("(module {HEAD} {body})")).unwrap()).unwrap();
+    fs::write(path("a.wasm"), module(&body)).unwrap();
     fs::write(path("note"), "hello\n").unwrap();
     fs::write(path("a.toml"), "nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n").unwrap();
     let [toml, small, failed, well, foreign] = ["a.toml", "small.toml", "failed.run", "well.run", "note"].map(path);

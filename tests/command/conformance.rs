@@ -1,18 +1,14 @@
 //! The command `conformance`.
 
-use raftbox::cli::{Environment, main_with};
+use raftbox::cli::Environment;
 use raftbox::tools::conformance::{Verdict, cases};
-use raftbox_test_support::command::command;
+use raftbox_test_support::command::{command, environment, streams};
 use raftbox_test_support::on_all_cores;
 use std::sync::atomic::AtomicBool;
 
 /// Runs the command in a terminal with this width.
 fn in_terminal(width: usize, args: &[&str]) -> String {
-    let mut out = anstream::StripStream::new(Vec::new());
-    let environment =
-        Environment { width: Some(width), cache: raftbox_test_support::cache(), ..Environment::default() };
-    main_with([&["raftbox", "conformance"], args].concat(), &environment, &mut out, &mut Vec::new());
-    String::from_utf8(out.into_inner()).unwrap()
+    streams(&Environment { width: Some(width), ..environment() }, &[&["conformance"], args].concat()).0
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! A temporary folder with one input of each kind, for tests that give them the same commands.
 
 use raftbox_test_support::command::command;
-use raftbox_test_support::wasi::HEAD;
+use raftbox_test_support::wasi::module;
 use std::fs;
 use tempfile::TempDir;
 
@@ -39,7 +39,7 @@ impl Folder {
                 (local.set $case (i32.rem_u (i32.load8_u (i32.const 16)) (i32.const {}))) {cases})"#,
             texts.len()
         );
-        self.write("server.wasm", wat::parse_str(format!("(module {HEAD} {data} {start})")).unwrap());
+        self.write("server.wasm", module(&(data + &start)));
     }
 
     pub(crate) fn path(&self, name: &str) -> String {

@@ -1,8 +1,8 @@
 //! The command `hunt` in everyday use: budgets, full disks, and output for programs. `host/tests/signals.rs` interrupts it.
 
+use crate::folder::Folder;
 use raftbox_test_support::command::command;
 use serde_json::Value;
-use std::fs;
 
 /// Seeds of this scenario fail quickly.
 const LIE: &str = "nodes = 3\nfor = \"3s\"\n[[step]]\nat = \"500ms\"\ndo = \"lie\"\nnode = \"S2\"\n\
@@ -17,11 +17,9 @@ fn a_budget_is_no_failure() {
 
 #[test]
 fn programs_get_an_object_for_each_failure_and_one_for_the_hunt() {
-    let folder = tempfile::tempdir().unwrap();
-    let lie = folder.path().join("lie.toml");
-    fs::write(&lie, LIE).unwrap();
-    let (text, code) =
-        command(&["hunt", lie.to_str().unwrap(), "--seeds", "0..9", "--jobs", "1", "--fail-fast", "--format", "json"]);
+    let folder = Folder::new();
+    folder.write("lie.toml", LIE);
+    let (text, code) = folder.command("hunt @lie.toml --seeds 0..9 --jobs 1 --fail-fast --format json");
     let lines: Vec<Value> = text.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     let [failure, hunt] = lines.as_slice() else { panic!("{text}") };
     assert_eq!((code, &failure["seed"], &hunt["seeds"], &hunt["failed"]), (1, &0.into(), &1.into(), &1.into()));
@@ -34,29 +32,21 @@ fn programs_get_an_object_for_each_failure_and_one_for_the_hunt() {
 #[test]
 #[cfg(target_os = "linux")]
 fn a_full_disk_hides_no_verdict_and_the_error_names_the_file() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
-    fs::write(path("lie.toml"), LIE).unwrap();
-    fs::write(
-        path("a.wasm"),
-        wat::parse_str("(module (memory (export \"memory\") 1) (func (export \"_start\")))").unwrap(),
-    )
-    .unwrap();
-    fs::write(path("a.toml"), "nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n").unwrap();
-    let (lie, run, program, cluster) = (path("lie.toml"), path("a.run"), path("a.wasm"), path("a.toml"));
-    let hunt: [&str; 4] = ["hunt", "calm", "--for=1s", "--seeds=0..2"];
-    assert_eq!(command(&["run", &lie, "--out", &run]).1, 1);
-    let commands: [(&[&str], &[&str], &str); 6] = [
-        (&["run", "calm", "--for=1s"], &["--out", "--history"], "properties held"),
-        (&hunt, &["--ledger", "--junit"], "2 seeds, no violations"),
-        (&["hunt", &lie, "--seeds=0..2"], &["--out", "--junit"], "2 of 2 seeds failed"),
-        (&["shrink", &run], &["--out"], "It violates"),
-        (&["test", &program, "--seeds=0..2"], &["--ledger", "--junit"], "2 seeds"),
-        (&["cluster", &cluster], &["--out", "--junit"], "ok "),
+    let folder = Folder::new();
+    folder.server(&[""]);
+    folder.write("lie.toml", LIE);
+    folder.write("a.toml", "nodes = 1\nfor = '1s'\nprogram.wasm = 'server.wasm'");
+    assert_eq!(folder.command("run @lie.toml --out @a.run").1, 1);
+    let commands: [(&str, &[&str], &str); 6] = [
+        ("run calm --for=1s", &["--out", "--history"], "properties held"),
+        ("hunt calm --for=1s --seeds=0..2", &["--ledger", "--junit"], "2 seeds, no violations"),
+        ("hunt @lie.toml --seeds=0..2", &["--out", "--junit"], "2 of 2 seeds failed"),
+        ("shrink @a.run", &["--out"], "It violates"),
+        ("test @server.wasm --seeds=0..2", &["--ledger", "--junit"], "2 seeds"),
+        ("cluster @a.toml", &["--out", "--junit"], "ok "),
     ];
     for (args, flags, verdict) in commands {
-        let files = flags.iter().flat_map(|flag| [*flag, "/dev/full"]);
-        let (text, code) = command(&args.iter().copied().chain(files).collect::<Vec<_>>());
+        let (text, code) = folder.command(&format!("{args} {} /dev/full", flags.join(" /dev/full ")));
         assert!(code == 3 && text.contains(verdict), "{args:?}: {code}: {text}");
         for flag in flags {
             let error = format!("error: {flag} /dev/full: cannot write this file: ");
@@ -67,16 +57,11 @@ fn a_full_disk_hides_no_verdict_and_the_error_names_the_file() {
 
 #[test]
 fn a_node_without_notes_gets_a_hint_and_the_built_in_one_does_not() {
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("mute.wasm");
-    fs::write(&file, raftbox_test_support::hostile::guest("", "", "", "")).unwrap();
-    let guest = ["--guest", file.to_str().unwrap()];
-    for start in [["run", "calm", "--for=1s"], ["hunt", "calm", "--for=1s"]] {
-        let hint = "\"Notes\" in docs/guests.md";
-        let seeds = if start[0] == "hunt" { vec!["--seeds=0..1"] } else { Vec::new() };
-        let args = [&start[..], &seeds].concat();
-        assert!(!command(&args).0.contains(hint));
-        let (text, _) = command(&[&args[..], &guest].concat());
+    let (folder, hint) = (Folder::new(), "\"Notes\" in docs/guests.md");
+    folder.write("mute.wasm", raftbox_test_support::hostile::guest("", "", "", ""));
+    for line in ["run calm --for=1s", "hunt calm --for=1s --seeds=0..1"] {
+        assert!(!folder.command(line).0.contains(hint));
+        let (text, _) = folder.command(&format!("{line} --guest @mute.wasm"));
         assert_eq!(text.matches(hint).count(), 1, "{text}");
     }
 }

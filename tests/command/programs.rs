@@ -1,16 +1,16 @@
 //! Programs under the host of `raftbox test`: small WASI commands as WebAssembly text.
 
+use crate::folder::Folder;
 use raftbox_programs::{Compiler, Ending, Order, Outcome, Program, Schedule, Settings};
-use raftbox_test_support::command::command;
-use raftbox_test_support::wasi::{HEAD, with_file};
+
+use raftbox_test_support::wasi::{HEAD, module, module_with, with_file};
 
 fn program(body: &str) -> Program {
     compiled(body, Compiler::Optimizing)
 }
 
 fn compiled(body: &str, compiler: Compiler) -> Program {
-    let module = wat::parse_str(format!("(module {HEAD} {body})")).unwrap();
-    Program::with_compiler(&module, None, compiler).unwrap()
+    Program::with_compiler(&module(body), None, compiler).unwrap()
 }
 
 fn settings() -> Settings {
@@ -191,11 +191,10 @@ fn a_module_that_is_no_command_is_refused() {
 fn a_go_test_program_without_tests_is_reported_as_such() {
     let body = r#"(data (i32.const 100) "testing: warning: no tests to run\nPASS\n")
         (func (export "_start") (call $print (i32.const 100) (i32.const 39)))"#;
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("a.wasm");
-    std::fs::write(&file, wat::parse_str(format!("(module {HEAD} {body})")).unwrap()).unwrap();
+    let folder = Folder::new();
+    folder.write("a.wasm", module(body));
     for seeds in ["0", "0..3"] {
-        let (text, code) = command(&["test", file.to_str().unwrap(), "--seeds", seeds]);
+        let (text, code) = folder.command(&format!("test @a.wasm --seeds {seeds}"));
         assert!(code == 3 && text.contains("[no tests to run]\n") && !text.contains("ok "), "{text}");
     }
 }
@@ -206,22 +205,20 @@ fn the_command_runs_seeds_and_prints_how_to_repeat_a_failure() {
     let body = r#"(func (export "_start")
         (drop (call $random (i32.const 16) (i32.const 1)))
         (call $exit (i32.and (i32.load8_u (i32.const 16)) (i32.const 1))))"#;
-    let folder = tempfile::tempdir().unwrap();
-    let file = folder.path().join("a.wasm");
-    std::fs::write(&file, wat::parse_str(format!("(module {HEAD} {body})")).unwrap()).unwrap();
-    let [file, ledger] = [file, folder.path().join("a.jsonl")].map(|path| path.to_str().unwrap().to_owned());
-    let (text, code) = command(&["test", &file, "--seeds", "0..20", "--twice", "--ledger", &ledger]);
+    let (folder, search) = (Folder::new(), "test @a.wasm --seeds 0..20 --twice --ledger @a.jsonl");
+    folder.write("a.wasm", module(body));
+    let (text, code) = folder.command(search);
     assert_eq!(code, 1, "{text}");
     let repeat = text.lines().find_map(|line| line.strip_prefix("  raftbox ")).unwrap().to_owned();
-    let (single, code) = command(&repeat.split(' ').collect::<Vec<_>>());
+    let (single, code) = folder.command(&repeat);
     assert!(code == 1 && single.starts_with("exit status 1\nFAIL\t") && single.contains(&repeat), "{single}");
     assert!(text.contains("They fail in the same way"), "{text}");
     let failed = text.split(" of 20 seeds failed").next().and_then(|rest| rest.rsplit('\t').next());
     let failed: usize = failed.unwrap().parse().unwrap();
     assert!((1..20).contains(&failed), "{text}");
-    let (again, _) = command(&["test", &file, "--seeds", "0..20", "--twice", "--ledger", &ledger]);
+    let (again, _) = folder.command(search);
     assert!(again.contains(&format!("{failed} of {failed} seeds failed")), "{again}");
-    let (json, _) = command(&["test", &file, "--seeds", "0..20", "--format", "json"]);
+    let (json, _) = folder.command("test @a.wasm --seeds 0..20 --format json");
     let lines: Vec<serde_json::Value> = json.lines().map(|line| serde_json::from_str(line).unwrap()).collect();
     assert_eq!((lines.len(), &lines[failed]["failed"]), (failed + 1, &failed.into()));
 }
@@ -235,13 +232,11 @@ fn a_server_that_needs_a_sorted_listing_fails_and_its_account_says_why() {
         (drop (call $list (i32.const 3) (i32.const 2000) (i32.const 64) (i64.const 0) (i32.const 1996)))
         (if (i32.ge_u (i32.load8_u (i32.const 2024)) (i32.const 101)) (then (call $exit (i32.const 2))))
         (loop (call $sleep (i64.const 100000000)) (br 0)))"#;
-    let folder = tempfile::tempdir().unwrap();
-    let [module, file] = ["a.wasm", "a.toml"].map(|name| folder.path().join(name));
-    std::fs::write(module, wat::parse_str(format!("(module {import} {HEAD} {start})")).unwrap()).unwrap();
-    std::fs::write(&file, "for = '1s'\nprogram.wasm = 'a.wasm'").unwrap();
-    let search = |flag| command(&["cluster", file.to_str().unwrap(), "--seeds=0..10", flag]);
-    let shrink = format!("--shrink={}", folder.path().join("small.toml").display());
-    for (said, code) in ["--jobs=1", &shrink].map(search) {
+    let folder = Folder::new();
+    folder.write("a.wasm", module_with(import, start));
+    folder.write("a.toml", "for = '1s'\nprogram.wasm = 'a.wasm'");
+    let search = |flag| folder.command(&format!("cluster @a.toml --seeds=0..10 {flag}"));
+    for (said, code) in ["--jobs=1", "--shrink=@small.toml"].map(search) {
         let account = said.rsplit("Account of").next().unwrap();
         assert!(code == 1 && account.contains("folders were listed unsorted"), "{said}");
     }

@@ -1,7 +1,7 @@
 //! The rules for logs read the forms that real servers print.
 
 use crate::folder::Folder;
-use raftbox_test_support::wasi::{HEAD, with_file};
+use raftbox_test_support::wasi::{module, with_file};
 
 /// Runs two servers that print these lines, with more keys for `[program]`. Returns the output and the exit code.
 fn run(lines: [&str; 2], keys: &str) -> (String, u8) {
@@ -9,7 +9,7 @@ fn run(lines: [&str; 2], keys: &str) -> (String, u8) {
     let prints = "(i32.store (i32.const 0) (i32.const 4096)) (i32.store (i32.const 4) (i32.const 4096))
         (drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))
         (call $print (i32.const 4096) (i32.load (i32.const 8))) (loop (call $sleep (i64.const 1000000000)) (br 0))";
-    folder.write("1.wasm", wat::parse_str(format!("(module {HEAD} {})", with_file("lines", 0, prints))).unwrap());
+    folder.write("1.wasm", module(&with_file("lines", 0, prints)));
     (1..).zip(lines).for_each(|(node, lines)| folder.write(&format!("{node}.txt"), format!("{lines}\n")));
     folder.write("c.toml", format!("nodes = 2\n[program]\nwasm = '1.wasm'\nfiles.'/lines' = '{{node}}.txt'\n{keys}"));
     folder.command("run @c.toml --quiet")

@@ -182,11 +182,11 @@ fn a_damaged_pack_and_a_pack_of_the_other_kind_are_refused() {
 
 #[test]
 fn shrinking_keeps_the_one_random_kill_that_a_failure_needs() {
-    use raftbox_test_support::wasi::{HEAD, with_file};
+    use raftbox_test_support::wasi::{module, with_file};
     // It creates a lock file, and fails if that is there already.
     let server = with_file("tmp/lock", 5, "(call $sleep (i64.const 3600000000000))");
     let folder = Folder::new();
-    folder.write("server.wasm", wat::parse_str(format!("(module {HEAD} {server})")).unwrap());
+    folder.write("server.wasm", module(&server));
     folder.write("c.toml", "program.wasm = 'server.wasm'\nfaults.kill = { every = '1s', lasts = '10ms' }");
     assert_eq!(folder.command("run @c.toml --without kill").1, 0);
     let (said, code) = folder.command("cluster @c.toml --out @0.run --shrink @small.toml");

@@ -8,7 +8,7 @@ use raftbox::cli::{Environment, main_with};
 /// If the output is not UTF-8.
 #[must_use]
 pub fn command(args: &[&str]) -> (String, u8) {
-    command_in(&Environment { cache: crate::cache(), ..Environment::default() }, args)
+    joined(streams(&environment(), args))
 }
 
 /// Does the same for a command that needs the page or the broken nodes of this checkout.
@@ -17,15 +17,27 @@ pub fn command(args: &[&str]) -> (String, u8) {
 /// If the output is not UTF-8.
 #[must_use]
 pub fn complete_command(args: &[&str]) -> (String, u8) {
-    command_in(
-        &Environment { cache: crate::cache(), checkout: Some(crate::in_checkout("")), ..Environment::default() },
-        args,
-    )
+    joined(streams(&Environment { checkout: Some(crate::in_checkout("")), ..environment() }, args))
 }
 
-fn command_in(environment: &Environment, args: &[&str]) -> (String, u8) {
+/// Returns an environment that has only the shared cache.
+#[must_use]
+pub fn environment() -> Environment {
+    Environment { cache: crate::cache(), ..Environment::default() }
+}
+
+/// Runs the command, and returns its output, its errors and its exit code.
+///
+/// # Panics
+/// If the output is not UTF-8.
+#[must_use]
+pub fn streams(environment: &Environment, args: &[&str]) -> (String, String, u8) {
     let (mut out, mut err) = (anstream::StripStream::new(Vec::new()), anstream::StripStream::new(Vec::new()));
-    let args = [&["raftbox"], args].concat();
-    let code = main_with(args, environment, &mut out, &mut err);
-    (String::from_utf8([out.into_inner(), err.into_inner()].concat()).expect("the output is UTF-8"), code)
+    let code = main_with([&["raftbox"], args].concat(), environment, &mut out, &mut err);
+    let [out, err] = [out, err].map(|stream| String::from_utf8(stream.into_inner()).expect("the output is UTF-8"));
+    (out, err, code)
+}
+
+fn joined((out, err, code): (String, String, u8)) -> (String, u8) {
+    (out + &err, code)
 }

@@ -23,6 +23,24 @@ pub const HEAD: &str = r#"
   (drop (call $poll (i32.const 1024) (i32.const 2048) (i32.const 1) (i32.const 8))))
 "#;
 
+/// Returns a module with [`HEAD`] and these definitions.
+///
+/// # Panics
+/// If they have a mistake.
+#[must_use]
+pub fn module(body: &str) -> Vec<u8> {
+    module_with("", body)
+}
+
+/// Does the same, with more imports.
+///
+/// # Panics
+/// If the text has a mistake.
+#[must_use]
+pub fn module_with(imports: &str, body: &str) -> Vec<u8> {
+    wat::parse_str(format!("(module {imports} {HEAD} {body})")).expect("it is a module")
+}
+
 /// Opens `path` with the flags of `how`, runs `then` with the descriptor in `$fd`, and prints the error code if it fails.
 #[must_use]
 pub fn with_file(path: &str, how: u32, then: &str) -> String {
