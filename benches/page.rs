@@ -18,10 +18,15 @@ use raftbox::scenario::plan::Header;
 use raftbox::tools::run_file::RunFile;
 use raftbox::tools::share_link::ShareLink;
 use raftbox_test_support::{header, load, recorded, run, wasmtime_with};
-use serde_json::{Value, json};
+use serde_json::json;
 use stage::with_page;
 use std::rc::Rc;
 use std::time::Instant;
+
+/// Returns the number of rounds of a measurement. `cargo test` only checks that it works, so one is enough there.
+fn rounds(measured: usize) -> usize {
+    if browser::is_benchmark() { measured } else { 1 }
+}
 
 /// How many messages are on their way at a time of a run.
 fn flying(header: &Header, at: Micros) -> usize {
@@ -63,7 +68,7 @@ fn frames_with_seven_nodes_and_two_hundred_messages() {
             const at = (part) => frames[Math.floor(frames.length * part)];
             const late = frames.filter((frame) => frame > 20).length;
             return { frames: frames.length, median: at(0.5), p95: at(0.95), most: at(0.999), late };";
-        let told = page.js(script, &json!(null));
+        let told = page.eval(script);
         println!("frames in ms, with 7 nodes and {flying} messages: {told}");
         assert!(flying >= 200, "{flying}");
     });
@@ -72,17 +77,17 @@ fn frames_with_seven_nodes_and_two_hundred_messages() {
 fn time_until_the_first_step_can_be_taken() {
     with_page(|page| {
         for rate in [1, 4] {
-            page.browser.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": rate })).unwrap();
+            page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": rate }));
             page.open("scenario=tour&seed=2");
             // From the beginning of the navigation: the page's own clock tells.
             let script = "
                 const [opened] = performance.getEntriesByType('navigation');
                 const [there] = performance.getEntriesByName('interactive');
                 return { loaded: Math.round(opened.loadEventEnd), interactive: Math.round(there.startTime) };";
-            let told = page.js(script, &json!(null));
+            let told = page.eval(script);
             println!("CPU slowed {rate} times, ms from the navigation: {told}");
         }
-        page.browser.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": 1 })).unwrap();
+        page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": 1 }));
     });
 }
 
@@ -104,7 +109,7 @@ fn speed_of_both_engines() {
         let engine = wasmtime_with(arena);
         let (mut turns, mut browser, mut wasmtime) = (0, u128::MAX, u128::MAX);
         // The engines alternate, so that other work on the machine slows both alike.
-        for _ in 0..7 {
+        for _ in 0..rounds(7) {
             let result = page.browser.run(script, &json!(plan)).unwrap();
             turns = result["turns"].as_u64().unwrap();
             browser = browser.min(result["micros"].as_u64().unwrap().into());
@@ -121,26 +126,24 @@ fn speed_of_both_engines() {
 /// How quick the first page and the first beat of a lesson are on a slow phone.
 fn time_until_the_first_picture_moves() {
     with_page(|page| {
-        let devtools = |method: &str, params: Value| page.browser.devtools(method, &params).unwrap();
-        devtools("Network.enable", json!({}));
+        page.devtools("Network.enable", &json!({}));
         let speed = |bytes: i64| json!({ "offline": false, "latency": 40, "downloadThroughput": bytes, "uploadThroughput": bytes });
-        devtools("Network.emulateNetworkConditions", speed(500_000));
-        devtools("Network.setCacheDisabled", json!({ "cacheDisabled": true }));
-        devtools("Emulation.setCPUThrottlingRate", json!({ "rate": 4 }));
+        page.devtools("Network.emulateNetworkConditions", &speed(500_000));
+        page.devtools("Network.setCacheDisabled", &json!({ "cacheDisabled": true }));
+        page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": 4 }));
         let script = "
             await until('moved', () => performance.getEntriesByName('interactive').length);
             const at = (name) => Math.round(performance.getEntriesByName(name)[0].startTime);
             const bytes = performance.getEntriesByType('resource').reduce((sum, { transferSize }) => sum + transferSize, 0);
             const [text] = performance.getEntriesByName('first-contentful-paint').map(({ startTime }) => Math.round(startTime));
             return { text, drawn: at('drawn'), interactive: at('interactive'), bytes };";
-        for address in ["index.html", "lesson.html#lesson=figure-8"].repeat(5) {
-            page.browser.leave().unwrap();
-            page.browser.open(&format!("{}{address}", page.address)).unwrap();
-            println!("{address} at 4 Mbit/s, CPU slowed 4 times, ms: {}", page.js(script, &json!(null)));
+        for address in ["index.html", "lesson.html#lesson=figure-8"].repeat(rounds(5)) {
+            page.visit(address);
+            println!("{address} at 4 Mbit/s, CPU slowed 4 times, ms: {}", page.eval(script));
         }
-        devtools("Emulation.setCPUThrottlingRate", json!({ "rate": 1 }));
-        devtools("Network.emulateNetworkConditions", speed(-1));
-        devtools("Network.setCacheDisabled", json!({ "cacheDisabled": false }));
+        page.devtools("Emulation.setCPUThrottlingRate", &json!({ "rate": 1 }));
+        page.devtools("Network.emulateNetworkConditions", &speed(-1));
+        page.devtools("Network.setCacheDisabled", &json!({ "cacheDisabled": false }));
     });
 }
 

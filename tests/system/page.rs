@@ -36,6 +36,8 @@ use raftbox_test_support::{header, run};
 use serde_json::{Value, json};
 use stage::{Page, given, short, with_browser, with_page};
 use std::fs;
+use std::path::Path;
+use tempfile::TempDir;
 
 /// A run with steps, each after so many events.
 fn with_steps(header: Header, steps: &[(u64, Act)]) -> Header {
@@ -56,7 +58,7 @@ impl Page<'_> {
         let typed = if code == 0 { key } else { "" };
         for kind in [if code == 0 { "keyDown" } else { "rawKeyDown" }, "keyUp"] {
             let params = json!({ "type": kind, "key": key, "text": typed, "windowsVirtualKeyCode": code });
-            self.browser.devtools("Input.dispatchKeyEvent", &params).unwrap();
+            self.devtools("Input.dispatchKeyEvent", &params);
         }
     }
 
@@ -75,15 +77,19 @@ impl Page<'_> {
 
     fn click(&self, what: &str) {
         let (x, y) = self.middle(what);
+        self.click_at(&x, &y);
+    }
+
+    fn click_at(&self, x: &Value, y: &Value) {
         for kind in ["mousePressed", "mouseReleased"] {
             let params = json!({ "type": kind, "x": x, "y": y, "button": "left", "clickCount": 1 });
-            self.browser.devtools("Input.dispatchMouseEvent", &params).unwrap();
+            self.devtools("Input.dispatchMouseEvent", &params);
         }
     }
 
     /// Goes from the picture of a failure to the ring and its panels.
     fn show_cluster(&self) {
-        self.js("await until('showed the picture', () => $('#failure .account')?.checkVisibility())", &json!(null));
+        self.eval("await until('showed the picture', () => $('#failure .account')?.checkVisibility())");
         self.click("#show-cluster");
     }
 
@@ -93,18 +99,52 @@ impl Page<'_> {
             window.hasShared = false;
             const look = () => { window.hasShared ||= $('#share').textContent !== 'Share'; };
             new MutationObserver(look).observe($('#share'), { subtree: true, childList: true, characterData: true });";
-        self.js(watch, &json!(null));
+        self.eval(watch);
         act();
-        self.js("await until('told whether it was copied', () => window.hasShared)", &json!(null));
+        self.eval("await until('told whether it was copied', () => window.hasShared)");
     }
 
     fn tap(&self, what: &str) {
         let (x, y) = self.middle(what);
-        let touch = |kind: &str, points: Value| {
-            self.browser.devtools("Input.dispatchTouchEvent", &json!({ "type": kind, "touchPoints": points })).unwrap();
-        };
-        touch("touchStart", json!([{ "x": x, "y": y }]));
-        touch("touchEnd", json!([]));
+        self.swipe(&[json!({ "x": x, "y": y })]);
+    }
+
+    /// Puts a finger on the first point, moves it through the others, and lifts it.
+    fn swipe(&self, points: &[Value]) {
+        for (number, point) in points.iter().enumerate() {
+            let kind = if number == 0 { "touchStart" } else { "touchMove" };
+            self.devtools("Input.dispatchTouchEvent", &json!({ "type": kind, "touchPoints": [point] }));
+        }
+        self.devtools("Input.dispatchTouchEvent", &json!({ "type": "touchEnd", "touchPoints": [] }));
+    }
+
+    /// Types keys that lead from the run with this digest to another one, and returns the new digest.
+    fn act(&self, keys: &str, old: &str) -> String {
+        keys.chars().for_each(|key| self.key(&key.to_string(), 0));
+        self.other_digest(old)
+    }
+
+    /// Returns the number of elements that a CSS selector matches.
+    fn count(&self, what: &str) -> usize {
+        self.texts(what).len()
+    }
+
+    /// Returns the texts of the elements that a CSS selector matches.
+    fn texts(&self, what: &str) -> Vec<String> {
+        let script = "return [...document.querySelectorAll(args)].map((one) => one.textContent)";
+        serde_json::from_value(self.js(script, &json!(what))).unwrap()
+    }
+
+    /// Opens a document that the command has written.
+    fn open_file(&self, file: impl AsRef<Path>) {
+        self.browser.open(&format!("file://{}", file.as_ref().display())).unwrap();
+    }
+
+    /// Picks a file with these bytes in an input.
+    fn pick(&self, folder: &TempDir, input: &str, name: &str, bytes: &[u8]) {
+        let path = folder.path().join(name);
+        fs::write(&path, bytes).unwrap();
+        self.browser.pick_file(input, &path).unwrap();
     }
 
     /// Goes to the first event from a time on, in seconds.
@@ -114,17 +154,17 @@ impl Page<'_> {
 
     /// Goes to the next election, by the keyboard.
     fn next_election(&self) {
-        self.js("await over(); key('ArrowRight', { shiftKey: true }); await turn()", &json!(null));
+        self.eval("await over(); key('ArrowRight', { shiftKey: true }); await turn()");
     }
 
     /// Goes to the next fault, by the keyboard.
     fn next_fault(&self) {
-        self.js("await over(); key('ArrowRight', { altKey: true }); await turn()", &json!(null));
+        self.eval("await over(); key('ArrowRight', { altKey: true }); await turn()");
     }
 
     /// How many events have happened in what is shown.
     fn events(&self) -> u64 {
-        let told = self.js("await over(); return happened()", &json!(null));
+        let told = self.eval("await over(); return happened()");
         told.as_u64().unwrap()
     }
 
@@ -174,16 +214,12 @@ fn a_link_leads_to_the_same_branch_and_event() {
     with_page(|page| {
         let old = page.text("#digest");
         page.next_election();
-        page.key("1", 0);
-        page.key("c", 0);
-        let crashed = page.other_digest(&old);
+        let crashed = page.act("1c", &old);
         page.next_fault();
-        page.key("2", 0);
-        page.key("z", 0);
-        let paused = page.other_digest(&crashed);
+        let paused = page.act("2z", &crashed);
         let clock = page.text("#clock");
         page.shares(|| page.key("s", 0));
-        let address = page.js("return location.hash.slice(1)", &json!(null));
+        let address = page.eval("return location.hash.slice(1)");
         let address = address.as_str().unwrap();
         assert!(address.len() < 2000, "{address}");
         page.open(address);
@@ -191,8 +227,7 @@ fn a_link_leads_to_the_same_branch_and_event() {
         assert_eq!(page.text("#clock"), clock);
         assert_eq!(page.text("#problem"), "");
         // Whoever opens it reads what was changed.
-        let changes = page.js("return [...$('#changes').children].map((one) => one.textContent)", &json!(null));
-        let changes: Vec<&str> = changes.as_array().unwrap().iter().map(|change| change.as_str().unwrap()).collect();
+        let changes = page.texts("#changes > *");
         assert!(
             changes.len() == 2 && changes[0].starts_with("crash S1 at ") && changes[1].starts_with("pause S2 at "),
             "{changes:?}"
@@ -285,7 +320,7 @@ fn steps_back_lead_to_what_was_there() {
         let tour = page.text("#digest");
         page.set("#scenario", "chaos", "change");
         page.other_digest(&tour);
-        let told = page.js(script, &json!(null));
+        let told = page.eval(script);
         println!("95 of 100 steps, and seeks, take at the most so many milliseconds: {told}");
         assert!(told["different"].as_u64() > Some(50), "{told}");
         assert!(told["events"].as_u64() > Some(10_000), "{told}");
@@ -312,10 +347,10 @@ const PENDING: &str = "
 
 #[test]
 fn nothing_moves_while_it_is_paused() {
-    with_page(|page| {
-        let added = page.browser.devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": PENDING }));
+    with_browser(|page| {
+        let added = page.devtools("Page.addScriptToEvaluateOnNewDocument", &json!({ "source": PENDING }));
         page.open("");
-        page.browser.devtools("Page.removeScriptToEvaluateOnNewDocument", &added.unwrap()).unwrap();
+        page.devtools("Page.removeScriptToEvaluateOnNewDocument", &added);
         // A page that waits for no timer and no frame has no later change to make.
         let script = "
             await over();
@@ -338,7 +373,7 @@ fn nothing_moves_while_it_is_paused() {
             $('#play').click();
             await until('asked for a frame', () => [...pending].some((one) => one.startsWith('requestAnimationFrame')));
             return [still, moves];";
-        assert_eq!(page.js(script, &json!(null)), json!([0, true]));
+        assert_eq!(page.eval(script), json!([0, true]));
     });
 }
 
@@ -361,7 +396,7 @@ fn what_cannot_be_opened_is_told_and_changes_nothing() {
             page.js("location.hash = args", &json!(fragment));
             told("The link in the address leads nowhere: ");
         }
-        page.js("location.hash = 'run=missing.run'", &json!(null));
+        page.eval("location.hash = 'run=missing.run'");
         told("missing.run");
         let console = page.browser.console().unwrap();
         assert!(
@@ -378,14 +413,12 @@ fn what_cannot_be_opened_is_told_and_changes_nothing() {
             ("other.run", &other, "made with another guest"),
         ];
         for (name, bytes, words) in files {
-            fs::write(folder.path().join(name), bytes).unwrap();
-            page.browser.pick_file("#open", &folder.path().join(name)).unwrap();
+            page.pick(&folder, "#open", name, bytes);
             told(words);
         }
         page.set("#seed", "seven", "change");
         told("The seed is \"seven\"");
-        fs::write(folder.path().join("whole.run"), &whole).unwrap();
-        page.browser.pick_file("#open", &folder.path().join("whole.run")).unwrap();
+        page.pick(&folder, "#open", "whole.run", &whole);
         assert_eq!(page.other_digest(&before.0), digest(&short()));
     });
 }
@@ -434,7 +467,7 @@ fn the_keyboard_reaches_everything_and_everything_has_a_name() {
             const nameless = all.filter((one) => !name(one)).map((one) => one.outerHTML);
             document.activeElement?.blur();
             return { count: all.length, nameless };";
-        let told = page.js(script, &json!(null));
+        let told = page.eval(script);
         assert_eq!(told["nameless"], json!([]));
         let count = told["count"].as_u64().unwrap();
         assert!(count > 30, "{count}");
@@ -450,9 +483,9 @@ fn the_keyboard_reaches_everything_and_everything_has_a_name() {
             return one === document.body || seen ? null : one.outerHTML;";
         for _ in 0..=count {
             page.key("Tab", 9);
-            assert_eq!(page.js(script, &json!(null)), json!(null), "the focus is not seen");
+            assert_eq!(page.eval(script), json!(null), "the focus is not seen");
         }
-        let left = page.js("return [...left].map((one) => one.outerHTML)", &json!(null));
+        let left = page.eval("return [...left].map((one) => one.outerHTML)");
         assert_eq!(left, json!([]), "the keyboard does not get there");
     });
 }
@@ -462,14 +495,14 @@ fn arrows_on_the_slider_step_and_space_on_a_node_opens_its_menu() {
     with_page(|page| {
         page.text("#digest");
         let before = page.events();
-        page.js("$('#scrub').focus()", &json!(null));
+        page.eval("$('#scrub').focus()");
         page.key("ArrowRight", 39);
         page.key("ArrowRight", 39);
         assert_eq!(page.events(), before + 2);
-        page.js("$('[data-node=\"2\"]').focus()", &json!(null));
+        page.eval("$('[data-node=\"2\"]').focus()");
         page.key(" ", 0);
-        page.js("await until('opened it', () => $('#node-menu')?.ariaLabel === 'S2')", &json!(null));
-        assert_eq!(page.js("return $('#play').getAttribute('aria-label')", &json!(null)), json!("Play"));
+        page.eval("await until('opened it', () => $('#node-menu')?.ariaLabel === 'S2')");
+        assert_eq!(page.eval("return $('#play').getAttribute('aria-label')"), json!("Play"));
     });
 }
 
@@ -479,9 +512,7 @@ fn axe_finds_nothing_serious() {
     with_page(|page| {
         page.next_election();
         let first = page.text("#digest");
-        page.key("1", 0);
-        page.key("c", 0);
-        page.other_digest(&first);
+        page.act("1c", &first);
         page.key("v", 0);
         page.wait_for("#parting", "They diverge");
         let script = "

@@ -60,7 +60,8 @@ fn program(names: &[&str]) -> Result<PathBuf, String> {
     })
 }
 
-fn is_benchmark() -> bool {
+/// Whether `cargo bench` has started this program.
+pub(crate) fn is_benchmark() -> bool {
     std::env::args().any(|arg| arg == "--bench")
 }
 

@@ -38,15 +38,12 @@ fn acts_by_key_mouse_and_touch_make_branches() {
             assert_eq!(page.text("#clock"), clock, "it happens at the time that was shown");
             let named = page.js("return $(args).ariaLabel", &json!(format!("[data-node='{node}']")));
             assert!(named.as_str().unwrap().contains(&format!("S{node}, crashed")), "{named}");
-            let branches = page.js("return document.querySelectorAll('#branches li').length", &json!(null));
-            assert_eq!(branches, json!(place + 2));
+            assert_eq!(page.count("#branches li"), place + 2);
         }
         page.click("#undo");
         let two = page.other_digest(&last);
-        page.key("b", 0);
-        assert_eq!(page.other_digest(&two), last, "after the third comes the fourth");
-        page.key("b", 0);
-        assert_eq!(page.other_digest(&last), first, "after the last comes the first, as it was");
+        assert_eq!(page.act("b", &two), last, "after the third comes the fourth");
+        assert_eq!(page.act("b", &last), first, "after the last comes the first, as it was");
     });
 }
 
@@ -55,17 +52,17 @@ fn a_key_does_the_step_that_it_says() {
     with_browser(|page| {
         let pair = |a, b| vec![Name(Endpoint::Node(a)), Name(Endpoint::Node(b))];
         let (two, four) = (Target::Node(2), Target::Node(4));
-        let cut = || (&["l", "x"][..], Act::Cut(pair(1, 2), pair(1, 2)));
-        let pause = || (&["4", "z"][..], Act::Pause(four));
-        let crash = || (&["2", "c"][..], Act::Crash(two, None));
+        let cut = || ("lx", Act::Cut(pair(1, 2), pair(1, 2)));
+        let pause = || ("4z", Act::Pause(four));
+        let crash = || ("2c", Act::Crash(two, None));
         let ask = Ask::new("k", Question::Put("1".into()));
-        let cases: Vec<Vec<(&[&str], Act)>> = vec![
-            vec![cut(), (&["l", "h"], Act::Heal(pair(1, 2), pair(1, 2)))],
-            vec![pause(), (&["4", "z"], Act::Resume(four))],
-            vec![crash(), (&["2", "c"], Act::Restart(two, None))],
-            vec![(&["4", "p"], Act::Isolate(four, 0))],
-            vec![(&["2", "t"], Act::Timeout(two))],
-            vec![(&["r"], Act::Request(1, ask, None))],
+        let cases: Vec<Vec<(&str, Act)>> = vec![
+            vec![cut(), ("lh", Act::Heal(pair(1, 2), pair(1, 2)))],
+            vec![pause(), ("4z", Act::Resume(four))],
+            vec![crash(), ("2c", Act::Restart(two, None))],
+            vec![("4p", Act::Isolate(four, 0))],
+            vec![("2t", Act::Timeout(two))],
+            vec![("r", Act::Request(1, ask, None))],
         ];
         for case in cases {
             page.open("run=given.run");
@@ -74,11 +71,9 @@ fn a_key_does_the_step_that_it_says() {
             let mut steps = Vec::new();
             for (keys, act) in case {
                 steps.push((page.events(), act));
-                keys.iter().for_each(|key| page.key(key, 0));
-                shown = page.other_digest(&shown);
+                shown = page.act(keys, &shown);
                 assert_eq!(shown, digest(&with_steps(short(), &steps)), "{steps:?}");
             }
-            page.open("");
         }
     });
 }
@@ -111,19 +106,15 @@ pub(super) fn way(page: &Page<'_>) -> Value {
             }
         }
         throw new Error(`${name} is nowhere`)";
-    page.js(script, &json!(null))
+    page.eval(script)
 }
 
 #[test]
 fn a_message_is_moved_by_keys_by_mouse_and_by_touch() {
-    with_page(|page| {
+    with_browser(|page| {
         let mouse = |kind: &str, x: &Value, y: &Value| {
             let params = json!({ "type": kind, "x": x, "y": y, "button": "left", "buttons": 1, "clickCount": 1 });
-            page.browser.devtools("Input.dispatchMouseEvent", &params).unwrap();
-        };
-        let touch = |kind: &str, points: Value| {
-            let params = json!({ "type": kind, "touchPoints": points });
-            page.browser.devtools("Input.dispatchTouchEvent", &params).unwrap();
+            page.devtools("Input.dispatchMouseEvent", &params);
         };
         let pull = |way: &Value, to: [usize; 2]| {
             mouse("mousePressed", &way[1], &way[2]);
@@ -146,7 +137,7 @@ fn a_message_is_moved_by_keys_by_mouse_and_by_touch() {
                     pull(way, [3, 4]);
                     page.key("Escape", 27);
                     mouse("mouseReleased", &way[3], &way[4]);
-                    assert_eq!(page.js("return Boolean($('#branches'))", &json!(null)), json!(false));
+                    assert_eq!(page.count("#branches"), 0);
                     pull(way, [5, 6]);
                     mouse("mouseReleased", &way[5], &way[6]);
                 }),
@@ -158,20 +149,13 @@ fn a_message_is_moved_by_keys_by_mouse_and_by_touch() {
                     mouse("mouseReleased", &way[3], &way[4]);
                 }),
             ),
-            (
-                "delay",
-                Box::new(|way| {
-                    touch("touchStart", json!([{ "x": way[1], "y": way[2] }]));
-                    touch("touchMove", json!([{ "x": way[3], "y": way[4] }]));
-                    touch("touchEnd", json!([]));
-                }),
-            ),
+            ("delay", Box::new(|way| page.swipe(&[1, 3].map(|x| json!({ "x": way[x], "y": way[x + 1] }))))),
         ];
         for (verb, by_hand) in moves {
             page.open("scenario=calm&seed=3&at=0");
             let first = page.text("#digest");
             page.next_election();
-            page.js("key('m')", &json!(null));
+            page.eval("key('m')");
             let way = way(page);
             by_hand(&way);
             page.other_digest(&first);
@@ -188,9 +172,7 @@ fn two_branches_are_compared_from_where_they_part() {
         let first = page.text("#digest");
         page.go(0.9);
         let cursor = page.events();
-        page.key("2", 0);
-        page.key("c", 0);
-        page.other_digest(&first);
+        page.act("2c", &first);
         page.key("v", 0);
         page.wait_for("#parting", "They diverge at event");
 
@@ -200,35 +182,35 @@ fn two_branches_are_compared_from_where_they_part() {
         let parts = one.trace.iter().zip(other.trace.iter()).position(|(one, other)| one != other).unwrap();
         let told = page.text("#parting");
         assert!(told.starts_with(&format!("They diverge at event {parts},")), "{told}, and it is {parts}");
-        assert_eq!(page.js("return document.querySelectorAll('.scene canvas').length", &json!(null)), json!(2));
+        assert_eq!(page.count(".scene canvas"), 2);
 
         page.click("#go-parting");
         let differences = page.text("#differences");
         assert!(differences.contains("S2 state") && differences.contains("down"), "{differences}");
         page.key("ArrowLeft", 37);
-        assert_eq!(page.js("return document.querySelectorAll('#differences tbody tr').length", &json!(null)), json!(0));
+        assert_eq!(page.count("#differences tbody tr"), 0);
 
         page.set("#branches li:nth-child(2) input", "without S2", "change");
         page.wait_for(".beside h2, .own h2", "");
         page.set("#branches li:nth-child(2) input", "original", "change");
         page.wait_for("#problem", "keeps its name");
-        let name = page.js("return $('#branches li:nth-child(2) input').value", &json!(null));
+        let name = page.eval("return $('#branches li:nth-child(2) input').value");
         assert_eq!(name, "without S2", "the name stays");
         page.click("#problem button");
 
         page.click("#close-beside");
-        assert_eq!(page.js("return document.querySelectorAll('.scene canvas').length", &json!(null)), json!(1));
+        assert_eq!(page.count(".scene canvas"), 1);
 
         page.click("#menu");
         page.click("Compare");
         page.wait_for("#parting", "They diverge at event");
-        assert_eq!(page.js("return $('#sheet').hidden", &json!(null)), json!(true), "it would lie on the runs");
+        assert_eq!(page.eval("return $('#sheet').hidden"), json!(true), "it would lie on the runs");
     });
 }
 
 #[test]
 fn a_paused_cluster_is_drawn_as_it_is_then_wherever_somebody_goes() {
-    with_page(|page| {
+    with_browser(|page| {
         prefer(page, "prefers-reduced-motion", "no-preference");
         page.open("scenario=tour&seed=1");
         let body = "
@@ -243,15 +225,15 @@ fn a_paused_cluster_is_drawn_as_it_is_then_wherever_somebody_goes() {
             };
             const [one, other] = [await drawn(20_000), await drawn(45_000)];
             return [one === other, one === await drawn(20_000), other === await drawn(45_000)];";
-        assert_eq!(page.js(body, &json!(null)), json!([false, true, true]));
+        assert_eq!(page.eval(body), json!([false, true, true]));
     });
 }
 
 #[test]
 fn for_an_audience_the_cluster_is_alone() {
     with_page(|page| {
-        let hidden = || page.js("return getComputedStyle($('.bar')).display === 'none'", &json!(null));
-        let height = || page.js("return $('#cluster canvas').clientHeight", &json!(null)).as_u64().unwrap();
+        let hidden = || page.eval("return getComputedStyle($('.bar')).display === 'none'");
+        let height = || page.eval("return $('#cluster canvas').clientHeight").as_u64().unwrap();
         page.key("f", 0);
         assert_eq!(hidden(), json!(true));
         assert!(height() > 150, "there is a cluster to be seen");
@@ -268,24 +250,21 @@ fn branches_outlast_other_runs_and_a_reload() {
     with_page(|page| {
         let first = page.text("#digest");
         page.next_election();
-        page.key("1", 0);
-        page.key("c", 0);
-        let crashed = page.other_digest(&first);
+        let crashed = page.act("1c", &first);
         page.set("#scenario", "calm", "change");
         let calm = page.other_digest(&crashed);
-        assert_eq!(page.js("return document.querySelectorAll('#branches li').length", &json!(null)), json!(0));
+        assert_eq!(page.count("#branches li"), 0);
         assert_eq!(page.text("#former button"), "tour, seed 1, 2 branches");
-        page.js("$('#former button').click()", &json!(null));
+        page.eval("$('#former button').click()");
         assert_eq!(page.other_digest(&calm), crashed, "the branch that was shown last");
-        assert_eq!(page.js("return document.querySelectorAll('#branches li').length", &json!(null)), json!(2));
+        assert_eq!(page.count("#branches li"), 2);
 
         page.open_again("");
         assert_eq!(page.text("#digest"), first, "the first branch is opened");
         let names = "return [...document.querySelectorAll('#branches input')].map((name) => name.value)";
-        let names = page.js(names, &json!(null));
+        let names = page.eval(names);
         assert_eq!((names[0].as_str(), names.as_array().unwrap().len()), (Some("original"), 2), "{names}");
-        page.key("b", 0);
-        assert_eq!(page.other_digest(&first), crashed);
+        assert_eq!(page.act("b", &first), crashed);
     });
 }
 
@@ -299,7 +278,7 @@ fn what_is_no_number_is_told_and_nothing_is_asked() {
         page.key("r", 0);
         page.wait_for("#problem", "An increment takes a whole number, for example 5, and not \"many\".");
         assert_eq!(page.text("#digest"), first, "the run is as it was");
-        assert_eq!(page.js("return Boolean($('#branches'))", &json!(null)), json!(false));
+        assert_eq!(page.count("#branches"), 0);
     });
 }
 
@@ -309,12 +288,7 @@ fn branches_of_a_run_outlast_another_tree_that_has_the_same_run() {
         let first = page.text("#digest");
         page.next_election();
         let cursor = page.events();
-        let crash = |node: &str, last: &str| {
-            page.key(node, 0);
-            page.key("c", 0);
-            page.other_digest(last)
-        };
-        let crashed = crash("1", &first);
+        let crashed = page.act("1c", &first);
         let mut plan = raftbox_test_support::header("tour", 1, |_| ()).plan;
         plan.interventions.push(Step { when: When::After(cursor), act: Act::Crash(Target::Node(1), None) });
         let link = ShareLink::new(plan, &short().guests[0]).encode();
@@ -323,19 +297,18 @@ fn branches_of_a_run_outlast_another_tree_that_has_the_same_run() {
         page.open(&link);
         assert_eq!(page.text("#digest"), crashed);
         page.next_fault();
-        let both = crash("2", &crashed);
+        let both = page.act("2c", &crashed);
         // And once more as a branch of the tour.
         page.set("#scenario", "tour", "change");
         assert_eq!(page.other_digest(&both), first);
         page.next_election();
-        assert_eq!(crash("1", &first), crashed);
+        assert_eq!(page.act("1c", &first), crashed);
         // The link leads to that branch now, and the other tree is still there.
-        page.key("b", 0);
-        assert_eq!(page.other_digest(&crashed), first);
+        assert_eq!(page.act("b", &crashed), first);
         page.js("location.hash = ''; await turn(); location.hash = args", &json!(link));
         assert_eq!(page.other_digest(&first), crashed);
         assert_eq!(page.text("#former button"), "tour, seed 1, 2 branches");
-        page.js("$('#former button').click()", &json!(null));
+        page.eval("$('#former button').click()");
         assert_eq!(page.other_digest(&crashed), both);
     });
 }
@@ -345,34 +318,28 @@ fn what_was_there_before_is_offered_and_what_did_nothing_is_told() {
     with_page(|page| {
         let first = page.text("#digest");
         page.next_election();
-        page.js("key('2'); await turn(); $('#open-more').click(); await turn()", &json!(null));
+        page.eval("key('2'); await turn(); $('#open-more').click(); await turn()");
         page.click("Let the disk answer");
         page.wait_for("#told", "no sync of S2 stalls");
         page.key("Escape", 27);
-        let keys = page.js("key('?'); await turn(); return $('#help dt').checkVisibility()", &json!(null));
+        let keys = page.eval("key('?'); await turn(); return $('#help dt').checkVisibility()");
         assert_eq!(keys, true, "`?` shows the keys");
         page.key("Escape", 27);
-        page.key("1", 0);
-        page.key("c", 0);
-        let crashed = page.other_digest(&first);
+        let crashed = page.act("1c", &first);
         assert_eq!(page.text("#told"), "");
         page.key("v", 0);
         page.wait_for("#parting", "They diverge at event");
 
         // While two are compared, the one that is shown is acted on.
-        page.key("3", 0);
-        page.key("z", 0);
-        let paused = page.other_digest(&crashed);
-        assert_eq!(page.js("return document.querySelectorAll('.scene canvas').length", &json!(null)), json!(2));
+        let paused = page.act("3z", &crashed);
+        assert_eq!(page.count(".scene canvas"), 2);
         page.click("#undo");
         assert_eq!(page.other_digest(&paused), crashed);
 
         // What does not open changes no branch, and none of them is lost.
-        let names = || {
-            page.js("return [...document.querySelectorAll('#branches input')].map((name) => name.value)", &json!(null))
-        };
+        let names = || page.eval("return [...document.querySelectorAll('#branches input')].map((name) => name.value)");
         let before = names();
-        page.js("location.hash = 'nonsense'", &json!(null));
+        page.eval("location.hash = 'nonsense'");
         page.wait_for("#problem", "leads nowhere");
         assert_eq!((names(), page.text("#digest")), (before, crashed));
     });
@@ -383,13 +350,11 @@ fn a_branch_is_deleted_and_what_it_led_to_stays() {
     with_page(|page| {
         let first = page.text("#digest");
         page.next_election();
-        page.key("1", 0);
-        page.key("c", 0);
-        let crashed = page.other_digest(&first);
-        page.js("found(\"[aria-label^='Delete branch crash S1']\").click()", &json!(null));
+        let crashed = page.act("1c", &first);
+        page.eval("found(\"[aria-label^='Delete branch crash S1']\").click()");
         assert_eq!(page.other_digest(&crashed), first, "its parent is shown");
-        assert_eq!(page.js("return Boolean($('#branches'))", &json!(null)), json!(false));
+        assert_eq!(page.count("#branches"), 0);
         page.open_again("");
-        assert_eq!(page.js("return Boolean($('#branches'))", &json!(null)), json!(false), "it stays away");
+        assert_eq!(page.count("#branches"), 0, "it stays away");
     });
 }

@@ -4,11 +4,6 @@ use super::digest;
 use super::read::Truth;
 use super::stage::with_browser;
 use raftbox_test_support::{header, recorded};
-use serde_json::json;
-
-fn told_digest(found: &serde_json::Value) -> &str {
-    found["told"][0]["digest"].as_str().unwrap()
-}
 
 #[test]
 fn three_clusters_in_one_page_are_loaded_when_they_are_seen() {
@@ -41,7 +36,7 @@ fn three_clusters_in_one_page_are_loaded_when_they_are_seen() {
                 });
             }
             return { first, told, cookies: document.cookie, stored: localStorage.length + sessionStorage.length };";
-        let found = page.js(script, &json!(null));
+        let found = page.eval(script);
         let told = found["told"].as_array().unwrap();
         assert_eq!(told.len(), 3, "{found:#}");
         assert!(found["first"].as_u64() < Some(3), "not all are loaded at once: {found:#}");
@@ -68,14 +63,13 @@ fn three_clusters_in_one_page_are_loaded_when_they_are_seen() {
             contentDocument.querySelector('a.embed-only').click();
             await until('opened the sandbox', () => opened);
             return [asked, opened];";
-        let told = page.js(script, &json!(null));
+        let told = page.eval(script);
         let asked = told[0].as_array().unwrap();
         assert!(asked.iter().all(|name| name.as_str().unwrap().starts_with(&page.address)), "{asked:?}");
         let opened = told[1].as_str().unwrap();
         assert!(asked.len() > 3 && opened.starts_with(&format!("{}sandbox.html#", page.address)), "{opened}");
         page.open(opened.split_once('#').unwrap().1);
-        assert_eq!(page.text("#digest"), told_digest(&found));
-        page.open("");
+        assert_eq!(page.text("#digest"), found["told"][0]["digest"]);
     });
 }
 
@@ -92,6 +86,6 @@ fn a_figure_opens_at_a_moment_or_at_a_chapter() {
             one.setAttribute('chapter', 'tie');
             await until('showed the chapter', () => inside('#tie .acts button'));
             return inside('#chapters [aria-current]').title;";
-        assert_eq!(page.js(script, &json!(null)), "A tie");
+        assert_eq!(page.eval(script), "A tie");
     });
 }

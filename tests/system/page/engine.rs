@@ -138,53 +138,6 @@ fn the_page_has_the_commands_guest() {
     });
 }
 
-/// Guests that do what they should not, by what they do: the import they need, and the bodies of `wake` and `buffer`, and
-/// further definitions.
-const HOSTILE: [(&str, [&str; 4]); 10] = [
-    ("panic", ["", "unreachable", "", ""]),
-    ("divide by zero", ["", "i32.const 1 i32.const 0 i32.div_u drop", "", ""]),
-    ("load beyond the memory", ["", "i32.const 0x7fffffff i32.load drop", "", ""]),
-    (
-        "send what is not theirs",
-        [
-            r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))"#,
-            "i32.const 2 i32.const -1 i32.const -1 call $send",
-            "",
-            "",
-        ],
-    ),
-    (
-        "read into what is not theirs",
-        [
-            r#"(import "raftbox" "disk_read" (func $read (param i32 i64 i32 i32) (result i32)))"#,
-            "i32.const 0 i64.const 0 i32.const 1048570 i32.const 7 call $read drop",
-            "",
-            "",
-        ],
-    ),
-    (
-        "truncate a file that there is not",
-        [
-            r#"(import "raftbox" "disk_truncate" (func $truncate (param i32 i64) (result i32)))"#,
-            "i32.const 256 i64.const 0 call $truncate drop",
-            "",
-            "",
-        ],
-    ),
-    ("have too many effects", ["", "(loop i64.const 5 call $wake_at br 0)", "", ""]),
-    ("call an import outside a turn", ["", "", "i64.const 5 call $wake_at", ""]),
-    ("trap where their argument is to go", ["", "", "unreachable", ""]),
-    (
-        "halt",
-        [
-            r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#,
-            "i32.const 7 i32.const 64 i32.const 8 call $halt",
-            "",
-            "",
-        ],
-    ),
-];
-
 /// Runs a header's plan over a foreign guest in wasmtime.
 fn in_wasmtime(header: &Header, guest: &[u8]) -> Result<Value, String> {
     let engine = wasmtime_with_budget(guest, header.plan.scenario.arena)?;
@@ -193,21 +146,10 @@ fn in_wasmtime(header: &Header, guest: &[u8]) -> Result<Value, String> {
 }
 
 #[test]
-fn hostile_guests_end_alike() {
+fn hostile_guests_end_alike_and_the_page_goes_on() {
     with_page(|browser| {
-        for (name, [import, wake, buffer, more]) in HOSTILE {
-            let guest = hostile::guest(import, wake, buffer, more);
-            let header = hostile::alone(&guest);
-            let expected = in_wasmtime(&header, &guest).unwrap();
-            assert_eq!(in_page(browser, &header, Some(&guest)), Ok(expected), "guests that {name}");
-        }
-    });
-}
-
-#[test]
-fn guests_that_never_end_a_turn_end_alike_and_the_page_goes_on() {
-    with_page(|browser| {
-        for (name, edits, _) in hostile::MISBEHAVING {
+        let traps = hostile::MISBEHAVING.iter().map(|(name, edits, _)| (*name, *edits));
+        for (name, edits) in traps.chain([("halt", hostile::HALTS)]) {
             let guest = hostile::edited(edits);
             let header = hostile::alone(&guest);
             let expected = in_wasmtime(&header, &guest).unwrap();
@@ -253,8 +195,7 @@ fn traps_and_log_lines_have_the_same_words_as_in_the_command() {
 #[test]
 fn ten_thousand_turns_that_imports_end_leave_nothing_behind() {
     with_page(|browser| {
-        let import = r#"(import "raftbox" "send" (func $send (param i32 i32 i32)))"#;
-        let guest = hostile::guest(import, "i32.const 2 i32.const -1 i32.const -1 call $send", "", "");
+        let guest = hostile::guest(hostile::SEND, "i32.const 2 i32.const -1 i32.const -1 call $send", "", "");
         let mut header = hostile::alone(&guest);
         header.plan.scenario.duration = Span(20_000_000);
         header.plan.interventions = (1..10_000)

@@ -79,7 +79,7 @@ impl Page<'_> {
                 for kind in ["keyDown", "keyUp"] {
                     let text = if kind == "keyDown" { "\r" } else { "" };
                     let params = json!({ "type": kind, "key": "Enter", "text": text, "windowsVirtualKeyCode": 13 });
-                    self.browser.devtools("Input.dispatchKeyEvent", &params).unwrap();
+                    self.devtools("Input.dispatchKeyEvent", &params);
                 }
             }
         }
@@ -94,18 +94,15 @@ impl Page<'_> {
             Of::Message => format!("Message {}", self.first_message()),
         };
         if let (Of::Node(node), By::Mouse | By::Touch) = (of, by) {
-            self.js("if ($('#more')) $('#close-more').click()", &json!(null));
+            self.eval("if ($('#more')) $('#close-more').click()");
             self.press(by, &format!("[data-node='{node}']"));
             self.press(by, "#node-menu :last-child");
         } else if let (Of::Message, By::Mouse | By::Touch) = (of, by) {
             self.first_message();
             let way = way(self);
-            for kind in ["mousePressed", "mouseReleased"] {
-                let params = json!({ "type": kind, "x": way[1], "y": way[2], "button": "left", "clickCount": 1 });
-                self.browser.devtools("Input.dispatchMouseEvent", &params).unwrap();
-            }
+            self.click_at(&way[1], &way[2]);
         } else if !matches!(of, Of::Message) {
-            self.js("if (!$('#more')) $('#open-more').click(); await turn()", &json!(null));
+            self.eval("if (!$('#more')) $('#open-more').click(); await turn()");
             self.set("#target", &name, "change");
         }
         self.js("await until('selected it', () => $('#target')?.value === args)", &json!(name));
@@ -122,7 +119,7 @@ impl Page<'_> {
             key('m');
             await turn();
             return $('#target').value.replace('Message ', '')";
-        self.js(script, &json!(null)).as_str().unwrap().to_owned()
+        self.eval(script).as_str().unwrap().to_owned()
     }
 
     /// At the moment at which things are done: there is a leader, and it has messages on their way.
@@ -140,7 +137,7 @@ impl Page<'_> {
                 await turn();
             }
             throw new Error('no message is on its way')";
-        self.js(script, &json!(null));
+        self.eval(script);
         self.events()
     }
 
@@ -190,10 +187,7 @@ fn try_all(cases: impl FnOnce(&Moment) -> Vec<Case>) {
             for by in if number == 0 { &ways[..] } else { &ways[number % 3..=number % 3] } {
                 let (found, expected) = page.does(*by, &whole, case);
                 assert_eq!(found, expected, "{by:?}: {:?}", case.act);
-                page.js(
-                    "for (let left = 5; left && $('#undo'); left--) { $('#undo').click(); await over(); }",
-                    &json!(null),
-                );
+                page.eval("for (let left = 5; left && $('#undo'); left--) { $('#undo').click(); await over(); }");
                 assert_eq!(page.text("#digest"), whole, "what was there is as it was");
             }
         }

@@ -3,12 +3,6 @@
 use super::stage::{Page, with_browser};
 use serde_json::{Value, json};
 
-/// Opens the first page, with something behind the `#` of its address.
-fn open(page: &Page<'_>, fragment: &str) {
-    page.browser.leave().unwrap();
-    page.browser.open(&format!("{}index.html{fragment}", page.address)).unwrap();
-}
-
 /// Helpers for scripts: press a button as soon as it is offered, and wait for words below the picture.
 const READER: &str = "
     const shown = (text) => [...document.querySelectorAll(`${location.hash || '#welcome'} button`)].find((one) => one.textContent.startsWith(text) && !one.disabled && one.checkVisibility({ visibilityProperty: true }));
@@ -18,13 +12,13 @@ const READER: &str = "
 ";
 
 fn read(page: &Page<'_>, script: &str) -> Value {
-    page.js(&[READER, script].concat(), &json!(null))
+    page.eval(&[READER, script].concat())
 }
 
 #[test]
 fn a_reader_follows_a_word_through_the_chapters() {
     with_browser(|page| {
-        open(page, "");
+        page.visit("index.html");
         let script = "
             await press('Crash the leader');
             await hears('New words wait');
@@ -56,7 +50,7 @@ fn a_reader_follows_a_word_through_the_chapters() {
 #[test]
 fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox() {
     with_browser(|page| {
-        open(page, "#split");
+        page.visit("index.html#split");
         let script = "
             await press('Cut it here');
             await hears('on only 2 of 5: no “done”.');
@@ -64,10 +58,10 @@ fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox
             await until('went on', () => location.hash === '#old-log');
             return location.pathname.split('/').pop();";
         assert_eq!(read(page, script), json!("index.html"));
-        open(page, "#scenario=tour&seed=1");
+        page.visit("index.html#scenario=tour&seed=1");
         let moved = "await until('left', () => location.pathname.endsWith('/sandbox.html')); return location.hash";
         // As soon as the sandbox plays, it adds its time to the address.
-        let address = page.js(moved, &json!(null));
+        let address = page.eval(moved);
         assert_eq!(address.as_str().unwrap().split("&at=").next(), Some("#scenario=tour&seed=1"));
     });
 }
@@ -76,14 +70,9 @@ fn each_chapter_has_an_address_and_links_of_earlier_releases_lead_to_the_sandbox
 fn a_finger_draws_a_line_downwards_without_leaving_the_chapter() {
     with_browser(|page| {
         super::eyes::resize(page, 390);
-        open(page, "#split");
+        page.visit("index.html#split");
         read(page, "await until('began', () => shown('Cut it here'))");
-        let touch = |kind: &str, points: Value| {
-            page.browser.devtools("Input.dispatchTouchEvent", &json!({ "type": kind, "touchPoints": points })).unwrap();
-        };
-        touch("touchStart", json!([{ "x": 160, "y": 50 }]));
-        (1..=10).for_each(|step| touch("touchMove", json!([{ "x": 160, "y": 50 + 28 * step }])));
-        touch("touchEnd", json!([]));
+        page.swipe(&Vec::from_iter((0..=10).map(|step| json!({ "x": 160, "y": 50 + 28 * step }))));
         assert_eq!(read(page, "await until('cut', () => shown('Mend the cable')); return location.hash"), "#split");
     });
 }

@@ -1,6 +1,6 @@
 //! How somebody looks at the page: with what they prefer, on a screen of some width, or by axe-core.
 
-use super::stage::{Page, with_page};
+use super::stage::{Page, with_browser, with_page};
 use serde_json::{Value, json};
 
 /// Returns the script of axe-core, which finds what keeps people out of a page.
@@ -18,14 +18,14 @@ const SERIOUS: &str = "
 /// Runs a script in the page as it is, in which `serious()` tells what axe-core finds there that is serious.
 pub(super) fn with_axe(page: &Page<'_>, axe: &str, body: &str, args: &Value) -> Value {
     // Not as a script of the page's own, which its policy would refuse.
-    page.browser.devtools("Runtime.evaluate", &json!({ "expression": axe })).unwrap();
+    page.devtools("Runtime.evaluate", &json!({ "expression": axe }));
     page.js(&[SERIOUS, body].concat(), args)
 }
 
 /// Has somebody prefer something, as in `prefers-color-scheme`.
 pub(super) fn prefer(page: &Page<'_>, feature: &str, value: &str) {
     let features = json!({ "features": [{ "name": feature, "value": value }] });
-    page.browser.devtools("Emulation.setEmulatedMedia", &features).unwrap();
+    page.devtools("Emulation.setEmulatedMedia", &features);
 }
 
 /// Gives somebody a screen of that width.
@@ -36,7 +36,7 @@ pub(super) fn resize(page: &Page<'_>, width: u32) {
 /// Gives the window a width and a height.
 pub(super) fn set_size(page: &Page<'_>, width: u32, height: u32) {
     let size = json!({ "width": width, "height": height, "deviceScaleFactor": 1, "mobile": width < 500 });
-    page.browser.devtools("Emulation.setDeviceMetricsOverride", &size).unwrap();
+    page.devtools("Emulation.setDeviceMetricsOverride", &size);
 }
 
 #[test]
@@ -59,13 +59,13 @@ fn clients_stand_on_the_stage_and_hide_neither_nodes_nor_their_labels() {
                 }
             }
             return hidden;";
-        assert_eq!(page.js(script, &json!(null)), json!([]));
+        assert_eq!(page.eval(script), json!([]));
     });
 }
 
 #[test]
 fn no_panel_takes_the_room_of_the_cluster_on_a_phone() {
-    with_page(|page| {
+    with_browser(|page| {
         resize(page, 390);
         page.open("");
         let script = "
@@ -76,6 +76,6 @@ fn no_panel_takes_the_room_of_the_cluster_on_a_phone() {
                 heights.push($('.scene').clientHeight + $('.rows').clientHeight);
             }
             return heights.map((height) => height > 300);";
-        assert_eq!(page.js(script, &json!(null)), json!([true, true, true, true]));
+        assert_eq!(page.eval(script), json!([true, true, true, true]));
     });
 }

@@ -1,7 +1,7 @@
 //! The figure of a failure in the sandbox, a teacher's own lesson, and files for slides.
 
 use super::eyes::prefer;
-use super::stage::{Page, with_browser, with_page};
+use super::stage::{Page, with_any_document, with_browser};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::manual::toml_blocks;
 use serde_json::{Value, json};
@@ -27,7 +27,7 @@ const FIGURE: &str = "
 ";
 
 fn run(page: &Page<'_>, script: &str) -> Value {
-    page.js(&[FIGURE, script].concat(), &json!(null))
+    page.eval(&[FIGURE, script].concat())
 }
 
 #[test]
@@ -63,7 +63,7 @@ fn a_failure_opens_at_its_wrong_step_and_ends_with_its_harm() {
 
 #[test]
 fn a_walk_has_the_steps_of_the_command() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         let [walk, document] =
             ["walk.toml", "walk.html"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());
@@ -72,7 +72,7 @@ fn a_walk_has_the_steps_of_the_command() {
             .unwrap();
         let (said, code) = complete_command(&["run", &walk, "--html", &document]);
         assert_eq!(code, 1, "{said}");
-        page.browser.open(&format!("file://{document}")).unwrap();
+        page.open_file(&document);
         let script = "await says('Wrong step');
             const lines = [];
             for (const step of document.querySelectorAll('#failure [data-step]')) {
@@ -83,13 +83,12 @@ fn a_walk_has_the_steps_of_the_command() {
             return lines;";
         let lines: Vec<String> = serde_json::from_value(run(page, script)).unwrap();
         assert!(lines.len() > 1 && lines.iter().all(|line| said.contains(line)), "{lines:#?} {said}");
-        page.open("");
     });
 }
 
 #[test]
 fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
-    with_page(|page| {
+    with_browser(|page| {
         prefer(page, "prefers-reduced-motion", "no-preference");
         page.open("lesson=two-truths");
         let script = "await over();
@@ -108,7 +107,7 @@ fn a_challenge_plays_on_to_its_goal_and_shows_its_failure() {
 
 #[test]
 fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
-    with_page(|page| {
+    with_browser(|page| {
         let script = "
             const files = [await saved('#draw-svg')];
             for (const tab of ['Story', 'Messages', 'Clients']) {
@@ -134,7 +133,7 @@ fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
 
 #[test]
 fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
         let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/page.md")).try_into().unwrap();
@@ -146,7 +145,7 @@ fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
         .unwrap();
         let (said, code) = complete_command(&["lesson", &path("my.toml"), "--html", &path("my.html")]);
         assert_eq!(code, 0, "{said}");
-        page.browser.open(&format!("file://{}", path("my.html"))).unwrap();
+        page.open_file(path("my.html"));
         let script = "await says('All three servers');
             key('PageDown');
             key('2');
@@ -158,6 +157,5 @@ fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
         page.browser.leave().unwrap();
         page.browser.open(found[1].as_str().unwrap()).unwrap();
         run(page, "await until('showed the task', () => $('#goal')); await over()");
-        page.open("");
     });
 }

@@ -1,8 +1,8 @@
 //! What was found: a run opens at its first violation, what contradicts an answer is marked, and the whole is one document.
 
-use super::guests::{pick, usurper};
+use super::guests::usurper;
 use super::read::{Truth, confirm_at};
-use super::stage::{Page, with_browser, with_page};
+use super::stage::{Page, with_any_document, with_browser, with_page};
 use raftbox::check::Contradiction;
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Span, Spans};
@@ -54,7 +54,7 @@ fn a_run_opens_at_its_first_violation_and_contradictions_are_marked_in_the_lanes
     with_page(|page| {
         let folder = tempfile::tempdir().unwrap();
         let (header, record, found) = senseless();
-        pick(page, &folder, "#open", "senseless.run", &RunFile::of(header, &record.trace).write());
+        page.pick(&folder, "#open", "senseless.run", &RunFile::of(header, &record.trace).write());
         page.wait_for("#digest", &record.trace.digest().to_string());
         page.wait_for_event(first(&record));
         // The settings of this run are not those of `chaos`.
@@ -62,15 +62,14 @@ fn a_run_opens_at_its_first_violation_and_contradictions_are_marked_in_the_lanes
         page.show_cluster();
         page.click("#tab-Clients");
         page.wait_for("#impossible", "no order of the operations explains this answer");
-        let listed = page.js("return document.querySelectorAll('#impossible li').length", &json!(null));
-        assert_eq!(listed, json!(found.conflict.len().min(8)));
+        assert_eq!(page.count("#impossible li"), found.conflict.len().min(8));
         page.click("#impossible p button");
         page.wait_for_event(found.culprit);
-        let title = page.js("return $('.span.culprit').title", &json!(null));
+        let title = page.eval("return $('.span.culprit').title");
         assert!(title.as_str().unwrap().contains("no order of the operations explains"), "{title}");
         page.click("#impossible li button");
         page.wait_for_event(found.conflict[0]);
-        let title = page.js("return $('.span.conflict').title", &json!(null));
+        let title = page.eval("return $('.span.conflict').title");
         assert!(title.as_str().unwrap().contains("it contradicts"), "{title}");
     });
 }
@@ -82,10 +81,7 @@ fn a_run_that_violates_nothing_opens_at_its_start_and_marks_nothing() {
         page.wait_for("#clock", "0.000 s");
         page.click("#tab-Clients");
         page.text("#digest");
-        assert_eq!(
-            page.js("return document.querySelectorAll('#impossible, .span.culprit').length", &json!(null)),
-            json!(0)
-        );
+        assert_eq!(page.count("#impossible, .span.culprit"), 0);
     });
 }
 
@@ -101,24 +97,24 @@ impl Page<'_> {
     /// Opens a document, and waits until it shows a run of that digest.
     fn open_document(&self, file: &Path, digest: &str) {
         self.browser.leave().unwrap();
-        self.browser.open(&format!("file://{}", file.display())).unwrap();
+        self.open_file(file);
         self.shows(digest);
-        let from = self.js("return performance.getEntriesByType('resource').map((entry) => entry.name)", &json!(null));
+        let from = self.eval("return performance.getEntriesByType('resource').map((entry) => entry.name)");
         let from: Vec<_> = from.as_array().unwrap().iter().map(|name| name.as_str().unwrap().to_owned()).collect();
         assert!(from.iter().all(|name| name.starts_with("blob:")), "{from:?}");
     }
 
     /// Waits until a run of that digest is shown, and nothing is wrong.
     fn shows(&self, digest: &str) {
-        self.js("await until('showed a run', () => $('#digest') || $('#problem')?.textContent)", &json!(null));
-        assert_eq!(self.js("return $('#problem').textContent", &json!(null)), json!(""));
+        self.eval("await until('showed a run', () => $('#digest') || $('#problem')?.textContent)");
+        assert_eq!(self.eval("return $('#problem').textContent"), json!(""));
         self.wait_for("#digest", digest);
     }
 }
 
 #[test]
 fn a_run_as_one_document_is_the_same_run_without_a_server() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("tour.html");
         let digest = document(&file, &["tour", "--seed", "3"]);
@@ -128,14 +124,13 @@ fn a_run_as_one_document_is_the_same_run_without_a_server() {
         confirm_at(page, &Truth::new(recorded(&header)), &[0.2, 3.1]);
         // A link to it can be made, which takes the module that is loaded when it is needed.
         page.shares(|| page.click("#share"));
-        assert!(page.js("return location.hash", &json!(null)).as_str().unwrap().starts_with("#link="));
-        page.open("");
+        assert!(page.eval("return location.hash").as_str().unwrap().starts_with("#link="));
     });
 }
 
 #[test]
 fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         let (file, module) = (folder.path().join("brought.html"), folder.path().join("usurper.wasm"));
         let guest = usurper();
@@ -149,13 +144,12 @@ fn a_document_of_a_run_by_a_guest_of_ones_own_holds_that_guest() {
         page.open_document(&file, &digest);
         page.wait_for_event(first(&record));
         // Whoever loads the page anew finds the same run, which the address now names.
-        page.js("await until('named the run', () => location.hash.startsWith('#link='))", &json!(null));
+        page.eval("await until('named the run', () => location.hash.startsWith('#link='))");
         let address = page.browser.run("return location.href", &json!(null)).unwrap();
         assert!(!address.as_str().unwrap().contains("run="), "{address}");
         page.browser.leave().unwrap();
         page.browser.open(address.as_str().unwrap()).unwrap();
         page.shows(&digest);
-        page.open("");
     });
 }
 
@@ -176,7 +170,7 @@ set.heartbeat = \"20ms\"
 
 #[test]
 fn a_document_of_any_run_holds_all_guests_that_it_needs() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         let named = |name: &str| {
             let scenario = Scenario::built_in(name, None).unwrap();
@@ -207,6 +201,5 @@ fn a_document_of_any_run_holds_all_guests_that_it_needs() {
                 fs::remove_file(folder.path().join("other.html")).unwrap();
             }
         }
-        page.open("");
     });
 }

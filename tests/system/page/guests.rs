@@ -1,7 +1,7 @@
 //! Guests that somebody brings to the page: what the gate refuses, and what is seen of one that is bad.
 
 use super::digest;
-use super::stage::{Page, with_page};
+use super::stage::with_page;
 use raftbox::check::Verdict;
 use raftbox::event::trace::Keep;
 use raftbox::scenario::plan::{Header, sha256};
@@ -13,8 +13,6 @@ use raftbox_abi::note::{Body, Role};
 use raftbox_test_support::{header, hostile, run, wasmtime_of};
 use serde_json::json;
 use std::fmt::Write as _;
-use std::fs;
-use std::path::PathBuf;
 
 /// A guest that says at its first alarm that it leads term 1, whoever else does.
 pub(super) fn usurper() -> Vec<u8> {
@@ -41,13 +39,6 @@ fn tour_of(guest: &[u8]) -> (Header, Record) {
     (header, record)
 }
 
-/// Picks a file with these bytes in an input of the page.
-pub(super) fn pick(page: &Page<'_>, folder: &tempfile::TempDir, input: &str, name: &str, bytes: &[u8]) {
-    let path: PathBuf = folder.path().join(name);
-    fs::write(&path, bytes).unwrap();
-    page.browser.pick_file(input, &path).unwrap();
-}
-
 #[test]
 fn a_bad_guest_is_shown_with_the_event_that_convicts_it() {
     with_page(|page| {
@@ -55,7 +46,7 @@ fn a_bad_guest_is_shown_with_the_event_that_convicts_it() {
         let first = page.text("#digest");
         let guest = usurper();
         let (header, record) = tour_of(&guest);
-        pick(page, &folder, "#guest", "usurper.wasm", &guest);
+        page.pick(&folder, "#guest", "usurper.wasm", &guest);
         assert_eq!(page.other_digest(&first), record.trace.digest().to_string());
 
         let verdicts = record.checkers.verdicts();
@@ -67,25 +58,21 @@ fn a_bad_guest_is_shown_with_the_event_that_convicts_it() {
         assert!(told.contains(what), "{told}");
         page.click("#properties .violated button");
         page.wait_for_event(*event);
-        assert_ne!(
-            page.js("return document.querySelectorAll('.track .bad').length", &json!(null)),
-            json!(0),
-            "it is marked"
-        );
+        assert_ne!(page.count(".track .bad"), 0, "it is marked");
 
         let file = RunFile::of(header, &record.trace).write();
-        page.js("$('#built-in').click()", &json!(null));
+        page.eval("$('#built-in').click()");
         assert_eq!(page.other_digest(&record.trace.digest().to_string()), first, "the built-in one runs again");
         // A page that has had the guest runs it, and another one does not.
-        pick(page, &folder, "#open", "usurper.run", &file);
+        page.pick(&folder, "#open", "usurper.run", &file);
         page.wait_for("#digest", &record.trace.digest().to_string());
         page.open("");
-        pick(page, &folder, "#open", "usurper.run", &file);
+        page.pick(&folder, "#open", "usurper.run", &file);
         page.wait_for("#problem", "open that guest first");
         page.click("#problem button");
-        pick(page, &folder, "#guest", "again.wasm", &guest);
+        page.pick(&folder, "#guest", "again.wasm", &guest);
         page.other_digest(&first);
-        pick(page, &folder, "#open", "usurper.run", &file);
+        page.pick(&folder, "#open", "usurper.run", &file);
         page.wait_for("#digest", &record.trace.digest().to_string());
         assert_eq!(page.text("#problem"), "");
     });
@@ -101,7 +88,7 @@ fn a_guest_that_traps_is_an_event_and_a_broken_property() {
             r#"(data (i32.const 512) "<b>x</b>") (func (export "inspect") (result i64) i64.const 0x20000000008)"#;
         let guest = hostile::guest(log, "i32.const 3 i32.const 512 i32.const 8 call $log unreachable", "", text);
         let (_, record) = tour_of(&guest);
-        pick(page, &folder, "#guest", "trap.wasm", &guest);
+        page.pick(&folder, "#guest", "trap.wasm", &guest);
         assert_eq!(page.other_digest(&first), record.trace.digest().to_string());
         page.show_cluster();
         page.click("#tab-Checks");
@@ -135,7 +122,7 @@ fn a_guest_that_traps_when_it_boots_and_a_link_of_its_run_are_told() {
         page.js("location.hash = args", &json!(link));
         page.wait_for("#problem", "open that guest first");
         page.click("#problem button");
-        pick(page, &folder, "#guest", "trap.wasm", &guest);
+        page.pick(&folder, "#guest", "trap.wasm", &guest);
         assert_eq!(page.other_digest(&first), record.trace.digest().to_string());
         page.click("#tab-Checks");
         page.wait_for("#properties", "guest-trap: ");
@@ -161,7 +148,7 @@ fn what_is_no_guest_is_refused_and_changes_nothing() {
             ("picture.wasm", b"\x89PNG\r\n\x1a\n and so on", "cannot be run as a guest"),
             ("empty.wasm", b"", "cannot be run as a guest"),
         ] {
-            pick(page, &folder, "#guest", name, bytes);
+            page.pick(&folder, "#guest", name, bytes);
             page.wait_for("#problem", words);
             assert!(page.text("#problem").starts_with(name), "{}", page.text("#problem"));
             assert_eq!(shown(), before, "{name}");

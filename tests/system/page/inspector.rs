@@ -1,7 +1,7 @@
 //! The page explains a failure of programs: its account, its operations, the output, the files and the likelihood.
 
 use super::eyes::{axe, resize, with_axe};
-use super::stage::{Page, with_browser};
+use super::stage::{Page, with_any_document};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
@@ -16,7 +16,7 @@ fn open(page: &Page<'_>, folder: &Path, cluster: &str, flags: &[&str]) {
     let (said, code) =
         complete_command(&[&["cluster", file.to_str().unwrap(), "--html", document.to_str().unwrap()], flags].concat());
     assert_eq!(code, 1, "{said}");
-    page.browser.open(&format!("file://{}", document.display())).unwrap();
+    page.open_file(&document);
     leave_picture(page);
 }
 
@@ -32,7 +32,7 @@ fn leave_picture(page: &Page<'_>) {
 
 #[test]
 fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join("server.wasm"), wat::parse_str(fails_after_a_restart()).unwrap()).unwrap();
         let small = folder.path().join("small.toml");
@@ -72,14 +72,13 @@ fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
             "found": [0, 2, "b>serv"], "sizes": ["3", "0"], "trace": true,
         });
         assert_eq!(with_axe(page, &axe(), script, &json!(null)), expected);
-        page.open("");
     });
 }
 
 #[test]
 fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
     crate::tools::needs_go();
-    with_browser(|page| {
+    with_any_document(|page| {
         let (folder, stores) = (tempfile::tempdir().unwrap(), in_checkout("tests/programs/stores"));
         let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
         open(
@@ -115,34 +114,28 @@ fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
             picture.lines = lines.length <= 40 && !lines.some((line) => /: (ok|end|accept :\\d+); it arrives/.test(line)) || lines;
             picture.marks = $('#diagram').textContent.includes(`C1 ${process} `);
             return [before, told, same, label, picture];";
-        let seen = page.js(script, &json!(null));
+        let seen = page.eval(script);
         for fact in ["Server\nS1", "It contradicts", "begun no sync", "C1→S1 ", "S1→S2 ", " /k"] {
             assert!(seen[1].as_str().unwrap().contains(fact), "no {fact:?} in {seen}");
         }
         assert!(seen[0] == false && seen[2] == true && seen[3].as_str().unwrap().contains(" at S1"), "{seen}");
         assert_eq!(seen[4], json!({ "suspects": true, "named": true, "labels": true, "lines": true, "marks": true }));
-        page.open("");
     });
 }
 
 #[test]
 fn the_account_of_guests_has_the_lines_of_the_command() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         let (file, document) = (folder.path().join("lie.toml"), folder.path().join("run.html"));
         let scenario = "nodes = 3\nfor = '2s'\ndisk.survive = '0'\nstep = [{ at = '100ms', do = 'lie', node = 'S2' },
             { at = '1s', do = 'crash', node = 'S2' }, { at = '1100ms', do = 'restart', node = 'S2' }]";
         fs::write(&file, scenario).unwrap();
         let (said, _) = complete_command(&["run", file.to_str().unwrap(), "--html", document.to_str().unwrap()]);
-        page.browser.open(&format!("file://{}", document.display())).unwrap();
+        page.open_file(&document);
         leave_picture(page);
-        let lines = page.js(
-            "return [...document.querySelectorAll('#account li span')].map((one) => one.textContent)",
-            &json!(null),
-        );
-        let lines = Vec::from_iter(lines.as_array().unwrap().iter().map(|line| line.as_str().unwrap()));
+        let lines = page.texts("#account li span");
         assert!(lines.iter().all(|line| said.contains(line)), "{lines:#?} {said}");
         assert!(lines[1].contains(" term=") && lines.last().unwrap().starts_with("✗ S2 restarts"), "{lines:#?}");
-        page.open("");
     });
 }

@@ -25,21 +25,20 @@ const WALK: &str = "
 /// Opens a task or a challenge of which nothing was done yet, and runs a script there.
 fn taught(page: &Page<'_>, name: &str, body: &str) -> Value {
     page.open(&format!("lesson={name}"));
-    page.js("await until('showed the task', () => $('#lesson h1'))", &json!(null));
+    page.eval("await until('showed the task', () => $('#lesson h1'))");
     page.js(body, &json!(name))
 }
 
 /// Opens a page, waits for an element, and runs a script there.
 pub(super) fn at(page: &Page<'_>, address: &str, element: &str, body: &str) -> Value {
-    page.browser.leave().unwrap();
-    page.browser.open(&format!("{}{address}", page.address)).unwrap();
+    page.visit(address);
     // The sandbox can lead on to another document, which ends the script.
     let wait = || {
         page.browser
             .run("while (!document.querySelector(args)) await new Promise((go) => setTimeout(go, 20))", &json!(element))
     };
     wait().or_else(|_| wait()).unwrap();
-    page.js(body, &json!(null))
+    page.eval(body)
 }
 
 fn lesson(page: &Page<'_>, fragment: &str, body: &str) -> Value {
@@ -105,12 +104,10 @@ fn planted_flaws_are_found() {
 #[test]
 fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
     with_browser(|page| {
-        let place = || {
-            page.js("return [location.hash, $('#say .tag')?.textContent ?? '', $('#rule').ariaChecked]", &json!(null))
-        };
+        let place = || page.eval("return [location.hash, $('#say .tag')?.textContent ?? '', $('#rule').ariaChecked]");
         lesson(page, "lesson=figure-8&beat=19&word=$%26<b>", "");
         page.key("PageDown", 34);
-        let lost = page.js("return [$('#say').textContent, $('.figure').getAttribute('aria-label')]", &json!(null));
+        let lost = page.eval("return [$('#say').textContent, $('.figure').getAttribute('aria-label')]");
         assert_eq!(lost[0], "S1 restarts and loses the last copy: you were told “done”, and $&<b> is gone.");
         assert!(
             lost[1]
@@ -138,31 +135,25 @@ fn a_clicker_loses_the_word_flips_the_switch_and_goes_on_to_the_next_lesson() {
             await until('summed up', () => document.title.startsWith('Two calls'));
             key('End');
             return [rows, document.body.matches('.presented'), $('#choices a').hash];";
-        assert_eq!(page.js(script, &json!(null)), json!([1, true, "#lesson=six-rules:task"]));
+        assert_eq!(page.eval(script), json!([1, true, "#lesson=six-rules:task"]));
     });
 }
 
 #[test]
 fn a_prediction_is_judged_in_the_next_beat_by_key_or_by_touch() {
     with_browser(|page| {
-        let verdict = || page.js("return $('#guess')?.textContent ?? $('#count').textContent", &json!(null));
+        let verdict = || page.eval("return $('#guess')?.textContent ?? $('#count').textContent");
         lesson(page, "lesson=figure-8&beat=16", "");
         page.key("1", 0);
         assert_eq!(verdict(), "✓ You predicted it.");
         set_size(page, 390, 844);
-        page.browser.devtools("Emulation.setTouchEmulationEnabled", &json!({ "enabled": true })).unwrap();
+        page.devtools("Emulation.setTouchEmulationEnabled", &json!({ "enabled": true }));
         lesson(page, "lesson=figure-8&beat=16", "");
         page.tap("No");
         page.wait_for("#say", "✗ You predicted “No”.");
-        for (kind, points) in [
-            ("touchStart", json!([{ "x": 300, "y": 400 }])),
-            ("touchMove", json!([{ "x": 100, "y": 400 }])),
-            ("touchEnd", json!([])),
-        ] {
-            page.browser.devtools("Input.dispatchTouchEvent", &json!({ "type": kind, "touchPoints": points })).unwrap();
-        }
+        page.swipe(&[300, 100].map(|x| json!({ "x": x, "y": 400 })));
         page.wait_for("#count", "18 of 20");
-        page.browser.devtools("Emulation.setTouchEmulationEnabled", &json!({ "enabled": false })).unwrap();
+        page.devtools("Emulation.setTouchEmulationEnabled", &json!({ "enabled": false }));
     });
 }
 
@@ -241,7 +232,7 @@ fn old_addresses_open_at_the_same_place() {
         }
         // No lesson shows this run any more, so its moment opens in the sandbox.
         page.open("lesson=figure-8&scenario=figure-8:own-entry&seed=1&at=2.500000");
-        assert_eq!(page.js("return [location.pathname, time()]", &json!(null)), json!(["/sandbox.html", 2.5]));
+        assert_eq!(page.eval("return [location.pathname, time()]"), json!(["/sandbox.html", 2.5]));
         let word = "$('#word').value = 'kiwi'; $('#word').dispatchEvent(new Event('input')); return $('#lecture').href";
         let address = at(page, "index.html", "#lecture[href*=word]", word);
         assert!(address.as_str().unwrap().ends_with("/lesson.html#lesson=split-vote&word=kiwi"), "{address}");
@@ -301,10 +292,7 @@ fn a_challenge_is_won_by_the_checkers_and_its_link_is_the_proof() {
         let told = taught(page, "two-truths", body);
         assert_eq!((&told[0], &told[1]), (&json!(""), &json!("Broken in one move")));
         page.open(told[2].as_str().unwrap());
-        page.js(
-            "await until('showed the proof', () => $('#lesson h2')?.textContent === 'Broken in one move')",
-            &json!(null),
-        );
+        page.eval("await until('showed the proof', () => $('#lesson h2')?.textContent === 'Broken in one move')");
     });
 }
 

@@ -123,9 +123,9 @@ fn a_split_after_a_crash_leaves_a_majority_and_a_dead_end_is_announced() {
             ("(stops writes)", "New writes can't commit. No side has a majority."),
         ] {
             assert_eq!(press(page, &json!([button, 0, 0, 1200])), (caption.into(), Vec::new()), "{button}");
-            assert_eq!(page.js("return $('.offers .primary').textContent.split(' ')[0]", &json!(null)), "Restart");
+            assert_eq!(page.eval("return $('.offers .primary').textContent.split(' ')[0]"), "Restart");
         }
-        let rows = page.js("return $('.rows svg').ariaLabel", &json!(null)).to_string();
+        let rows = page.eval("return $('.rows svg').ariaLabel").to_string();
         assert!(rows.contains("to be replaced") && rows.contains("lacks ") && !rows.contains("session"), "{rows}");
     });
 }

@@ -1,22 +1,36 @@
 //! Clusters of programs: the page shows a recorded run, and the command runs it again when somebody changes it.
 
-use super::stage::{Page, with_browser, with_page};
+use super::stage::{Page, with_any_document};
 use crate::go::course;
 use raftbox::cli::{Environment, main_with};
-use raftbox_test_support::wasi::{HEAD, ONE_CRASH, fails_after_a_restart};
+use raftbox_test_support::command::complete_command;
+use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module};
 use raftbox_test_support::{cache, in_checkout};
 use serde_json::json;
 use std::fs;
 use std::io::{self, Write};
-use std::path::Path;
+
 use std::sync::mpsc::{Receiver, Sender, channel};
+use tempfile::TempDir;
 
 /// A server that prints a line each second.
 fn server() -> Vec<u8> {
     let body = r#"(data (i32.const 100) "ready\n")
         (func (export "_start")
           (loop (call $print (i32.const 100) (i32.const 6)) (call $sleep (i64.const 1000000000)) (br 0)))"#;
-    wat::parse_str(format!("(module {HEAD} {body})")).unwrap()
+    module(body)
+}
+
+/// Two such servers.
+const TWO: &str = "nodes = 2\nfor = '2s'\nprogram.wasm = 'server.wasm'";
+
+/// Writes a cluster file beside its `server.wasm`. Returns their folder, and the path of the file.
+fn written(server: &[u8], cluster: &str) -> (TempDir, String) {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("cluster.toml");
+    fs::write(folder.path().join("server.wasm"), server).unwrap();
+    fs::write(&file, cluster).unwrap();
+    (folder, file.display().to_string())
 }
 
 /// Sends the output of a command to a test.
@@ -33,38 +47,31 @@ impl Write for Lines {
     }
 }
 
-fn environment() -> Environment {
-    Environment { cache: cache(), checkout: Some(in_checkout("")), ..Environment::default() }
-}
-
-/// Serves a file until the end of all tests, and returns the address with the run.
+/// Serves a file until the end of all tests, and opens its run.
 #[allow(clippy::disallowed_methods, reason = "a server and who asks it are two threads")]
-fn serve(file: &Path) -> String {
+fn serve<'a>(page: &Page<'a>, file: &str) -> Page<'a> {
+    let environment = Environment { cache: cache(), checkout: Some(in_checkout("")), ..Environment::default() };
     let (sender, lines): (_, Receiver<String>) = channel();
-    let args = ["raftbox", "serve", "--port", "0", file.to_str().unwrap()].map(str::to_owned);
-    std::thread::spawn(move || main_with(args, &environment(), &mut Lines(sender), &mut io::stderr()));
+    let args = ["raftbox", "serve", "--port", "0", file].map(str::to_owned);
+    std::thread::spawn(move || main_with(args, &environment, &mut Lines(sender), &mut io::stderr()));
     let mut text = String::new();
     while !text.contains(".run\n") {
         text += &lines.recv().unwrap_or_else(|_| panic!("it does not serve: {text}"));
     }
-    text.lines().find(|line| line.starts_with("http://")).unwrap().to_owned()
+    let (address, fragment) = text.lines().find(|line| line.starts_with("http://")).unwrap().split_once('#').unwrap();
+    let served = Page { browser: page.browser, address: address.to_owned() };
+    served.open(fragment);
+    served
 }
 
 #[test]
 fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
-    with_page(|page| {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("server.wasm"), server()).unwrap();
-        let cluster = folder.path().join("cluster.toml");
-        fs::write(&cluster, "nodes = 3\nfor = \"5s\"\n[program]\nwasm = \"server.wasm\"\n").unwrap();
-        let url = serve(&cluster);
-        let (address, fragment) = url.split_once('#').unwrap();
-        let served = Page { browser: page.browser, address: address.to_owned() };
-        served.open(fragment);
+    with_any_document(|page| {
+        let (_folder, cluster) = written(&server(), "nodes = 3\nfor = '5s'\nprogram.wasm = 'server.wasm'");
+        let served = serve(page, &cluster);
         served.go(2.0);
-        served.js("$('#tab-Output').click(); await turn()", &json!(null));
-        served
-            .js("await until('showed the output', () => $('#output').textContent.includes('S1 ready'))", &json!(null));
+        served.eval("$('#tab-Output').click(); await turn()");
+        served.eval("await until('showed the output', () => $('#output').textContent.includes('S1 ready'))");
         let before = served.text("#digest");
         assert_eq!(served.text("#first-offer.primary"), "Crash S1");
         // The command makes the next run, so the page waits for it.
@@ -74,27 +81,20 @@ fn a_server_crashes_in_the_page_and_the_command_runs_the_cluster_again() {
             await until('showed the change', () => $('#title').textContent.includes('S1'));
             await over();
             return [$('#digest').textContent, $('#title').textContent, $('[data-node=\"1\"]').ariaLabel, before, time()];";
-        let told = served.js(changed, &json!(null));
+        let told = served.eval(changed);
         assert_ne!(told[0], before, "{told}");
         assert!(told[2].as_str().unwrap().starts_with("S1, crashed"), "{told}");
         assert!(told[3].as_f64().unwrap() > 1.0 && told[3] == told[4], "it goes on from the same time: {told}");
-        served.js("$('#undo').click(); await until('went back', () => !$('#undo')); await over()", &json!(null));
+        served.eval("$('#undo').click(); await until('went back', () => !$('#undo')); await over()");
         assert_eq!(served.text("#digest"), before);
-        page.open("");
     });
 }
 
 #[test]
 fn without_a_wrong_step_the_ring_marks_nobody_and_no_button_stands_out() {
-    with_page(|page| {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("server.wasm"), wat::parse_str(fails_after_a_restart()).unwrap()).unwrap();
-        let cluster = folder.path().join("cluster.toml");
-        fs::write(&cluster, ONE_CRASH).unwrap();
-        let url = serve(&cluster);
-        let (address, fragment) = url.split_once('#').unwrap();
-        let served = Page { browser: page.browser, address: address.to_owned() };
-        served.open(fragment);
+    with_any_document(|page| {
+        let (_folder, cluster) = written(&wat::parse_str(fails_after_a_restart()).unwrap(), ONE_CRASH);
+        let served = serve(page, &cluster);
         let script = "
             const marked = () => Object.entries(readCluster($('#cluster canvas')))
                 .filter(([, words]) => words.includes('!') && words.includes('suspect')).map(([name]) => name);
@@ -103,47 +103,37 @@ fn without_a_wrong_step_the_ring_marks_nobody_and_no_button_stands_out() {
             const before = marked();
             await go(2.5);
             return [before, marked(), $('#first-offer').className];";
-        assert_eq!(served.js(script, &json!(null)), json!([[], [], "act"]));
-        page.open("");
+        assert_eq!(served.eval(script), json!([[], [], "act"]));
     });
 }
 
 #[test]
 fn a_document_shows_a_recorded_run_without_a_server() {
-    with_browser(|page| {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("server.wasm"), server()).unwrap();
-        let (cluster, document) = (folder.path().join("cluster.toml"), folder.path().join("run.html"));
-        fs::write(&cluster, "nodes = 2\nfor = \"2s\"\n[program]\nwasm = \"server.wasm\"\n").unwrap();
-        let args = ["raftbox", "cluster", cluster.to_str().unwrap(), "--html", document.to_str().unwrap()];
-        let mut out = Vec::new();
-        assert_eq!(
-            main_with(args, &environment(), &mut out, &mut io::stderr()),
-            0,
-            "{}",
-            String::from_utf8_lossy(&out)
-        );
-        page.browser.open(&format!("file://{}", document.display())).unwrap();
+    with_any_document(|page| {
+        let (folder, cluster) = written(&server(), TWO);
+        let document = folder.path().join("run.html");
+        let (said, code) = complete_command(&["cluster", &cluster, "--html", document.to_str().unwrap()]);
+        assert_eq!(code, 0, "{said}");
+        page.open_file(&document);
         let script = "await over(); return [$('#story').textContent, Boolean($('#open-more')), Boolean($('#share'))]";
-        let told = page.js(script, &json!(null));
+        let told = page.eval(script);
         assert!(told[0].as_str().unwrap().contains("Two servers start."), "{told}");
         assert_eq!((&told[1], &told[2]), (&json!(false), &json!(false)), "nothing can be done to it");
         page.click("#sum");
         page.wait_for("#scope", "judged: programs-end-well");
-        page.open("");
     });
 }
 
 #[test]
 fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
-    with_browser(|page| {
+    with_any_document(|page| {
         let folder = tempfile::tempdir().unwrap();
         let document = folder.path().join("run.html");
         let (said, _) =
             course::run("votes-twice", &format!("--faults --seeds 0..20 --shrink --html {}", document.display()));
         let broken =
             said.lines().find_map(|line| line.trim().strip_prefix("broken")).unwrap_or_else(|| panic!("{said}")).trim();
-        page.browser.open(&format!("file://{}", document.display())).unwrap();
+        page.open_file(&document);
         let script = "
             await until('showed the account', () => $('#rule-lesson'));
             await until('marked the wrong step', () => $('#failure .figure .wrong') && $('#failure .figure').getAttribute('aria-label').includes('but says yes'));
@@ -151,38 +141,31 @@ fn the_lab_of_a_course_opens_at_its_wrong_step_with_the_lesson() {
             $('#tab-Output').click();
             await until('showed the output', () => $('#output')?.textContent.includes('lines'));
             return [account, lesson, $('#output').textContent, $('#sum').textContent];";
-        let told = page.js(script, &json!(null));
+        let told = page.eval(script);
         let [account, lesson, output, sum] = [0, 1, 2, 3].map(|place| told[place].as_str().unwrap());
         assert!(account.starts_with(broken) && account.contains("in RequestVote") && sum.contains("1 of 15"), "{told}");
         assert!(output.contains("S2 2026/01/01 00:00:00 server 1 starts"), "a line belongs to its server: {told}");
         page.browser.leave().unwrap();
         page.browser.open(lesson).unwrap();
-        page.js(
+        page.eval(
             "await until('showed the lesson', () => document.body.textContent.includes('Five servers elect a leader'))",
-            &json!(null),
         );
-        page.open("");
     });
 }
 
 #[test]
 fn a_link_shows_a_small_run_of_programs() {
-    with_browser(|page| {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("server.wasm"), server()).unwrap();
-        let cluster = folder.path().join("cluster.toml");
-        fs::write(&cluster, "nodes = 2\nfor = \"2s\"\n[program]\nwasm = \"server.wasm\"\n").unwrap();
-        let (args, mut out) = (["raftbox", "cluster", cluster.to_str().unwrap(), "--share"], Vec::new());
-        assert_eq!(main_with(args, &environment(), &mut out, &mut io::stderr()), 0);
-        let out = String::from_utf8(out).unwrap();
-        let link = out[out.find("run=events:").unwrap()..].trim();
+    with_any_document(|page| {
+        let (_folder, cluster) = written(&server(), TWO);
+        let (out, code) = complete_command(&["cluster", &cluster, "--share"]);
+        assert_eq!(code, 0, "{out}");
+        let link = out.split_whitespace().find(|word| word.starts_with("run=events:")).unwrap();
         page.open(link);
         let script = "await over(); return [$('#story').textContent, $('#digest').textContent, location.hash]";
-        let shown = page.js(script, &json!(null));
+        let shown = page.eval(script);
         let [story, digest, address] = [0, 1, 2].map(|place| shown[place].as_str().unwrap());
         assert!(story.contains("Two servers start."), "{story}");
         assert!(digest.len() >= 8 && out.contains(digest), "{digest} is not in {out}");
         assert!(address.contains(link), "a reload keeps the run: {address}");
-        page.open("");
     });
 }

@@ -92,10 +92,7 @@ impl Truth {
 
     /// The cluster after so many events.
     fn picture(&self, events: u64) -> Picture {
-        let mut view = self.recording.start().clone();
-        if let Some(last) = events.checked_sub(1) {
-            self.recording.seek(&mut view, last);
-        }
+        let view = self.recording.before(events);
         Picture::new(&self.recording, &view, view.at())
     }
 
@@ -117,10 +114,7 @@ impl Truth {
         let mut cluster = read.cluster.clone();
         let messages: BTreeSet<String> = cluster.remove("messages").unwrap().into_iter().collect();
         assert_eq!(cluster, words(&picture), "after {} events", read.events);
-        let mut view = self.recording.start().clone();
-        if let Some(last) = read.events.checked_sub(1) {
-            self.recording.seek(&mut view, last);
-        }
+        let view = self.recording.before(read.events);
         // The place is read in milliseconds, and a sentence may begin within one.
         let told = [0, 999].map(|rest| self.film.said(read.place * 1000 + rest, &self.recording, &view, true));
         let subject =
@@ -209,7 +203,7 @@ fn words(picture: &Picture) -> Words {
 
 /// Reads the page as it is now.
 fn read(page: &Page<'_>) -> Read {
-    Read::of(&page.js(&[LOOK, "return look(window);"].concat(), &json!(null)))
+    Read::of(&page.eval(&[LOOK, "return look(window);"].concat()))
 }
 
 /// Goes to some times of the run that is shown, and checks what is read there.
@@ -260,17 +254,16 @@ const FIRST: &str = "
 #[test]
 fn the_first_picture_tells_of_the_run_that_it_shows() {
     let (states, said) = opening();
-    with_page(|page| {
+    with_browser(|page| {
         // The engine is held back, so the first picture stays.
-        page.browser.devtools("Fetch.enable", &json!({ "patterns": [{ "urlPattern": "*raftbox_bg.wasm" }] })).unwrap();
+        page.devtools("Fetch.enable", &json!({ "patterns": [{ "urlPattern": "*raftbox_bg.wasm" }] }));
         let seen = ["no-preference", "reduce"].map(|motion| {
             prefer(page, "prefers-reduced-motion", motion);
-            page.browser.leave().unwrap();
-            page.browser.open(&format!("{}sandbox.html", page.address)).unwrap();
-            (motion, page.js(FIRST, &json!(null)))
+            page.visit("sandbox.html");
+            (motion, page.eval(FIRST))
         });
         page.browser.leave().unwrap();
-        page.browser.devtools("Fetch.disable", &json!({})).unwrap();
+        page.devtools("Fetch.disable", &json!({}));
         for (motion, frames) in seen {
             assert_ne!(frames, json!([]), "{motion}: nothing was drawn");
             for frame in frames.as_array().unwrap() {
@@ -296,17 +289,16 @@ fn what_stands_there_before_the_film_is_its_first_sentence() {
 
 #[test]
 fn nothing_is_said_of_a_run_before_it_is_there() {
-    with_page(|page| {
+    with_browser(|page| {
         // The engine never comes, so this is all that there is.
-        let block = |urls: Value| page.browser.devtools("Network.setBlockedURLs", &json!({ "urls": urls })).unwrap();
-        page.browser.devtools("Network.enable", &json!({})).unwrap();
+        let block = |urls: Value| page.devtools("Network.setBlockedURLs", &json!({ "urls": urls }));
+        page.devtools("Network.enable", &json!({}));
         page.browser.leave().unwrap();
         block(json!(["*raftbox_bg.wasm"]));
         let link = ShareLink::new(super::short().plan, &super::short().guests[0]).encode();
         let first = |fragment: &str| {
-            page.browser.leave().unwrap();
-            page.browser.open(&format!("{}sandbox.html#{fragment}", page.address)).unwrap();
-            let text = page.js("return $('#first').innerText", &json!(null));
+            page.visit(&format!("sandbox.html#{fragment}"));
+            let text = page.eval("return $('#first').innerText");
             text.as_str().unwrap().split_whitespace().collect::<Vec<_>>().join(" ")
         };
         let told = ["scenario=figure-8&seed=1", "lesson=first-election", "run=given.run", &link].map(first);
@@ -322,10 +314,9 @@ fn nothing_is_said_of_a_run_before_it_is_there() {
 /// Plays a run from its start until 60 frames have shown events, and reads each frame.
 #[test]
 fn the_first_second_of_a_run_is_read_as_it_is() {
-    with_page(|page| {
+    with_browser(|page| {
         prefer(page, "prefers-reduced-motion", "no-preference");
-        page.browser.leave().unwrap();
-        page.browser.open(&format!("{}sandbox.html#scenario=tour&seed=1", page.address)).unwrap();
+        page.visit("sandbox.html#scenario=tour&seed=1");
         let script = "
             await until('showed a run', () => $('#clock') && $('#cluster canvas'));
             const frames = [];
@@ -335,7 +326,7 @@ fn the_first_second_of_a_run_is_read_as_it_is() {
                 frames.push(look(window));
             }
             return frames;";
-        let frames = page.js(&[LOOK, script].concat(), &json!(null));
+        let frames = page.eval(&[LOOK, script].concat());
         let frames: Vec<Read> = frames.as_array().unwrap().iter().map(Read::of).collect();
         let truth = Truth::of(&header("tour", 1, |_| ()));
         assert!(frames.iter().any(|frame| frame.events > 0), "{frames:?}");
@@ -410,7 +401,7 @@ fn an_entry_shows_its_term_first_and_is_solid_once_its_node_has_committed_it() {
         page.open("scenario=lecture-commits:own-entry&seed=1");
         page.go(0.8);
         let script = "return [...document.querySelectorAll('.rows .entry')].map((one) => `${one.textContent} ${one.firstChild.getAttribute('fill')}`)";
-        let entries = || serde_json::from_value::<BTreeSet<String>>(page.js(script, &json!(null))).unwrap();
+        let entries = || serde_json::from_value::<BTreeSet<String>>(page.eval(script)).unwrap();
         assert_eq!(Vec::from_iter(entries()), ["1older var(--soft-0)", "2plum var(--surface)"]);
         page.go(1.63);
         assert!(entries().contains("2plum var(--term-2)") && entries().contains("3pear var(--surface)"));

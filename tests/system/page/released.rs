@@ -1,11 +1,9 @@
 //! Runs that earlier releases recorded open in the page, with the digests that they had.
 
-use super::guests::pick;
 use super::stage::{with_browser, with_page};
 use raftbox::scenario::plan::sha256;
 use raftbox::scenario::release::{RELEASES, Release};
 use raftbox::tools::run_file::{FORMAT, RunFile};
-use serde_json::json;
 use std::fs;
 use std::path::PathBuf;
 
@@ -25,7 +23,7 @@ fn run_files_of_each_release_open_with_their_node_and_their_digest() {
                 let bytes = fs::read(file(release, &name)).unwrap();
                 let head = RunFile::read(&bytes).unwrap().head;
                 let recorded = head.digest.unwrap().to_string();
-                pick(page, &folder, "#open", &name, &bytes);
+                page.pick(&folder, "#open", &name, &bytes);
                 page.wait_for("#digest", &recorded);
                 // Nothing tells a run with today's format and node from a new one.
                 if head.raftbox_run == FORMAT && release.guest == sha256(raftbox_guest_bytes::BYTES) {
@@ -60,7 +58,7 @@ fn links_of_each_release_lead_to_their_runs_and_the_current_node_runs_the_same_p
             page.wait_for("#digest", &recorded);
             // Who shares it shares the recorded run.
             page.shares(|| page.click("#share"));
-            let address = page.js("return location.hash.slice(1)", &json!(null));
+            let address = page.eval("return location.hash.slice(1)");
             page.open(address.as_str().unwrap());
             assert_eq!(page.text("#digest"), recorded);
         }
@@ -80,7 +78,7 @@ fn a_run_that_the_page_saves_holds_its_guest() {
             await until('saved the run', () => blob);
             URL.createObjectURL = made;
             return [...new Uint8Array(await blob.arrayBuffer())];";
-        let saved = page.js(save, &json!(null));
+        let saved = page.eval(save);
         let bytes: Vec<u8> = serde_json::from_value(saved).unwrap();
         let run = RunFile::read(&bytes).unwrap();
         assert_eq!(run.guests().len(), 1);

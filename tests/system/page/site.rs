@@ -4,7 +4,7 @@ use super::lessons::at;
 use super::stage::{Page, with_browser};
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::manual::toml_blocks;
-use serde_json::{Value, json};
+use serde_json::Value;
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
 use std::net::{TcpListener, TcpStream};
@@ -81,10 +81,10 @@ fn a_site_with_an_own_lesson_and_node_works_under_a_sub_path() {
         let crashed = page.other_digest(&untouched);
         page.shares(|| page.click("#share"));
         page.wait_for("#told", "This link is local");
-        page.open(page.js("return location.hash.slice(1)", &json!(null)).as_str().unwrap());
+        page.open(page.eval("return location.hash.slice(1)").as_str().unwrap());
         assert_eq!(page.text("#digest"), crashed);
         let public = "return (await import('./local.js')).localLinkNote(new URL('https://127.example.org/')) ?? ''";
-        assert_eq!(page.js(public, &json!(null)), "");
+        assert_eq!(page.eval(public), "");
 
         let (node, site) = (path("course/mine.wasm"), &page.address);
         let (said, _) =

@@ -37,8 +37,11 @@ struct Stage {
 /// The stage of all tests, or what is missing for it. A browser takes seconds to start, so it stays until the process ends.
 static STAGE: LazyLock<Result<Stage, String>> = LazyLock::new(|| {
     let browsers = (0..BROWSERS).map(|_| reader()).collect::<Result<_, _>>()?;
-    let files = raftbox_web_bundler::build(&raftbox_web_bundler::dist());
-    files.and_then(|files| raftbox_web_bundler::check_budget(&files)).map_err(|error| format!("{error:#}"))?;
+    // `.ci/run` has built the page with `cargo web`, which checks the budget too.
+    if std::env::var_os("RAFTBOX_PAGE_IS_BUILT").is_none() {
+        let files = raftbox_web_bundler::build(&raftbox_web_bundler::dist());
+        files.and_then(|files| raftbox_web_bundler::check_budget(&files)).map_err(|error| format!("{error:#}"))?;
+    }
     let server = Arc::new(Server::listen(0, Site::new(raftbox_web_bundler::dist(), Some(given()))).unwrap());
     let serving = Arc::clone(&server);
     #[allow(clippy::disallowed_methods, reason = "a server and who asks it are two threads; neither makes a run")]
@@ -146,12 +149,27 @@ impl Page<'_> {
 
     /// The same in the tab as it is, with what it has kept.
     pub(crate) fn open_again(&self, fragment: &str) {
-        self.browser.leave().unwrap();
         let fragment = if fragment.is_empty() { TOUR } else { fragment };
-        self.browser.open(&format!("{}sandbox.html#{fragment}", self.address)).unwrap();
+        self.visit(&format!("sandbox.html#{fragment}"));
         let ready = "await until('opened a run', () =>
             /^[0-9a-f]{32}$/.test($('#digest')?.textContent) && $('#scenario')?.options.length !== 0 || $('#problem')?.textContent)";
-        self.js(ready, &json!(null));
+        self.eval(ready);
+    }
+
+    /// Leaves the open document, and opens one of the page's folder.
+    pub(crate) fn visit(&self, path: &str) {
+        self.browser.leave().unwrap();
+        self.browser.open(&format!("{}{path}", self.address)).unwrap();
+    }
+
+    /// Sends a command of the DevTools protocol.
+    pub(crate) fn devtools(&self, command: &str, params: &Value) -> Value {
+        self.browser.devtools(command, params).unwrap()
+    }
+
+    /// Runs a script that has no arguments.
+    pub(crate) fn eval(&self, body: &str) -> Value {
+        self.js(body, &Value::Null)
     }
 
     /// Runs the body of an async function in the page.
@@ -168,15 +186,13 @@ impl Page<'_> {
     /// Whoever looks at it wants nothing to move, so that what is done does not play on.
     fn reset(&self) {
         let still = json!({ "features": [{ "name": "prefers-reduced-motion", "value": "reduce" }] });
-        self.browser.devtools("Emulation.setEmulatedMedia", &still).unwrap();
-        self.browser.devtools("Emulation.clearDeviceMetricsOverride", &json!({})).unwrap();
+        self.devtools("Emulation.setEmulatedMedia", &still);
+        self.devtools("Emulation.clearDeviceMetricsOverride", &json!({}));
     }
 
-    /// Nothing is wrong by the console, and nothing came from elsewhere.
-    fn check(&self) {
-        let console = self.browser.console().unwrap();
-        assert!(console.iter().all(|line| !line.contains("SEVERE")), "the page complains:\n{}", console.join("\n"));
-        let from = self.js("return performance.getEntriesByType('resource').map((entry) => entry.name)", &json!(null));
+    /// Checks that the open document has loaded files, and only from the page's folder.
+    fn check_sources(&self) {
+        let from = self.eval("return performance.getEntriesByType('resource').map((entry) => entry.name)");
         let from = from.as_array().unwrap();
         assert!(
             !from.is_empty() && from.iter().all(|name| name.as_str().unwrap().starts_with(&self.address)),
@@ -193,9 +209,16 @@ pub(crate) fn with_page(test: impl FnOnce(&Page<'_>)) {
     });
 }
 
-/// Hands a blank page to `test`, as soon as a browser is free. In the end
-/// there must be nothing in the console that is an error, and nothing must have been loaded from elsewhere.
+/// Does the same as [`with_any_document`]. The test must end in the served page, which must have loaded nothing from elsewhere.
 pub(crate) fn with_browser(test: impl FnOnce(&Page<'_>)) {
+    with_any_document(|page| {
+        test(page);
+        page.check_sources();
+    });
+}
+
+/// Hands a blank page to `test`, as soon as a browser is free. In the end, the console must have no error.
+pub(crate) fn with_any_document(test: impl FnOnce(&Page<'_>)) {
     let stage = STAGE.as_ref().unwrap_or_else(|why| panic!("{why}"));
     let address = format!("http://{}/", stage.server.address());
     let taken = Taken::from(stage);
@@ -203,5 +226,6 @@ pub(crate) fn with_browser(test: impl FnOnce(&Page<'_>)) {
     drop(page.browser.console());
     page.reset();
     test(&page);
-    page.check();
+    let console = page.browser.console().unwrap();
+    assert!(console.iter().all(|line| !line.contains("SEVERE")), "the page complains:\n{}", console.join("\n"));
 }

@@ -38,7 +38,7 @@ fn a_variant_is_chosen_and_what_was_expected_is_listed() {
     with_browser(|page| {
         page.open("scenario=figure-8&seed=1");
         assert_eq!(
-            page.js("return [...$('#variant').options].map((one) => one.value)", &json!(null)),
+            page.eval("return [...$('#variant').options].map((one) => one.value)"),
             json!(["figure-8", "figure-8:by-count", "figure-8:own-entry", "figure-8:own-entry-by-count"])
         );
         let choose = "const variant = $('#variant');
@@ -46,15 +46,10 @@ fn a_variant_is_chosen_and_what_was_expected_is_listed() {
             variant.dispatchEvent(new Event('change', { bubbles: true }));
             await until('showed the variant', () => $('#broken'));
             await over();";
-        page.js(choose, &json!(null));
-        page.js(
-            "$('#tab-Checks').click(); await until('listed what was expected', () => $('#expected'))",
-            &json!(null),
-        );
-        let listed = page
-            .js("return [...document.querySelectorAll('#expected li')].map((one) => one.textContent)", &json!(null));
-        let listed = listed.as_array().unwrap();
-        assert!(listed.len() >= 3 && listed.iter().all(|line| !line.as_str().unwrap().is_empty()), "{listed:?}");
-        assert!(listed.iter().any(|line| line.as_str().unwrap().contains("winner of term 5 = S5")), "{listed:?}");
+        page.eval(choose);
+        page.eval("$('#tab-Checks').click(); await until('listed what was expected', () => $('#expected'))");
+        let listed = page.texts("#expected li");
+        assert!(listed.len() >= 3 && listed.iter().all(|line| !line.is_empty()), "{listed:?}");
+        assert!(listed.iter().any(|line| line.contains("winner of term 5 = S5")), "{listed:?}");
     });
 }

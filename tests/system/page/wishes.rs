@@ -1,14 +1,14 @@
 //! What somebody has told the browser that they want: nothing that moves, or colours of their own.
 
 use super::eyes::prefer;
-use super::stage::{Page, with_page};
-use serde_json::{Value, json};
+use super::stage::{Page, with_browser};
+use serde_json::Value;
 
 /// Runs a script in a page that is opened while the browser says this of who uses it.
 fn wished(page: &Page<'_>, feature: &str, value: &str, body: &str) -> Value {
     prefer(page, feature, value);
     page.open("");
-    page.js(body, &json!(null))
+    page.eval(body)
 }
 
 /// Plays slowly for a second of a clock with 60 frames, and tells how many pictures were drawn, and after how many events.
@@ -34,7 +34,7 @@ const PICTURES: &str = "
 
 #[test]
 fn who_wants_nothing_to_move_sees_still_pictures() {
-    with_page(|page| {
+    with_browser(|page| {
         let count = |told: &Value, place: usize| told[place].as_u64().unwrap();
         let moves = wished(page, "prefers-reduced-motion", "no-preference", PICTURES);
         assert!(count(&moves, 0) > count(&moves, 1) + 10, "messages move between events: {moves}");
@@ -48,7 +48,7 @@ fn who_wants_nothing_to_move_sees_still_pictures() {
 
 #[test]
 fn who_has_colours_of_their_own_gets_them_and_is_told_all_the_same() {
-    with_page(|page| {
+    with_browser(|page| {
         let body = "
             await over();
             await go(6);

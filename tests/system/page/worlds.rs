@@ -2,14 +2,13 @@
 //! kept it.
 
 use super::stage::{Page, with_browser};
-use serde_json::{Value, json};
+use serde_json::Value;
 
 /// Opens the run of the sandbox. Its end is not known, so nobody waits for it.
 pub(super) fn sandbox(page: &Page<'_>, body: &str) -> Value {
-    page.browser.leave().unwrap();
-    page.browser.open(&format!("{}sandbox.html#scenario=first-sight&seed=1", page.address)).unwrap();
+    page.visit("sandbox.html#scenario=first-sight&seed=1");
     let ready = "await until('showed a run', () => $('#clock') && Number($('#scrub').max) > 9000);";
-    page.js(&[ready, body].concat(), &json!(null))
+    page.eval(&[ready, body].concat())
 }
 
 #[test]
@@ -64,7 +63,7 @@ fn a_broken_promise_is_compared_with_the_rule_after_a_guess() {
             found('Yes, it would').click();
             await until('judged the guess', () => $('#verdict-of-rule'));
             return [before, $('.fates').innerText, $('#cluster-beside canvas').ariaLabel];";
-        let told = page.js(body, &json!(null));
+        let told = page.eval(body);
         let text = told[1].as_str().unwrap();
         assert_eq!(told[0], false, "nothing is broken before");
         assert!(text.contains("✗ ") && text.contains("✓ ") && text.contains(" is saved"), "{text}");
