@@ -2,14 +2,13 @@
 
 #![cfg(target_os = "linux")]
 
-use crate::tools::{self, output};
+use crate::tools::{self, output, plain_target};
 use raftbox_test_support::in_checkout;
-use std::path::Path;
+
 use std::process::Command;
 
 fn run(command: &mut Command) -> (String, i32) {
-    let target = Path::new(env!("CARGO_TARGET_TMPDIR")).join("c");
-    output(command.current_dir(in_checkout("tests/programs/c")).env("CARGO_TARGET_DIR", target))
+    output(command.current_dir(in_checkout("tests/programs/c")).env("CARGO_TARGET_DIR", plain_target("c")))
 }
 
 fn raftbox(args: &[&str]) -> (String, i32) {

@@ -1,6 +1,6 @@
 //! Real implementations of Raft as guests: TiKV's in Rust, and etcd's in Go.
 
-use crate::tools::{command, needs_go, output};
+use crate::tools::{command, needs_go, output, plain_target};
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::manual::block_with;
 use std::path::{Path, PathBuf};
@@ -8,7 +8,7 @@ use std::process::Command;
 
 /// The folder of a guest, and the module to build.
 fn paths(name: &str) -> (PathBuf, PathBuf) {
-    (in_checkout("tests/guests").join(name), Path::new(env!("CARGO_TARGET_TMPDIR")).join("guests"))
+    (in_checkout("tests/guests").join(name), plain_target("guests"))
 }
 
 /// Runs a compiler, which must succeed.

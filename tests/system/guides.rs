@@ -8,13 +8,13 @@
 //!
 //! Other blocks are only for the reader.
 
-use crate::tools::{needs_go, raftbox, with_caches};
+use crate::tools::{needs_go, output, raftbox, with_caches};
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::manual::blocks;
 use raftbox_test_support::shown::missing_line;
 use std::fs;
 use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::Command;
 use tempfile::TempDir;
 
@@ -138,19 +138,6 @@ fn merged_output(mut command: Command) -> (String, i32) {
     (output, code)
 }
 
-fn copy_folder(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
-        let (from, to) = (entry.path(), to.join(entry.file_name()));
-        if from.is_dir() {
-            copy_folder(&from, &to);
-        } else {
-            fs::copy(from, to).unwrap();
-        }
-    }
-}
-
 #[test]
 fn your_raft() {
     Session::new().follow_page("your-raft.md");
@@ -179,7 +166,10 @@ fn your_tests() {
 fn lab() {
     needs_go();
     let mut session = Session::new();
-    copy_folder(&in_checkout("tests/programs/course"), &session.folder);
+    assert_eq!(
+        output(Command::new("cp").arg("-R").arg(in_checkout("tests/programs/course/.")).arg(&session.folder)).1,
+        0
+    );
     session.follow_page("lab.md");
 }
 

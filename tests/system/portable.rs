@@ -2,8 +2,8 @@
 
 #![cfg(target_os = "linux")]
 
-use crate::tools::{needs_go, raftbox};
-use std::fs;
+use crate::tools::{needs_go, raftbox, write_files};
+
 use std::path::{Path, PathBuf};
 
 const TEMPORARY: &str = concat!(env!("CARGO_TARGET_TMPDIR"), "/portable");
@@ -42,10 +42,7 @@ fn cluster(folder: &Path, variables: &[(&str, &str)]) -> String {
 /// Writes files to a folder, and returns it.
 fn written(name: &str, files: &[(&str, &str)]) -> PathBuf {
     let folder = Path::new(TEMPORARY).join(name);
-    for (name, text) in files {
-        fs::create_dir_all(folder.join(name).parent().unwrap()).unwrap();
-        fs::write(folder.join(name), text).unwrap();
-    }
+    write_files(&folder, files);
     folder
 }
 

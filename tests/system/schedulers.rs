@@ -1,6 +1,6 @@
 //! Hunts as arrays of tasks: in a real Slurm on this machine, and with the variables of other schedulers.
 
-use crate::tools::{RAFTBOX, needs_go, output, raftbox, with_caches};
+use crate::tools::{OPTIMIZING, RAFTBOX, needs_go, output, raftbox, raftbox_in, with_caches};
 use raftbox_test_support::in_checkout;
 use std::fs;
 use std::net::TcpListener;
@@ -81,7 +81,7 @@ impl<'a> Slurm<'a> {
         let mut command = with_caches(Command::new(name));
         let path = format!("{}:/usr/sbin", std::env::var_os("PATH").unwrap().display());
         command.current_dir(self.folder).env("SLURM_CONF", self.folder.join("slurm.conf")).env("PATH", path);
-        command.env("RAFTBOX", RAFTBOX).env("RAFTBOX_COMPILER", "baseline");
+        command.env("RAFTBOX", RAFTBOX).envs(OPTIMIZING);
         command
     }
 }
@@ -99,7 +99,8 @@ fn an_array_with_a_cancelled_task_resumes_and_gives_the_result_of_one_machine() 
     needs_go();
     let folder = tempfile::tempdir().unwrap();
     let folder = folder.path();
-    let command = |line: &str| output(raftbox(&line.split(' ').collect::<Vec<_>>()).current_dir(folder));
+    let command = |line: &str| output(raftbox_in(folder, line).envs(OPTIMIZING));
+    // The tests in `go::clusters` compile the same programs.
     let register = in_checkout("tests/programs/register");
     let cluster = format!(
         "nodes = 3\nfor = '3s'\nprogram.go = {:?}\nclient = {{ go = {:?}, args = ['-for=3s', '-careful=false'] }}\n\

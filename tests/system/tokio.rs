@@ -3,7 +3,7 @@
 
 #![cfg(target_os = "linux")]
 
-use crate::tools::{self, output};
+use crate::tools::{self, OPTIMIZING, output, plain_target};
 use std::fs;
 use std::path::Path;
 use std::process::Command;
@@ -12,7 +12,7 @@ const PACKAGE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../programs/tokio");
 const TEMPORARY: &str = env!("CARGO_TARGET_TMPDIR");
 
 fn run(command: &mut Command) -> (String, i32) {
-    output(command.current_dir(PACKAGE).env("CARGO_TARGET_DIR", Path::new(TEMPORARY).join("tokio")))
+    output(command.current_dir(PACKAGE).env("CARGO_TARGET_DIR", plain_target("tokio")))
 }
 
 fn raftbox(args: &[&str]) -> (String, i32) {
@@ -173,8 +173,7 @@ fn the_built_in_client_judges_a_server() {
     let (said, code) = cluster("[client]", "args = [\"--no-sync\"]\n[client]", &["--seeds", "0..10", "--out", &saved]);
     assert!(code == 1 && said.contains("linearizability by event "), "{said}");
     assert!(said.contains(" in store::execute (src/main.rs:") || said.contains("rename after "), "{said}");
-    let mut optimized = tools::raftbox(&["replay", &saved]);
-    let (said, _) = run(optimized.env("RAFTBOX_COMPILER", "optimizing"));
+    let (said, _) = run(tools::raftbox(&["replay", &saved]).envs(OPTIMIZING));
     assert!(said.contains("✓ as recorded"), "both compilers give the same run: {said}");
     let (said, code) = raftbox(&["replay", &saved]);
     assert!(code == 1 && said.contains("✗ linearizability"), "{said}");

@@ -1,7 +1,10 @@
 //! The programs that these tests start. If one is missing, the test fails and names it.
 
+use std::fs;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::LazyLock;
+use tempfile::TempDir;
 
 /// Runs a program, and returns its output, followed by its errors, and its exit code.
 pub(crate) fn output(command: &mut Command) -> (String, i32) {
@@ -41,6 +44,47 @@ pub(crate) fn raftbox(args: &[&str]) -> Command {
     let mut command = with_caches(Command::new(RAFTBOX));
     command.args(args).env("RAFTBOX_COMPILER", "baseline");
     command
+}
+
+/// Prepares the real command in a folder. No word of the line has a space.
+pub(crate) fn raftbox_in(folder: impl AsRef<Path>, line: &str) -> Command {
+    let mut command = raftbox(&Vec::from_iter(line.split_whitespace()));
+    command.current_dir(folder);
+    command
+}
+
+/// Runs that command, and returns its output with its exit code.
+pub(crate) fn command_in(folder: impl AsRef<Path>, line: &str) -> (String, i32) {
+    output(&mut raftbox_in(folder, line))
+}
+
+/// Does the same in a new folder, whose file `c.toml` has this text.
+pub(crate) fn on_cluster(text: &str, line: &str) -> (String, i32) {
+    let folder = folder_with(&[("c.toml", text)]);
+    command_in(&folder, line)
+}
+
+/// The variable that chooses the optimising compiler. All tests of one program should use the same compiler.
+pub(crate) const OPTIMIZING: [(&str, &str); 1] = [("RAFTBOX_COMPILER", "optimizing")];
+
+/// Returns a new temporary folder with these files.
+pub(crate) fn folder_with(files: &[(&str, &str)]) -> TempDir {
+    let folder = tempfile::tempdir().unwrap();
+    write_files(folder.path(), files);
+    folder
+}
+
+/// Writes files, and creates their folders.
+pub(crate) fn write_files(folder: &Path, files: &[(&str, &str)]) {
+    for (name, text) in files {
+        fs::create_dir_all(folder.join(name).parent().unwrap()).unwrap();
+        fs::write(folder.join(name), text).unwrap();
+    }
+}
+
+/// Returns the target folder for a build with plain cargo. `.ci/run` keeps the crates of others in these folders.
+pub(crate) fn plain_target(name: &str) -> PathBuf {
+    Path::new(env!("CARGO_TARGET_TMPDIR")).join("plain").join(name)
 }
 
 /// Runs the real command, and returns its output with its exit code.

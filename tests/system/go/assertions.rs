@@ -1,6 +1,6 @@
 //! The assertions of the Antithesis SDK judge tests and clusters, without any flag.
 
-use crate::tools::{self, command, needs_go, output};
+use crate::tools::{command, command_in, needs_go, output};
 use raftbox_test_support::in_checkout;
 use std::process::Command;
 
@@ -39,8 +39,7 @@ fn versions_of_the_sdk_that_need_cgo_or_truncate_their_output_work() {
         }
         let sdk = format!("github.com/antithesishq/antithesis-sdk-go@{version}");
         assert_eq!(output(Command::new("go").args(["get", &sdk]).current_dir(&folder)).1, 0);
-        let mut test = tools::raftbox(&["go", "test", "-run", "TestOverdrawn"]);
-        let (said, code) = output(test.env("RAFTBOX_COMPILER", "baseline").current_dir(&folder));
+        let (said, code) = command_in(&folder, "go test -run TestOverdrawn");
         assert!(code == 1 && said.contains(VIOLATION), "{version}: {said}");
     }
 }
@@ -48,10 +47,8 @@ fn versions_of_the_sdk_that_need_cgo_or_truncate_their_output_work() {
 #[cfg(target_os = "linux")]
 #[test]
 fn the_sdk_for_rust_judges_a_test() {
-    let run = |test| {
-        let mut command = tools::raftbox(&["cargo", "test", "--locked", "--lib", test, "--seeds=0..2"]);
-        output(command.current_dir(in_checkout("tests/programs/rust-assertions")))
-    };
+    let package = in_checkout("tests/programs/rust-assertions");
+    let run = |test| command_in(&package, &format!("cargo test --locked --lib {test} --seeds=0..2"));
     let (said, code) = run("overdrawn");
     assert!(code == 1 && said.contains(&VIOLATION.replace("bank_test.go:11", "lib.rs:9")), "{said}");
     let (said, code) = run("covered");

@@ -1,19 +1,18 @@
 //! Clusters of Go programs that speak TCP.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{OPTIMIZING, needs_go, output, raftbox, raftbox_in};
 use raftbox_test_support::in_checkout;
+use raftbox_test_support::manual::block_with;
 use std::fs;
 
 #[test]
 fn the_manual_shows_the_account_of_the_register() {
     needs_go();
     let manual = fs::read_to_string(in_checkout("docs/failures.md")).unwrap();
-    let (command, account) = manual.split_once("$ raftbox ").unwrap().1.split_once("\n ...\n").unwrap();
-    let account = account.split_once("```").unwrap().0;
+    let session = block_with(&manual, "$ raftbox cluster careless.toml");
+    let (command, account) = session.trim_start_matches("$ raftbox ").split_once("\n ...\n").unwrap();
     let failure_of = |command: &str| {
-        let mut run = raftbox(&Vec::from_iter(command.split(' ')));
-        let (said, code) =
-            output(run.current_dir(in_checkout("tests/programs/register")).env("RAFTBOX_COMPILER", "optimizing"));
+        let (said, code) = output(raftbox_in(in_checkout("tests/programs/register"), command).envs(OPTIMIZING));
         assert_eq!(code, 1, "{said}");
         said
     };
@@ -33,7 +32,7 @@ fn the_manual_shows_the_account_of_the_register() {
 fn go_programs_speak_tcp_and_their_history_is_checked() {
     needs_go();
     // Shrinking takes dozens of runs, so optimised machine code pays here.
-    let command = |args: &[&str]| output(raftbox(args).env("RAFTBOX_COMPILER", "optimizing"));
+    let command = |args: &[&str]| output(raftbox(args).envs(OPTIMIZING));
     let register = in_checkout("tests/programs/register");
     let text = fs::read_to_string(register.join("cluster.toml")).unwrap();
     let folder = tempfile::tempdir().unwrap();

@@ -1,6 +1,6 @@
 //! The Raft lab of a course: each rule and each diagnosis fires on a planted bug, and none on the correct Raft.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{needs_go, output, raftbox_in};
 use raftbox_test_support::accounts::{WIDTHS, check_picture, true_lab_account};
 use raftbox_test_support::in_checkout;
 use std::fs;
@@ -11,8 +11,8 @@ const LAB: &str = "tests/programs/course";
 
 fn test_in(package: &str, bug: &str, words: &str) -> Command {
     needs_go();
-    let mut command = raftbox(&["go", "test"]);
-    command.args(words.split_whitespace()).current_dir(in_checkout(LAB).join(package)).env("COURSE_BUG", bug);
+    let mut command = raftbox_in(in_checkout(LAB).join(package), &format!("go test {words}"));
+    command.env("COURSE_BUG", bug);
     command
 }
 
@@ -47,9 +47,7 @@ fn a_partial_view_is_reported() {
 #[test]
 fn watching_changes_no_run() {
     let printed = |more: &str| {
-        let words = format!("go test -v --seeds 5 -run Crash|Backup {more}");
-        let (said, _) =
-            output(raftbox(&Vec::from_iter(words.split_whitespace())).current_dir(in_checkout(LAB).join("raft")));
+        let (said, _) = output(&mut test_in("raft", "", &format!("-v --seeds 5 -run Crash|Backup {more}")));
         Vec::from_iter(said.lines().filter(|line| !line.contains("watched")).map(str::to_owned))
     };
     let watched = printed("");
@@ -88,10 +86,10 @@ fn each_rule_fires_and_names_its_place() {
 
 /// Returns the output of a seed of `--faults` with the trace of the Raft, and its account, which must be true and have a legible picture.
 fn traced(bug: &str, seed: &str, width: u16) -> (String, String) {
-    let (folder, mut command) = (in_checkout(LAB).join("raft"), raftbox(&["go", "test", "--faults", "--seeds", seed]));
-    command.current_dir(&folder).env("COURSE_BUG", bug).env("COURSE_TRACE", "1").env_remove("RAFTBOX_COMPILER");
-    let pictures = tempfile::tempdir().unwrap();
-    let (said, _) = output(command.arg(format!("--width={width}")).arg("--report").arg(pictures.path().join("a.md")));
+    let (folder, pictures) = (in_checkout(LAB).join("raft"), tempfile::tempdir().unwrap());
+    let mut command = test_in("raft", bug, &format!("--faults --seeds {seed} --width={width} --report"));
+    let (said, _) =
+        output(command.arg(pictures.path().join("a.md")).env("COURSE_TRACE", "1").env_remove("RAFTBOX_COMPILER"));
     let picture = fs::read_to_string(pictures.path().join("a.svg")).unwrap_or_else(|_| panic!("{said}"));
     check_picture(&picture).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));
     let account = true_lab_account(&said, &folder).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));
@@ -196,9 +194,8 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
             fs::write(root.join("src").join(package).join(file.file_name()), text).unwrap();
         }
     }
-    let (folder, words) = (root.join("src/raft"), "go test --faults --seeds 0..12");
-    let run =
-        || output(raftbox(&Vec::from_iter(words.split(' '))).current_dir(&folder).env("COURSE_BUG", "votes-twice"));
+    let folder = root.join("src/raft");
+    let run = || output(raftbox_in(&folder, "go test --faults --seeds 0..12").env("COURSE_BUG", "votes-twice"));
     let (said, _) = run();
     let warning = "left out: the rules on votes and logs (1): RequestVoteReply has no known field for vote_granted";
     assert!(said.contains(warning) && !said.contains("one-durable-vote"), "{said}");
@@ -206,8 +203,8 @@ fn a_lab_without_a_module_and_with_other_names_needs_one_line() {
     let (said, _) = run();
     assert!(said.contains("one-durable-vote") && !said.contains("warning") && !said.contains("left out"), "{said}");
     // Before the lab had snapshots, a service outlived a crash.
-    let mut resumes = raftbox(&["go", "test", "--faults", "--seeds=0..8"]);
-    let (said, code) = output(resumes.current_dir(&folder).env("COURSE_BUG", "resumes-applying"));
+    let (said, code) =
+        output(raftbox_in(&folder, "go test --faults --seeds=0..8").env("COURSE_BUG", "resumes-applying"));
     assert!(code == 0 && !said.contains("left out"), "{said}");
     fs::write(folder.join("raftbox.toml"), "granted = \"Yes\"").unwrap();
     let (said, code) = run();

@@ -1,18 +1,17 @@
 //! The comments of gofail are the fault `sites`.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::in_checkout;
 
 /// Runs the program with an argument, with more keys for it and for the faults.
 fn run((argument, program): (&str, &str), faults: &str, seeds: &str) -> (String, i32) {
     needs_go();
-    let (source, folder) = (in_checkout("tests/programs/failpoints"), tempfile::tempdir().unwrap());
+    let source = in_checkout("tests/programs/failpoints");
     let text = format!(
         "nodes = 2\nfor = '20s'\n[program]\ngo = {source:?}\nargs = ['{argument}']\n{program}\n\
          [faults]\nsites = {{ active = '1/1', fires = '1/2' }}\n{faults}"
     );
-    std::fs::write(folder.path().join("c.toml"), text).unwrap();
-    output(raftbox(&["cluster", "c.toml", "--twice", "--seeds", seeds]).current_dir(&folder))
+    on_cluster(&text, &format!("cluster c.toml --twice --seeds {seeds}"))
 }
 
 #[test]

@@ -3,7 +3,7 @@
 
 #![cfg(target_os = "linux")]
 
-use crate::tools::{command, needs_go};
+use crate::tools::{command, command_in, folder_with, needs_go, on_cluster};
 use raftbox_programs::{Compiler, Ending, Outcome, Program, Schedule, Settings};
 use raftbox_test_support::{cache, in_checkout};
 use raftbox_toolchain::go::Toolchain;
@@ -136,17 +136,12 @@ fn same_calls(both: &Both, kind: &str, count: usize) {
 
 /// In a cluster, datagrams cross a network, syncs take time, and the host sends SIGTERM.
 fn in_a_cluster(both: &Both) {
-    let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
-    fs::write(folder.path().join("1.txt"), "bye").unwrap();
+    let source = in_checkout("tests/programs/linux");
     let run = |client: &str, more: &str| {
-        let file = folder.path().join("cluster.toml");
         let server = format!("go = {source:?}\nargs = ['echo']\nfiles = {{ '/etc/farewell' = '{{node}}.txt' }}");
-        fs::write(
-            &file,
-            format!("nodes = 1\n{more}\n[program]\n{server}\n[client]\ngo = {source:?}\nargs = ['{client}']"),
-        )
-        .unwrap();
-        let (said, code) = command(&["cluster", file.to_str().unwrap()]);
+        let text = format!("nodes = 1\n{more}\n[program]\n{server}\n[client]\ngo = {source:?}\nargs = ['{client}']");
+        let folder = folder_with(&[("1.txt", "bye"), ("c.toml", &text)]);
+        let (said, code) = command_in(&folder, "cluster c.toml");
         assert_eq!(code, 0, "{said}");
         said
     };
@@ -164,15 +159,13 @@ fn in_a_cluster(both: &Both) {
 
 /// A kill loses no page of a mapping. A loss of power keeps those that `msync` has saved, and can lose each other one.
 fn dirty_pages() {
-    let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
+    let source = in_checkout("tests/programs/linux");
     let found = |fault: &str, at: &str, survive: &str, seed: u32| {
-        let file = folder.path().join("cluster.toml");
         let steps =
             format!("{{ at = '{at}', do = '{fault}', node = 'S1' }}, {{ at = '3s', do = 'restart', node = 'S1' }}");
         let program = format!("[program]\ngo = {source:?}\nargs = ['dirty']");
-        fs::write(&file, format!("nodes = 1\nfor = '4s'\ndisk.survive = '{survive}'\nstep = [{steps}]\n{program}"))
-            .unwrap();
-        let (said, code) = command(&["cluster", file.to_str().unwrap(), "--seeds", &seed.to_string()]);
+        let text = format!("nodes = 1\nfor = '4s'\ndisk.survive = '{survive}'\nstep = [{steps}]\n{program}");
+        let (said, code) = on_cluster(&text, &format!("cluster c.toml --seeds {seed}"));
         assert!(
             code == 0 && said.contains("others run during fdatasync: true; unaligned O_DIRECT: invalid argument"),
             "{said}"
@@ -188,13 +181,11 @@ fn dirty_pages() {
 
 /// The expected lines follow fsync(2), msync(2) and fallocate(2). The disk has 1 MiB.
 fn failed_syncs_times_and_holes() {
-    let (source, folder) = (in_checkout("tests/programs/linux"), tempfile::tempdir().unwrap());
     let steps = [("500ms", "fail"), ("1500ms", "fail"), ("3s", "crash"), ("3100ms", "restart")];
     let steps = steps.map(|(at, verb)| format!("{{ at = '{at}', do = '{verb}', node = 'S1' }}")).join(", ");
-    let (file, program) =
-        (folder.path().join("cluster.toml"), format!("[program]\ngo = {source:?}\nargs = ['durable']"));
-    fs::write(&file, format!("nodes = 1\nfor = '4s'\ndisk.size = '1MiB'\nstep = [{steps}]\n{program}")).unwrap();
-    let (said, code) = command(&["cluster", file.to_str().unwrap()]);
+    let program = format!("[program]\ngo = {:?}\nargs = ['durable']", in_checkout("tests/programs/linux"));
+    let text = format!("nodes = 1\nfor = '4s'\ndisk.size = '1MiB'\nstep = [{steps}]\n{program}");
+    let (said, code) = on_cluster(&text, "cluster c.toml");
     let lines = [
         "room <nil> no space left on device <nil>",
         "syncs input/output error <nil> input/output error <nil>",
@@ -209,7 +200,10 @@ fn failed_syncs_times_and_holes() {
 fn tests_for_linux_run_if_they_compile() {
     needs_go();
     let app = in_checkout("tests/programs/systems/app");
-    let (text, code) = command(&["go", "test", "-C", app.to_str().unwrap(), "-vet=off", "-bench=.", "-v", "./..."]);
+    let test = |words: &str| {
+        command(&[vec!["go", "test", "-C", app.to_str().unwrap()], Vec::from_iter(words.split(' '))].concat())
+    };
+    let (text, code) = test("-vet=off -bench=. -v ./...");
     assert_eq!(code, 1, "{text}");
     let lines = [
         "warning: time is virtual here",
@@ -225,12 +219,11 @@ fn tests_for_linux_run_if_they_compile() {
     for line in lines {
         assert!(text.contains(line), "{line:?} is missing:\n{text}");
     }
-    let (text, code) = command(&["go", "test", "-C", app.to_str().unwrap(), "-vet=off", "-skip=TestExit", "./left"]);
+    let (text, code) = test("-vet=off -skip=TestExit ./left");
     let lines =
         ["note: TestNeedsAnEarlierTest passes only after the tests before it", "--- FAIL: TestFailsAfterACrash"];
     assert!(code == 1 && lines.iter().all(|line| text.contains(line)), "{text}");
-    let (text, code) =
-        command(&["go", "test", "-C", app.to_str().unwrap(), "-bench=.", "-run=Another", "./runs", "-v"]);
+    let (text, code) = test("-bench=. -run=Another ./runs -v");
     assert!(code == 0 && text.contains("runs_test.go:19: runs 1\n"), "{text}");
     for (pattern, wanted) in [
         ("Another", 0),
@@ -242,18 +235,7 @@ fn tests_for_linux_run_if_they_compile() {
         ("Quits|Shell", 1),
         ("OnLinux", 1),
     ] {
-        let (text, code) = command(&[
-            "go",
-            "test",
-            "-C",
-            app.to_str().unwrap(),
-            "-vet=off",
-            "-short",
-            "-run",
-            pattern,
-            "./runs",
-            "./only",
-        ]);
+        let (text, code) = test(&format!("-vet=off -short -run {pattern} ./runs ./only"));
         let notes =
             ["skipped tests (1): TestSkips", "a limit of raftbox", "no test ran"].map(|note| text.contains(note));
         assert_eq!(

@@ -1,6 +1,6 @@
 //! The operator changes, replaces and upgrades servers, and the checks know the members. S1 of these servers takes all requests.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{folder_with, needs_go, output, raftbox};
 use raftbox_test_support::in_checkout;
 use tempfile::TempDir;
 
@@ -36,10 +36,9 @@ impl File<'_> {
              {program}\n[client]\n{CLIENT}\n{client}\n{tables}",
             Vec::from_iter(steps.iter().map(step)).join(", ")
         );
-        let folder = tempfile::tempdir().unwrap();
+
         let source = format!("{:?}", in_checkout("tests/programs/replicas"));
-        std::fs::write(folder.path().join("c.toml"), text.replace("SOURCE", &source)).unwrap();
-        folder
+        folder_with(&[("c.toml", &text.replace("SOURCE", &source))])
     }
 
     /// Runs one seed, and checks its exit code and some texts in their order.

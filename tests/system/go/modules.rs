@@ -1,10 +1,10 @@
 //! Packages get their files for Linux, and those that need native code are named before the build.
 
-use crate::tools::{command, needs_go, output};
+use crate::tools::{command, folder_with, needs_go, on_cluster, output};
 use raftbox_test_support::{cache, in_checkout};
 use raftbox_toolchain::go::Toolchain;
 use raftbox_toolchain::go::flags::Flags;
-use std::fs;
+
 use std::path::Path;
 use std::process::Command;
 
@@ -42,11 +42,13 @@ fn modules_in_the_cache_and_in_a_vendor_folder_get_their_files_for_linux() {
 fn a_server_with_files_for_linux_is_the_same_in_any_folder() {
     needs_go();
     let built = [(); 2].map(|()| {
-        let folder = tempfile::tempdir().unwrap();
-        fs::write(folder.path().join("go.mod"), "module example.com/a\n\ngo 1.25\n").unwrap();
-        fs::write(folder.path().join("main_linux.go"), "package main\n\nfunc main() {}\n").unwrap();
-        let flags =
-            Flags { folder: Some(folder.path().into()), ..Flags::split(&["-trimpath".into(), ".".into()]).unwrap() };
+        let folder = folder_with(&[
+            ("go.mod", "module example.com/a\n\ngo 1.25\n"),
+            ("main_linux.go", "package main\n\nfunc main() {}\n"),
+        ]);
+        // With other flags than those of a cluster, Go would compile its library again.
+        let flags = Flags::split(&["-trimpath".into(), ".".into()]).unwrap();
+        let flags = Flags { folder: Some(folder.path().into()), schedule: Some(3), is_for_cluster: true, ..flags };
         let go = Toolchain::find(&cache().unwrap().join("go"), &flags).unwrap();
         go.build_program(&go.packages(&flags).unwrap()[0], &flags).unwrap()
     });
@@ -56,12 +58,9 @@ fn a_server_with_files_for_linux_is_the_same_in_any_folder() {
 #[test]
 fn native_code_is_named_with_its_importers_and_a_way_around() {
     needs_go();
-    let (source, folder) = (in_checkout("tests/programs/modules"), tempfile::tempdir().unwrap());
-    let run = |flags: &str| {
-        let file = folder.path().join("cluster.toml");
-        fs::write(&file, format!("nodes = 1\n[program]\ngo = {:?}\nflags = [{flags}]", source.join("server"))).unwrap();
-        command(&["cluster", file.to_str().unwrap()])
-    };
+    let source = in_checkout("tests/programs/modules");
+    let program = format!("nodes = 1\n[program]\ngo = {:?}", source.join("server"));
+    let run = |flags: &str| on_cluster(&format!("{program}\nflags = [{flags}]"), "cluster c.toml");
     let (text, code) = run("");
     assert_ne!(code, 0, "{text}");
     let parts = [

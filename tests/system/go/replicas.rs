@@ -1,6 +1,6 @@
 //! The built-in client judges sets, logs, queues and locks, and raftbox compares the replicas.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::accounts::check_program_account;
 use raftbox_test_support::in_checkout;
 
@@ -13,19 +13,18 @@ const RULE: &str = "log.applied = 'applied {index} {hash}'";
 
 /// Runs two seeds with more keys for the program and the client. The seeds draw the bug from a list of one.
 fn run(bug: &str, program: &str, client: &str) -> (String, i32) {
-    command(bug, program, client, &["cluster", "c.toml", "--seeds=0..2", "--quiet"])
+    command(bug, program, client, "cluster c.toml --seeds=0..2 --quiet")
 }
 
-fn command(bug: &str, program: &str, client: &str, words: &[&str]) -> (String, i32) {
+fn command(bug: &str, program: &str, client: &str, words: &str) -> (String, i32) {
     needs_go();
-    let (source, folder) = (in_checkout("tests/programs/replicas"), tempfile::tempdir().unwrap());
+    let source = in_checkout("tests/programs/replicas");
     let protocol = if client.starts_with("protocol") { "" } else { "protocol = 'http'" };
     let text = format!(
         "nodes = 3\nfor = '3s'\nsettle = '5s'\ndraw.bug = ['{bug}']\nfaults.bridge = {{ every = '1s', lasts = '300ms' }}\n\
          [program]\ngo = {source:?}\nargs = ['{{node}}', '{{bug}}']\n{program}\n[client]\n{protocol}\n{client}"
     );
-    std::fs::write(folder.path().join("c.toml"), text).unwrap();
-    output(raftbox(words).current_dir(&folder))
+    on_cluster(&text, words)
 }
 
 #[test]
@@ -53,7 +52,7 @@ fn each_bug_is_found_and_the_correct_servers_pass() {
 fn the_account_of_a_replica_has_the_lines_that_the_checker_has_compared() {
     for (bug, mark) in [("differs", "✗"), ("stops", "·")] {
         let [said, events] =
-            ["--seed=0", "--events"].map(|flag| command(bug, RULE, SET, &["run", "c.toml", "--format=json", flag]).0);
+            ["--seed=0", "--events"].map(|flag| command(bug, RULE, SET, &format!("run c.toml --format=json {flag}")).0);
         let account = serde_json::from_str::<serde_json::Value>(&said).unwrap()["accounts"][0].clone();
         check_program_account(&account, &events, &in_checkout("tests/programs/replicas")).unwrap();
         // Another server still follows, and sleeps at the same line each time.
@@ -119,7 +118,7 @@ fn the_client_of_redis_deletes_if_the_servers_can() {
 fn a_reader_finds_a_stale_follower_and_the_account_names_the_key_for_that() {
     // A worker leaves a follower at its first write, and a single worker has no readers.
     for (workers, code) in [(2, 1), (1, 0)] {
-        let (said, actual) = command("stale", "", &format!("{MAP}workers = {workers}"), &["cluster", "c.toml"]);
+        let (said, actual) = command("stale", "", &format!("{MAP}workers = {workers}"), "cluster c.toml");
         assert!(actual == code && said.contains("set `stale_reads = true`") == (code == 1), "{said}");
     }
 }

@@ -1,6 +1,6 @@
 //! The scoreboard of small stores: the built-in client finds each of their bugs, and accuses no correct store.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{OPTIMIZING, folder_with, needs_go, output, raftbox};
 use raftbox_test_support::accounts::check_program_account;
 use raftbox_test_support::in_checkout;
 use serde_json::Value;
@@ -11,12 +11,12 @@ const STORES: &str = "tests/programs/stores";
 /// Runs a command on the cluster of the stores, after some changes of its file. Returns the output and the exit code.
 fn command(name: &str, changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {
     needs_go();
-    let (stores, folder) = (in_checkout(STORES), tempfile::tempdir().unwrap());
+    let stores = in_checkout(STORES);
     let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
     let text = changes.iter().fold(text, |text, (old, new)| text.replace(old, new));
-    fs::write(folder.path().join("c.toml"), text).unwrap();
+    let folder = folder_with(&[("c.toml", &text)]);
     // All these runs share one module, so optimised machine code pays.
-    output(raftbox(&[&[name, "c.toml"], flags].concat()).current_dir(&folder).env("RAFTBOX_COMPILER", "optimizing"))
+    output(raftbox(&[&[name, "c.toml"], flags].concat()).current_dir(&folder).envs(OPTIMIZING))
 }
 
 fn run(changes: &[(&str, &str)], flags: &[&str]) -> (String, i32) {

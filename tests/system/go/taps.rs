@@ -1,6 +1,6 @@
 //! The tap of a Raft library reports each step of a node, in a cluster and in a test.
 
-use crate::tools::{needs_go, output, raftbox};
+use crate::tools::{command_in, folder_with, needs_go, on_cluster, output, raftbox};
 use raftbox_test_support::manual::block_with;
 use raftbox_test_support::shown::missing_line;
 use raftbox_test_support::{cache, in_checkout};
@@ -10,16 +10,15 @@ use std::fs;
 
 fn in_folder(folder: &str, words: &str) -> (String, i32) {
     needs_go();
-    output(raftbox(&Vec::from_iter(words.split(' '))).current_dir(in_checkout(folder)))
+    command_in(in_checkout(folder), words)
 }
 
 /// Runs a seed of the program `ready`, with more keys for it.
 fn cluster(way: &str, keys: &str, flag: &str) -> (String, i32) {
     needs_go();
-    let (source, folder) = (in_checkout("tests/programs/ready"), tempfile::tempdir().unwrap());
+    let source = in_checkout("tests/programs/ready");
     let program = format!("[program]\ngo = {source:?}\nargs = ['-id={{node}}', '-loop={way}']\n{keys}");
-    fs::write(folder.path().join("c.toml"), format!("nodes = 3\nfor = '1s'\n{program}")).unwrap();
-    output(raftbox(&["cluster", "c.toml", "--seeds=3", flag]).current_dir(&folder))
+    on_cluster(&format!("nodes = 3\nfor = '1s'\n{program}"), &format!("cluster c.toml --seeds=3 {flag}"))
 }
 
 #[test]
@@ -82,17 +81,13 @@ fn a_fork_that_the_tap_does_not_fit_is_built_without_it() {
     let edits = fs::read_to_string(in_checkout("host/toolchain/go/taps/dragonboat.edits")).unwrap();
     let places = String::from_iter(edits.lines().filter_map(|line| Some(format!("//{}\n", line.strip_prefix('-')?))));
     for (text, why) in [("", "logentry.go has changed"), (&*places, "undefined")] {
-        let folder = tempfile::tempdir().unwrap();
-        for (name, text) in [
+        let folder = folder_with(&[
             ("go.mod", "module github.com/lni/dragonboat/v4\ngo 1.25"),
             ("main.go", "package main\nimport _ \"github.com/lni/dragonboat/v4/internal/raft\"\nfunc main() {}"),
             ("raftpb/raftpb.go", "package raftpb"),
             ("internal/raft/raft.go", &format!("package raft\n{text}")),
             ("internal/raft/logentry.go", &format!("package raft\n{text}")),
-        ] {
-            let path = folder.path().join(name);
-            fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(&path, text)).unwrap();
-        }
+        ]);
         let flags = Flags { folder: Some(folder.path().into()), ..Flags::split(&[".".into()]).unwrap() };
         let go = Toolchain::find(&cache().unwrap().join("go"), &flags).unwrap();
         go.build_program(&go.packages(&flags).unwrap()[0], &flags).unwrap();

@@ -1,35 +1,27 @@
 //! Go tests run under a seed, and interruptions find their bugs.
 
 use crate::tools::{command, needs_go, output, raftbox};
-use raftbox_programs::{Compiler, Ending, Program, Schedule, Settings};
-use raftbox_test_support::{cache, in_checkout};
-use raftbox_toolchain::go::Toolchain;
+use raftbox_test_support::in_checkout;
 use raftbox_toolchain::go::flags::Flags;
+use serde_json::Value;
+use std::collections::BTreeMap;
 use std::path::Path;
 
+/// With `--twice`, a digest covers each call of the host. The next test needs this module from both compilers too.
 #[test]
-fn go_tests_run_under_a_seed() {
+fn both_compilers_give_the_same_runs() {
     needs_go();
-    let cache = cache().unwrap();
-    let bugs = in_checkout("tests/programs/bugs");
-    let args = [format!("-C={}", bugs.display()), "-run=TestLostUpdate".into(), ".".into()];
-    let flags = Flags::split(&args).unwrap();
-    let go = Toolchain::find(&cache.join("go"), &flags).unwrap();
-    assert_eq!(go.missing, [""; 0]);
-    let package = go.packages(&flags).unwrap().remove(0);
-    assert!(package.has_tests && package.path == "example.com/bugs");
-    let module = go.build(&package, &flags).unwrap();
-    let settings = Settings { hashes: true, ..go.layout(&package).settings(&module, &flags, &[]) };
-    let program = Program::new(&module, Some(&cache)).unwrap();
-    let run = |seed| program.run(&settings, seed, Schedule::of(seed)).unwrap();
-    assert_eq!(run(0).ending, Ending::Exit(0));
-    let failed = (1..100).find(|seed| run(*seed).ending != Ending::Exit(0)).unwrap();
-    let (one, other) = (run(failed), run(failed));
-    assert!(one == other && String::from_utf8_lossy(&one.output).contains("--- FAIL: TestLostUpdate"));
-    let baseline = Program::with_compiler(&module, Some(&cache), Compiler::Baseline).unwrap();
-    for seed in 0..50 {
-        assert_eq!(baseline.run(&settings, seed, Schedule::of(seed)).unwrap(), run(seed), "seed {seed}");
-    }
+    let folder = format!("-C={}", in_checkout("tests/programs/reported").display());
+    let [baseline, optimized] = ["baseline", "optimizing"].map(|compiler| {
+        let ledger = tempfile::NamedTempFile::new().unwrap();
+        let mut test = raftbox(&["go", "test", &folder, "-run=BugLockOrder", "--seeds=0..50", "--twice", "--ledger"]);
+        let (said, code) = output(test.arg(ledger.path()).env("RAFTBOX_COMPILER", compiler));
+        assert!(code == 1 && !said.contains("determinism"), "{said}");
+        let text = std::fs::read_to_string(ledger).unwrap();
+        let entries = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
+        BTreeMap::from_iter(entries.map(|entry| (entry["seed"].as_u64(), entry["digest"].to_string())))
+    });
+    assert_eq!((baseline.len(), baseline), (50, optimized));
 }
 
 #[test]
@@ -56,7 +48,7 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     assert_eq!(lock_order(&["--seeds=0..100", "--interrupt=none"]).1, 0);
     let svg = Path::new(env!("CARGO_TARGET_TMPDIR")).join("lanes.svg");
     let (said, _) = lock_order(&["--seeds=0..100", "--format=json", "--svg", svg.to_str().unwrap()]);
-    let last: serde_json::Value = serde_json::from_str(said.lines().last().unwrap()).unwrap();
+    let last: Value = serde_json::from_str(said.lines().last().unwrap()).unwrap();
     let held = last["shrunk"]["steps"].as_array().unwrap().iter().rfind(|step| step["kind"] == "interrupted").unwrap();
     assert!(held["action"] == "Mutex.Lock" && held["place"].as_str().unwrap().starts_with("locks_test.go:"), "{last}");
     assert!(std::fs::read_to_string(svg).unwrap().contains("interrupted before Mutex.Lock"));
