@@ -1,6 +1,6 @@
 //! Packs files into one archive, as `raftbox::scenario::release::archive` reads it.
 
-use crate::{broken_nodes, code, target};
+use crate::{broken_nodes, code, kept, target};
 use anyhow::{Context as _, Result};
 use brotli::enc::BrotliEncoderParams;
 use brotli::enc::backward_references::BrotliEncoderMode::{BROTLI_FORCE_SIGNED_PRIOR, BROTLI_MODE_GENERIC};
@@ -48,7 +48,9 @@ pub fn pack(file: &Path) -> Result<()> {
         files.extend([(format!("guests/{name}.txt"), about.into_bytes()), (format!("guests/{name}.wasm"), module)]);
     }
     // Everybody who installs the command waits for this, and the two highest qualities take many times as long.
-    fs::write(file, of(&files, 9)?).with_context(|| format!("{} cannot be written", file.display()))
+    let compress = |folder: &Path| Ok(fs::write(folder.join("site.br"), of(&files, 9)?)?);
+    let packed = kept("packed", &(&files, include_str!("archive.rs")), compress)?.join("site.br");
+    fs::write(file, fs::read(packed)?).with_context(|| format!("{} cannot be written", file.display()))
 }
 
 /// The files below a folder, in the order of their paths.
