@@ -39,24 +39,33 @@ pub(super) struct AcknowledgedWrites {
     /// How many operations each client had requested when the auditor began.
     before_audit: Vec<usize>,
     names: Map<Vec<u8>, KeyId>,
-    keys: Vec<Key>,
+    keys: Vec<AuditedKey>,
     /// The tokens of all appends.
     tokens: Vec<u8>,
 }
 
-/// A key and the writes to it.
+/// An append or an increment.
 #[derive(Clone, Debug, Default)]
-struct Key {
-    appends: Vec<(Range<usize>, Option<u64>)>,
-    increments: Vec<(i64, Option<u64>)>,
+struct AuditedWrite {
+    /// The appended value in [`AcknowledgedWrites::tokens`], or the added number.
+    token: Range<usize>,
+    by: i64,
+    /// The event of its first `Ok`.
+    acknowledged: Option<u64>,
+}
+
+/// A key and the writes to it, which are all of one kind.
+#[derive(Clone, Debug, Default)]
+struct AuditedKey {
+    writes: Vec<AuditedWrite>,
     /// Why the key cannot be judged.
     foreign: Option<&'static str>,
-    read: Option<Read>,
+    read: Option<AuditorRead>,
 }
 
 /// The auditor's last read of a key.
 #[derive(Clone, Debug, Default)]
-struct Read {
+struct AuditorRead {
     asked: u64,
     answered: EventRef,
     value: Vec<u8>,
@@ -65,8 +74,8 @@ struct Read {
 /// The request of an operation.
 #[derive(Clone, Copy, Debug)]
 enum TrackedRequest {
-    Append(KeyId, usize),
-    Increment(KeyId, usize),
+    /// A write, with its place in the `writes` of its key.
+    Write(KeyId, usize),
     /// A read by the auditor, requested in that event.
     Read(KeyId, u64),
     Other,
@@ -141,8 +150,7 @@ impl AcknowledgedWrites {
             Some((b';', token)) if !token.contains(&b';') => {
                 let start = self.tokens.len();
                 self.tokens.extend_from_slice(token);
-                self.keys[key].appends.push((start..self.tokens.len(), None));
-                TrackedRequest::Append(key, self.keys[key].appends.len() - 1)
+                self.write(key, AuditedWrite { token: start..self.tokens.len(), ..AuditedWrite::default() })
             }
             _ => {
                 self.keys[key].foreign = Some("received an append that is not one value and one `;`");
@@ -157,8 +165,12 @@ impl AcknowledgedWrites {
             self.keys[key].foreign = Some("received an increment that is not positive");
             return TrackedRequest::Other;
         }
-        self.keys[key].increments.push((by, None));
-        TrackedRequest::Increment(key, self.keys[key].increments.len() - 1)
+        self.write(key, AuditedWrite { by, ..AuditedWrite::default() })
+    }
+
+    fn write(&mut self, key: KeyId, write: AuditedWrite) -> TrackedRequest {
+        self.keys[key].writes.push(write);
+        TrackedRequest::Write(key, self.keys[key].writes.len() - 1)
     }
 
     fn key(&mut self, name: &[u8]) -> KeyId {
@@ -166,7 +178,7 @@ impl AcknowledgedWrites {
             return *key;
         }
         self.names.insert(name.to_vec(), self.keys.len());
-        self.keys.push(Key::default());
+        self.keys.push(AuditedKey::default());
         self.keys.len() - 1
     }
 
@@ -177,15 +189,9 @@ impl AcknowledgedWrites {
         // An operation that is undefined for the key's value has no effect, so it counts as lost. If an earlier
         // operation is answered while the auditor reads, its client had given it up.
         let given_up = self.before_audit.get(place).is_some_and(|count| slot < *count);
-        let event = (outcome != Outcome::Undefined && !given_up).then_some(observed.index);
         match self.clients[place][slot].1 {
-            TrackedRequest::Append(key, place) => {
-                let acknowledged = &mut self.keys[key].appends[place].1;
-                *acknowledged = acknowledged.or(event);
-            }
-            TrackedRequest::Increment(key, place) => {
-                let acknowledged = &mut self.keys[key].increments[place].1;
-                *acknowledged = acknowledged.or(event);
+            TrackedRequest::Write(key, place) if outcome != Outcome::Undefined && !given_up => {
+                self.keys[key].writes[place].acknowledged.get_or_insert(observed.index);
             }
             TrackedRequest::Read(key, asked) => {
                 if let Outcome::Value(value) = outcome {
@@ -195,31 +201,23 @@ impl AcknowledgedWrites {
                     read.value.extend_from_slice(value.unwrap_or_default());
                 }
             }
-            TrackedRequest::Other => {}
+            _ => {}
         }
     }
 
     pub(super) fn status(&self) -> Status {
-        let mut worst = None;
-        let mut acknowledged = false;
-        for (name, key) in self.names.iter() {
-            let key = &self.keys[*key];
-            acknowledged |= key.last_acknowledged().is_some();
-            let name = String::from_utf8_lossy(name);
-            let status = self.judge(&name, key);
-            // The most serious status counts; among violations, the earliest.
-            if rank(&status) < worst.as_ref().map_or(rank(&Status::Held), rank) {
-                worst = Some(status);
+        let statuses =
+            self.names.iter().map(|(name, key)| self.judge(&String::from_utf8_lossy(name), &self.keys[*key]));
+        // The most serious status counts; among violations, the earliest.
+        match statuses.min_by_key(rank).unwrap_or(Status::Held) {
+            Status::Held if self.keys.iter().all(|key| key.last_acknowledged().is_none()) => {
+                Status::Unobserved(Missing::any("acknowledged append or increment"))
             }
-        }
-        match worst {
-            Some(status) => status,
-            None if acknowledged => Status::Held,
-            None => Status::Unobserved(Missing::any("acknowledged append or increment")),
+            worst => worst,
         }
     }
 
-    fn judge(&self, name: &str, key: &Key) -> Status {
+    fn judge(&self, name: &str, key: &AuditedKey) -> Status {
         if let Some(why) = key.foreign {
             return Status::Unknown(format!("key {name} {why}"));
         }
@@ -238,13 +236,18 @@ impl AcknowledgedWrites {
         }
     }
 
-    fn wrong_tokens(&self, key: &Key, read: &Read) -> Option<String> {
-        // For each token: its count in the value, the least count, and the greatest.
-        let mut counts: BTreeMap<&[u8], (u64, u64, u64)> = BTreeMap::new();
-        for (range, acknowledged) in &key.appends {
-            let count = counts.entry(&self.tokens[range.clone()]).or_default();
-            count.1 += u64::from(acknowledged.is_some_and(|event| event < read.asked));
-            count.2 += 1;
+    fn wrong_tokens(&self, key: &AuditedKey, read: &AuditorRead) -> Option<String> {
+        #[derive(Default)]
+        struct TokenCount {
+            in_value: u64,
+            least: u64,
+            most: u64,
+        }
+        let mut counts: BTreeMap<&[u8], TokenCount> = BTreeMap::new();
+        for write in &key.writes {
+            let count = counts.entry(&self.tokens[write.token.clone()]).or_default();
+            count.least += u64::from(read.must_show(write));
+            count.most += 1;
         }
         let mut there = read.value.split(|byte| *byte == b';').peekable();
         while let Some(token) = there.next() {
@@ -256,14 +259,14 @@ impl AcknowledgedWrites {
                 return Some(format!("ends with \"{token}\", which is not a complete value"));
             }
             match counts.get_mut(token) {
-                Some(count) => count.0 += 1,
+                Some(count) => count.in_value += 1,
                 None => {
                     let token = token.escape_ascii();
                     return Some(format!("shows \"{token};\", which no client appended"));
                 }
             }
         }
-        counts.into_iter().find_map(|(token, (there, least, most))| {
+        counts.into_iter().find_map(|(token, TokenCount { in_value: there, least, most })| {
             let token = token.escape_ascii();
             if there < least {
                 Some(format!("lacks the acknowledged append \"{token};\""))
@@ -277,16 +280,20 @@ impl AcknowledgedWrites {
     }
 }
 
-impl Key {
-    /// The event in which a write was last acknowledged.
-    fn last_acknowledged(&self) -> Option<u64> {
-        let appends = self.appends.iter().filter_map(|(_, event)| *event);
-        let increments = self.increments.iter().filter_map(|(_, event)| *event);
-        appends.chain(increments).max()
+impl AuditorRead {
+    fn must_show(&self, write: &AuditedWrite) -> bool {
+        write.acknowledged.is_some_and(|event| event < self.asked)
     }
 }
 
-fn wrong_number(key: &Key, read: &Read) -> Option<String> {
+impl AuditedKey {
+    /// The event in which a write was last acknowledged.
+    fn last_acknowledged(&self) -> Option<u64> {
+        self.writes.iter().filter_map(|write| write.acknowledged).max()
+    }
+}
+
+fn wrong_number(key: &AuditedKey, read: &AuditorRead) -> Option<String> {
     let number: Option<i64> = match &read.value[..] {
         b"" => Some(0),
         value => str::from_utf8(value).ok().and_then(|value| value.parse().ok()),
@@ -294,13 +301,8 @@ fn wrong_number(key: &Key, read: &Read) -> Option<String> {
     let Some(number) = number.map(i128::from) else {
         return Some(format!("shows \"{}\", which is not a number", read.value.escape_ascii()));
     };
-    let (mut least, mut most) = (0_i128, 0_i128);
-    for (by, acknowledged) in &key.increments {
-        most += i128::from(*by);
-        if acknowledged.is_some_and(|event| event < read.asked) {
-            least += i128::from(*by);
-        }
-    }
+    let least: i128 = key.writes.iter().filter(|write| read.must_show(write)).map(|write| i128::from(write.by)).sum();
+    let most: i128 = key.writes.iter().map(|write| i128::from(write.by)).sum();
     if number < least {
         Some(format!("shows {number}, but the acknowledged increments add up to {least}"))
     } else if number > most {
@@ -338,5 +340,5 @@ fn rank(status: &Status) -> (u8, u64) {
 pub fn family(key: &[u8]) -> Option<u8> {
     let (first, number) = key.split_first()?;
     let is_numbered = !number.is_empty() && number.iter().all(u8::is_ascii_digit);
-    Some(*first).filter(|first| is_numbered && matches!(first, b'a' | b'c'))
+    (is_numbered && matches!(first, b'a' | b'c')).then_some(*first)
 }

@@ -9,10 +9,10 @@
 //!
 //! - Inconclusive without: disk operations, a note of durable state
 
+use super::Status;
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
 use super::tree::{Id, ROOT};
-use super::{Missing, Status};
 use crate::Clue;
 use raftbox_event::{Cause, Effect, Event, NodeId};
 use std::collections::VecDeque;
@@ -205,13 +205,6 @@ impl DurableIsSynced {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = if !self.noted {
-            Some(Missing::any("durable term or entry"))
-        } else if !self.disks {
-            Some(Missing::any("disk operation"))
-        } else {
-            model.gap.clone()
-        };
-        self.finding.status(missing)
+        self.finding.status_of_logs(model, &[(self.noted, "durable term or entry"), (self.disks, "disk operation")])
     }
 }

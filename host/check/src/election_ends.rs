@@ -31,7 +31,7 @@ const TIMEOUT_LEAST: Micros = 100_000;
 const ROUNDS: Micros = 4;
 
 /// Measures times without a leader.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct ElectionEnds {
     pub(super) finding: Finding,
     /// Since when there is no leader; `None` if there is one.
@@ -45,20 +45,11 @@ pub(super) struct ElectionEnds {
     has_roles: bool,
 }
 
-impl Default for ElectionEnds {
-    fn default() -> Self {
-        Self {
-            finding: Finding::default(),
-            leaderless: Some(0),
-            alarm: 0,
-            timeout: 0,
-            elected: false,
-            has_roles: false,
-        }
-    }
-}
-
 impl ElectionEnds {
+    pub(super) fn new() -> Self {
+        Self { leaderless: Some(0), ..Self::default() }
+    }
+
     /// Processes an event. `model` is the one after it.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, model: &Model) {
         let at = observed.at;

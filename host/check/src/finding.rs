@@ -99,6 +99,14 @@ impl Finding {
             (None, None, None) => Status::Held,
         }
     }
+
+    /// Returns the result of a rule that needs all logs, and some things that the run must have had, each with its name.
+    pub(super) fn status_of_logs(&self, model: &Model, needed: &[(bool, &str)]) -> Status {
+        match needed.iter().find(|(has_had, _)| !has_had) {
+            Some((_, name)) => self.status(Some(Missing::any(name))),
+            None => self.status(model.gap.clone()),
+        }
+    }
 }
 
 /// Without any noted commit, properties of committed entries are inconclusive.

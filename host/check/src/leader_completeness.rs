@@ -9,9 +9,9 @@
 //!
 //! - Inconclusive without: a leader, a commit
 
+use super::Status;
 use super::finding::Finding;
 use super::model::{Leadership, Model, Node, NodeStep, Transition};
-use super::{Missing, Status};
 use crate::Clue;
 
 pub(super) const NAME: &str = "leader-completeness";
@@ -118,14 +118,8 @@ impl LeaderCompleteness {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = if model.leaderships.is_empty() {
-            Some(Missing::any("leader"))
-        } else if self.commits.is_empty() {
-            Some(Missing::any("commit"))
-        } else {
-            model.gap.clone()
-        };
-        self.finding.status(missing)
+        self.finding
+            .status_of_logs(model, &[(!model.leaderships.is_empty(), "leader"), (!self.commits.is_empty(), "commit")])
     }
 }
 

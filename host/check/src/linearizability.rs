@@ -30,13 +30,6 @@ pub struct Contradiction {
     pub seen: Vec<u64>,
 }
 
-/// The contradiction in a history; `None` if it is linearizable or undecided.
-pub(super) fn contradiction(recorder: &Recorder) -> Option<Contradiction> {
-    let history = recorder.history();
-    let linearizability::Verdict::Not(found) = check(&history, Options::default()).verdict else { return None };
-    Some(Contradiction::new(&history, &found, |place| place))
-}
-
 impl Contradiction {
     /// The contradiction that a check has found. `event` returns the event of a place of the history.
     pub(super) fn new(history: &History, found: &Counterexample, event: impl Fn(u64) -> u64) -> Self {
@@ -55,7 +48,9 @@ impl Recorder {
     #[doc(hidden)]
     #[must_use]
     pub fn contradiction(&self) -> Option<Contradiction> {
-        contradiction(self)
+        let history = self.history();
+        let linearizability::Verdict::Not(found) = check(&history, Options::default()).verdict else { return None };
+        Some(Contradiction::new(&history, &found, |place| place))
     }
 }
 

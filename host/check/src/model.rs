@@ -42,7 +42,7 @@ pub(super) struct HardState {
 }
 
 /// One node, according to its notes.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Node {
     pub(super) up: bool,
     pub(super) boots: u32,
@@ -88,37 +88,12 @@ pub(super) struct Node {
     replaced: Option<u64>,
 }
 
-impl Default for Node {
-    fn default() -> Self {
-        Self {
-            up: false,
-            boots: 0,
-            recovered: false,
-            role: None,
-            term: 0,
-            term_event: 0,
-            hard: HardState::default(),
-            votes: Vec::new(),
-            received_votes: None,
-            notes_acknowledgements: false,
-            base: 0,
-            log: Vec::new(),
-            known: true,
-            durable: 0,
-            installed: 0,
-            earlier_logs: Vec::new(),
-            commit: 0,
-            applied: 0,
-            resumes: 0,
-            configuration: Configuration::default(),
-            early_configuration: None,
-            clock: Clock::default(),
-            replaced: None,
-        }
-    }
-}
-
 impl Node {
+    /// Returns a node that has never run. Its empty log is known.
+    fn new() -> Self {
+        Self { known: true, ..Self::default() }
+    }
+
     /// The last index of the log.
     pub(super) fn last(&self) -> u64 {
         self.base + self.log.len() as u64
@@ -242,7 +217,7 @@ impl Model {
             learns_sight: true,
             has_turns: true,
             open_turn: None,
-            nodes: (0..nodes).map(|_| Node::default()).collect(),
+            nodes: (0..nodes).map(|_| Node::new()).collect(),
             tree: Tree::default(),
             leaderships: Vec::new(),
             committed: Vec::new(),
@@ -257,7 +232,7 @@ impl Model {
 
     /// Returns the model of another group on the same machines, before its first note.
     pub(super) fn of_group(&self, group: u32) -> Self {
-        let machine = |node: &Node| Node { up: node.up, boots: node.boots, ..Node::default() };
+        let machine = |node: &Node| Node { up: node.up, boots: node.boots, ..Node::new() };
         Self { group, nodes: self.nodes.iter().map(machine).collect(), ..Self::new(0) }
     }
 

@@ -8,9 +8,9 @@
 //! - For servers: All hashes at the same index are equal, also across a restart.
 //! - Servers need: `log.applied` with `{hash}`
 
+use super::Status;
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
-use super::{Missing, Status};
 use crate::Clue;
 use raftbox_event::NodeId;
 
@@ -142,13 +142,6 @@ impl StateMachineSafety {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = if !self.applies {
-            Some(Missing::any("applied entry"))
-        } else if !self.commits {
-            Some(Missing::any("commit"))
-        } else {
-            model.gap.clone()
-        };
-        self.finding.status(missing)
+        self.finding.status_of_logs(model, &[(self.applies, "applied entry"), (self.commits, "commit")])
     }
 }

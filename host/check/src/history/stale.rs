@@ -12,10 +12,17 @@ pub(crate) fn without_allowed_reads(all: &[Operation], pause: u64) -> Vec<Operat
     all.iter().filter(|one| !allowed.contains(&one.asked)).cloned().collect()
 }
 
+/// The writes of one value.
+struct WriteSpan {
+    first_start: u64,
+    last_end: u64,
+}
+
 /// Returns the starts of the allowed reads among the operations on one key.
 fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64) -> Vec<u64> {
-    // For each value, the first start and the last end of its writes. A key has no value at first.
-    let mut written = BTreeMap::from([(None, (0, 0))]);
+    // A key has no value at first.
+    let mut written = BTreeMap::from([(None, WriteSpan { first_start: 0, last_end: 0 })]);
+    // `last_write` is the start of the last write that has ended before the pause.
     let (mut reads, mut last_write) = (Vec::new(), 0);
     for Operation { call, asked, answered, .. } in operations {
         let end = answered.as_ref().map_or(u64::MAX, |(end, _)| *end);
@@ -29,15 +36,20 @@ fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64) -> V
             }
             _ => continue,
         };
-        let (_, last_end) = written.entry(value).or_insert((*asked, end));
-        *last_end = end.max(*last_end);
-        last_write = if end <= pause { *asked } else { last_write };
+        let span = written.entry(value).or_insert(WriteSpan { first_start: *asked, last_end: end });
+        span.last_end = span.last_end.max(end);
+        if end <= pause {
+            last_write = *asked;
+        }
     }
-    reads.retain(|(_, end, value)| written.get(value).is_some_and(|(start, _)| start < end));
+    // A value that no write has offered by the end of the read is never allowed.
+    reads.retain(|(_, end, value)| written.get(value).is_some_and(|span| span.first_start < *end));
     // A value from after the pause says nothing about the writes before it.
-    let is_final = |(asked, _, value): &(u64, u64, Option<&'a Vec<u8>>)| *asked > pause && written[value].0 <= pause;
-    let is_kept = reads.iter().filter(|read| is_final(read)).any(|(.., value)| written[value].1 >= last_write);
-    reads.iter().filter(|read| is_kept || !is_final(read)).map(|(asked, ..)| *asked).collect()
+    let is_final =
+        |(asked, _, value): &(u64, u64, Option<&'a Vec<u8>>)| *asked > pause && written[value].first_start <= pause;
+    let one_is_current =
+        reads.iter().filter(|read| is_final(read)).any(|(.., value)| written[value].last_end >= last_write);
+    reads.iter().filter(|read| one_is_current || !is_final(read)).map(|(asked, ..)| *asked).collect()
 }
 
 #[cfg(test)]

@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// An operation that succeeds this long after a change of the members has brought that change to a majority.
 const SPREAD: Micros = 1_000_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Majority {
     /// The time in which it must answer.
     patience: Micros,
@@ -33,17 +33,7 @@ pub(super) struct Majority {
 
 impl Majority {
     pub(super) fn new(patience: Micros, group_of: Vec<usize>) -> Self {
-        let (servers, hindered, cuts) = Default::default();
-        Self {
-            patience,
-            group_of,
-            servers,
-            hindered,
-            cuts,
-            rosters: vec![(Roster::default(), None)],
-            since: None,
-            breach: None,
-        }
+        Self { patience, group_of, rosters: vec![(Roster::default(), None)], ..Self::default() }
     }
 
     pub(super) fn breach(&self) -> Option<&Breach> {

@@ -109,7 +109,7 @@ impl Members {
         }
         let breach =
             breach(CHANGE_COMPLETES, format!("{what}{}", self.replies())).kind(BreachKind::Standstill).with([node]);
-        breach.quoting(&self.replies()).into()
+        self.refusals.iter().fold(breach, |breach, (node, why)| breach.with([*node]).quoting(why)).into()
     }
 
     /// Whether each server runs that can be a voter, unless the operator keeps it off. An excuse can have allowed its end.

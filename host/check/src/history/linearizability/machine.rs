@@ -149,7 +149,7 @@ pub(super) fn prepare(
         if is_one_key { places.first().map(key).into_iter().collect() } else { places.iter().map(key).collect() };
     keys.shared_sort();
     keys.dedup();
-    let (mut ops, mut whose): (Vec<Op>, Vec<usize>) = (Vec::new(), Vec::new());
+    let (mut ops, mut history_places): (Vec<Op>, Vec<usize>) = (Vec::new(), Vec::new());
     for place in places {
         let operation = &history.operations[*place];
         let Some(step) = step(values, operation) else { continue };
@@ -159,9 +159,9 @@ pub(super) fn prepare(
         let answered = operation.answered.as_ref().map_or(u64::MAX, |(answered, _)| *answered);
         let open = operation.answered.is_none();
         ops.push(Op { key, step, open, asked: operation.asked, answered, twin: None, goal: None });
-        whose.push(*place);
+        history_places.push(*place);
     }
-    (ops, whose, keys.len())
+    (ops, history_places, keys.len())
 }
 
 /// Finds relations between operations, which make the search faster. The search does not aim at the answer of

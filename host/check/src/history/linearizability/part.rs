@@ -11,7 +11,7 @@ use crate::history::History;
 pub(super) struct Part<'a> {
     pub(super) ops: Vec<Op>,
     /// The place of each operation in the history.
-    pub(super) whose: Vec<usize>,
+    pub(super) history_places: Vec<usize>,
     keys: usize,
     /// The situation before all operations.
     pub(super) first: Now,
@@ -56,9 +56,9 @@ impl<'a> Part<'a> {
         bounds: Bounds<'a>,
     ) -> Self {
         let mut values = Values::new(history.empty_is_absent);
-        let (ops, whose, keys) = prepare(history, places, is_one_key, &mut values);
+        let (ops, history_places, keys) = prepare(history, places, is_one_key, &mut values);
         let first = values.initial(initial).into();
-        Self { ops, whose, keys, first, values, bounds, used: Used::default() }
+        Self { ops, history_places, keys, first, values, bounds, used: Used::default() }
     }
 
     fn search(&mut self, ops: &[Op], first: Now, watch: &mut Option<Misfits>) -> (Found, Order) {

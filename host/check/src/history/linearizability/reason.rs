@@ -35,8 +35,8 @@ pub(super) fn counterexample(pieces: &mut Pieces, part: &mut Part<'_>, history: 
     let conflict = conflict(part, &effort, window.clone(), culprit);
     let instead = instead(pieces, part, &effort, history, &window, answer, culprit);
     let seen = writers(part, &conflict, culprit);
-    let named = |numbers: Vec<usize>| numbers.into_iter().map(|number| part.whose[number]).collect();
-    Counterexample { culprit: part.whose[culprit], conflict: named(conflict), seen: named(seen), instead }
+    let named = |numbers: Vec<usize>| numbers.into_iter().map(|number| part.history_places[number]).collect();
+    Counterexample { culprit: part.history_places[culprit], conflict: named(conflict), seen: named(seen), instead }
 }
 
 /// The smallest window without an order after any first value, or everything up to the answer.
@@ -119,7 +119,7 @@ fn instead(
         effort.order(part, &pieces.piece(part, answer + 1), &mut watch);
         held = watch.map(|watch| watch.held).unwrap_or_default();
     }
-    let call = &history.operations[part.whose[culprit]].call;
+    let call = &history.operations[part.history_places[culprit]].call;
     let (op, mut instead) = (part.ops[culprit], Vec::new());
     for value in held.into_iter().take(TRIED_MAX) {
         let Some((step, answer_at)) = op.answered_at(call, value, &mut part.values) else { continue };

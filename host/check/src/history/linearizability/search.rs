@@ -278,11 +278,7 @@ impl Search<'_> {
         if self.demand.is_some() && !self.now.unseen && !self.wants(state) {
             self.now.state = LOST;
         }
-        let new = self.is_new();
-        if !new {
-            self.undo();
-        }
-        new
+        self.keep_if_new()
     }
 
     /// Makes the value of the key [`LOST`], unless that leads to a visited state.
@@ -293,11 +289,17 @@ impl Search<'_> {
         }
         self.order.push(Frame { op: None, situation: self.now, forced: true, expired: self.expired.len() });
         self.now.state = LOST;
-        let new = self.is_new();
-        if !new {
+        self.keep_if_new()
+    }
+
+    /// Undoes the last step if it has led to a visited state. Returns whether the step stays.
+    #[inline]
+    fn keep_if_new(&mut self) -> bool {
+        let is_new = self.is_new();
+        if !is_new {
             self.undo();
         }
-        new
+        is_new
     }
 
     /// Undoes the last step.
