@@ -105,7 +105,7 @@ impl Disks {
             Event::Cause(Cause::Boot { .. }) => disk.boot(node),
             Event::Cause(Cause::Synced { sync, status, .. }) => disk.synced(*sync, *status >= 0),
             Event::Cause(Cause::Decide { decision: Decision::Failed { .. }, .. }) => {
-                disk.meet(DiskTrouble::FailedWrite)
+                disk.meet(DiskTrouble::FailedWrite);
             }
             Event::Cause(Cause::Decide { decision: Decision::Misdirected { .. }, .. }) => disk.damage(),
             Event::Cause(Cause::Disk { fault, .. }) => self.fault(node, *fault),
