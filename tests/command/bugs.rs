@@ -8,7 +8,7 @@ use raftbox::{Error, Search, Summary};
 use raftbox_programs::{Compiler, Monitor, Program, Schedule, Settings};
 use raftbox_test_support::wasi::HEAD;
 use raftbox_tools::hunt::Outcome;
-use raftbox_tools::search::Subject;
+use raftbox_tools::search::Searchable;
 use std::path::Path;
 use std::process::Command;
 
@@ -37,7 +37,7 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
         let (run, _) = program.run_monitored(&Settings::new("program".into()), seed, Schedule::USUAL, Planted(seed))?;
         Ok(Some(Outcome { seed, digest: run.digest(), events: 0, failures: Vec::new(), tally: Default::default() }))
     };
-    let subject = Subject {
+    let subject = Searchable {
         inputs: None,
         about: Default::default(),
         run: "planted".into(),

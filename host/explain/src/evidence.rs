@@ -9,8 +9,8 @@ mod operations;
 mod traffic;
 
 pub use crate::trail::Describe;
-pub(crate) use operations::Asked;
 pub use operations::Details;
+pub(crate) use operations::TimedOperation;
 pub(crate) use traffic::{Message, Traffic, Write};
 
 use crate::failure::{LABEL_MAX, Line};
@@ -49,7 +49,7 @@ pub(crate) enum Category {
 
 /// A sentence of the story. A change of the network has the node 0.
 #[derive(Clone, Debug)]
-pub(crate) struct Told {
+pub(crate) struct Incident {
     pub(crate) entry: Entry,
     label: String,
     pub(crate) topic: Topic,
@@ -78,7 +78,7 @@ pub struct Evidence {
     pub(crate) has_versions: bool,
     /// That key of the client, if the client can have it.
     pub(crate) stale_reads: Option<bool>,
-    pub(crate) story: Vec<Told>,
+    pub(crate) story: Vec<Incident>,
     pub(crate) output: Vec<Output>,
     /// The events that the clues of the failure name, each with its fact if it has one, and the machine of each ID in the facts up to there.
     pub(crate) facts: Vec<Output>,
@@ -86,7 +86,7 @@ pub struct Evidence {
     pub(crate) restarts: Vec<Restart>,
     pub(crate) traffic: Traffic,
     /// The operations, in the order of their requests.
-    pub(crate) operations: Vec<Asked>,
+    pub(crate) operations: Vec<TimedOperation>,
     pub(crate) contradiction: Option<Contradiction>,
     /// The turns of guests to which the failure leads.
     pub(crate) trail: Trail,
@@ -102,7 +102,7 @@ pub struct Evidence {
     answerers: BTreeMap<u64, (NodeId, u64)>,
 }
 
-impl Told {
+impl Incident {
     pub(crate) fn line(&self) -> Line {
         let Entry { event, at, mark, ref text, .. } = self.entry;
         Line::new(EventRef { event, at }, mark, text).labelled(&self.label)
@@ -165,7 +165,7 @@ impl Evidence {
             let (observed, moment) =
                 (Observed { index, at, event: &event, note: note.as_ref() }, EventRef { event: index, at });
             timeline.observe(&observed);
-            all.story.extend(timeline.take_sentences().into_iter().filter_map(Told::of));
+            all.story.extend(timeline.take_sentences().into_iter().filter_map(Incident::of));
             if breach.is_some_and(|breach| index <= breach.event) {
                 (all.end, all.last_machine) = (moment, event.node());
             }
@@ -227,7 +227,7 @@ impl Evidence {
     }
 
     /// Returns the guest that has answered an operation, and the event in which it sent the answer.
-    fn reply_of_guest(&self, asked: &Asked) -> Option<(NodeId, u64)> {
+    fn reply_of_guest(&self, asked: &TimedOperation) -> Option<(NodeId, u64)> {
         self.answerers.get(&asked.ended?.event).copied()
     }
 
@@ -236,7 +236,7 @@ impl Evidence {
             let all = operations.into_iter().map(|one| (one, false)).chain(failed.into_iter().map(|one| (one, true)));
             let asked = all.filter_map(|(operation, has_failed)| {
                 let (began, ended) = self.traffic.span(operation.asked)?;
-                Some(Asked { operation, has_failed, began, ended })
+                Some(TimedOperation { operation, has_failed, began, ended })
             });
             (self.operations, self.contradiction) = (asked.collect(), contradiction);
         } else if let Some(recorder) = recorder {
@@ -244,7 +244,7 @@ impl Evidence {
             let asked = recorder.history().operations.into_iter().map(|operation| {
                 let (began, ended) =
                     (moment(operation.asked), operation.answered.as_ref().map(|(event, _)| moment(*event)));
-                Asked { operation, has_failed: false, began, ended }
+                TimedOperation { operation, has_failed: false, began, ended }
             });
             (self.operations, self.contradiction) = (asked.collect(), recorder.contradiction());
         }

@@ -35,7 +35,7 @@ pub use rpc::RpcLabel;
 use crate::view::{Recording, View};
 use raftbox_check::Breach;
 use raftbox_event::{Micros, NodeId};
-use raftbox_scenario::teaching::Subject;
+use raftbox_scenario::teaching::FigureParts;
 use serde::Serialize;
 use std::borrow::Cow;
 use std::cell::OnceCell;
@@ -235,7 +235,7 @@ pub struct Moment {
 /// A state of a run, with the subject of its figure.
 struct Scene<'a> {
     recording: &'a Recording,
-    subject: &'a Subject,
+    subject: &'a FigureParts,
     view: Cow<'a, View>,
     /// The steps of the run that break a rule.
     breaches: &'a [Breach],
@@ -248,12 +248,12 @@ struct Scene<'a> {
 }
 
 impl<'a> Scene<'a> {
-    fn new(recording: &'a Recording, subject: &'a Subject, events: u64, at: Option<Micros>) -> Self {
+    fn new(recording: &'a Recording, subject: &'a FigureParts, events: u64, at: Option<Micros>) -> Self {
         let scene = Self::of_view(recording, subject, Cow::Owned(recording.before(events)));
         Self { at: at.unwrap_or(scene.at), ..scene }
     }
 
-    fn of_view(recording: &'a Recording, subject: &'a Subject, view: Cow<'a, View>) -> Self {
+    fn of_view(recording: &'a Recording, subject: &'a FigureParts, view: Cow<'a, View>) -> Self {
         let (events, at) = (view.after.map_or(0, |moment| moment.event + 1), view.at());
         Self { recording, subject, view, breaches: &[], is_live: false, events, at, appended: OnceCell::new() }
     }
@@ -266,7 +266,7 @@ impl Figure {
         recording: &Recording,
         breaches: &[Breach],
         moment: &Moment,
-        subject: &Subject,
+        subject: &FigureParts,
         has_reader: bool,
     ) -> Self {
         let now = Scene { breaches, ..Scene::new(recording, subject, moment.events.end, Some(moment.at)) };

@@ -19,7 +19,7 @@ use raftbox_event::as_text;
 use raftbox_event::{ClientId, Endpoint, NodeId};
 use std::fmt;
 use std::str::FromStr;
-use subject::{Operand, Subject};
+use subject::{Operand, QuantityRef};
 
 /// A comparison of a quantity with a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -73,7 +73,7 @@ const DOES_RARE: &str = " does something rare";
 /// A statement about a run, true or false at a given time.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Fact {
-    subject: Subject,
+    subject: QuantityRef,
     relation: Relation,
     value: Operand,
     /// Only the facts of [stored](crate::stored) steps have this.
@@ -85,7 +85,7 @@ impl Fact {
         Self::of(quantity.into(), relation, Operand::Value(value))
     }
 
-    fn of(subject: Subject, relation: Relation, value: Operand) -> Self {
+    fn of(subject: QuantityRef, relation: Relation, value: Operand) -> Self {
         Self { subject, relation, value, carried: None }
     }
 
@@ -116,10 +116,10 @@ impl Fact {
     #[doc(hidden)]
     pub fn quantities(&self) -> impl Iterator<Item = Quantity> {
         let other = match &self.value {
-            Operand::Subject(other) => Some(*other),
+            Operand::Quantity(other) => Some(*other),
             _ => None,
         };
-        [Some(self.subject), other].into_iter().flatten().map(Subject::of_any)
+        [Some(self.subject), other].into_iter().flatten().map(QuantityRef::of_any)
     }
 
     /// Whether it asks only if a node is down or paused, which needs no report of that node.
@@ -136,7 +136,7 @@ impl Fact {
         let other = match &self.value {
             Operand::Value(value) => value,
             Operand::Target(target) => &Value::Node(Some(facts.target(*target))),
-            Operand::Subject(other) => &facts.value(other.quantity(facts)),
+            Operand::Quantity(other) => &facts.value(other.quantity(facts)),
         };
         let so = match self.relation {
             Relation::Equal => is == *other,
@@ -154,11 +154,11 @@ impl Fact {
 
     /// Whether the relation between two nodes holds.
     fn relates(&self, facts: &Facts) -> bool {
-        let node = |subject: &Subject| match subject.quantity(facts) {
+        let node = |subject: &QuantityRef| match subject.quantity(facts) {
             Quantity::Node(_, node) => node,
             _ => 0,
         };
-        let Operand::Subject(other) = &self.value else { return false };
+        let Operand::Quantity(other) = &self.value else { return false };
         let (one, other) = (node(&self.subject), node(other));
         match self.relation {
             Relation::Has => facts.has_log(one, other),
@@ -199,7 +199,7 @@ impl Fact {
         match &self.value {
             Operand::Value(_) => is.to_string(),
             Operand::Target(target) => format!("{is}, and {target} = S{}", facts.target(*target)),
-            Operand::Subject(other) => {
+            Operand::Quantity(other) => {
                 let subject =
                     if self.relation == Relation::Has { format!("{} = ", self.subject) } else { String::new() };
                 format!("{subject}{is}, and {other} = {}", facts.value(other.quantity(facts)))
@@ -223,7 +223,7 @@ impl Fact {
     pub fn check(&self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
         let other = match &self.value {
             Operand::Value(Value::Node(Some(node))) => Some(Name(Endpoint::Node(*node))),
-            Operand::Subject(other) => other.names(),
+            Operand::Quantity(other) => other.names(),
             Operand::Value(_) | Operand::Target(_) => None,
         };
         self.subject.names().into_iter().chain(other).try_for_each(|name| name.check(nodes, clients))
@@ -233,7 +233,7 @@ impl Fact {
 impl fmt::Display for Fact {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let between = BETWEEN.iter().find(|(_, known)| *known == self.relation);
-        if let (Some((words, _)), Operand::Subject(other)) = (between, &self.value) {
+        if let (Some((words, _)), Operand::Quantity(other)) = (between, &self.value) {
             return write!(f, "{}{words}{}", self.subject.node(), other.node());
         }
         if let Some(text) = self.printed() {
@@ -256,14 +256,14 @@ impl FromStr for Fact {
         if text.trim() == "a leader is known" {
             return Ok(Self::new(Quantity::Elections, Relation::AtLeast, Value::Number(1)));
         }
-        let now = text.split_once(PRINTS).filter(|(program, _)| Subject::lines_of(program.trim()).is_ok());
+        let now = text.split_once(PRINTS).filter(|(program, _)| QuantityRef::lines_of(program.trim()).is_ok());
         if let Some((program, printed)) = now.or_else(|| text.split_once(HAS_PRINTED)) {
-            let subject = Subject::lines_of(program.trim()).map_err(wrong)?;
+            let subject = QuantityRef::lines_of(program.trim()).map_err(wrong)?;
             let value = Operand::Value(Value::Text(printed.trim().into()));
             return Ok(Self::of(subject, if now.is_some() { Relation::Prints } else { Relation::HasPrinted }, value));
         }
         if let Some(program) = text.trim().strip_suffix(DOES_RARE) {
-            let subject = Subject::lines_of(program).map_err(wrong)?;
+            let subject = QuantityRef::lines_of(program).map_err(wrong)?;
             return Ok(Self::of(subject, Relation::DoesRare, Operand::Value(Value::Number(0))));
         }
         let at = text.find(['=', '!', '<', '>']);
@@ -271,9 +271,9 @@ impl FromStr for Fact {
         if let (None, Some((relation, (one, other)))) = (at, between) {
             let log = |node: &str| {
                 let target: Result<Target, _> = node.trim().parse();
-                target.map(Subject::log_of).map_err(|_| wrong(format!("{node:?} is not a node such as S1")))
+                target.map(QuantityRef::log_of).map_err(|_| wrong(format!("{node:?} is not a node such as S1")))
             };
-            return Ok(Self::of(log(one)?, relation, Operand::Subject(log(other)?)));
+            return Ok(Self::of(log(one)?, relation, Operand::Quantity(log(other)?)));
         }
         let found = at.and_then(|at| {
             let (quantity, rest) = text.split_at(at);
@@ -283,7 +283,7 @@ impl FromStr for Fact {
         let (subject, relation, value) = found.ok_or_else(|| {
             format!("is {text:?}; expected a quantity, a comparison and a value, for example \"commit of S1 >= 3\"")
         })?;
-        let subject: Subject = subject.parse().map_err(wrong)?;
+        let subject: QuantityRef = subject.parse().map_err(wrong)?;
         if !subject.is_ordered() && !matches!(relation, Relation::Equal | Relation::Other) {
             return Err(wrong(format!("{subject} has no order; use = or !=")));
         }

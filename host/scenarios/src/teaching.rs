@@ -13,7 +13,7 @@ mod steps;
 mod subject;
 
 pub use library::{LECTURE, LESSONS};
-pub use subject::{Decision, Detail, Subject};
+pub use subject::{Decision, Detail, FigureParts};
 
 use crate::expectation::Expect;
 use crate::fact::Fact;
@@ -128,7 +128,7 @@ pub struct Beat {
     /// More facts that are true in its moment.
     pub holds: Vec<Fact>,
     /// The parts of its figure.
-    pub shows: Subject,
+    pub shows: FigureParts,
     /// Its question, if the sentence is one.
     pub question: Option<Question>,
 }

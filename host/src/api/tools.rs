@@ -111,7 +111,7 @@ pub mod run_file {
 #[cfg(not(target_family = "wasm"))]
 #[doc(hidden)]
 pub mod search {
-    pub use raftbox_tools::search::{About, Observer, Search, Stop, Subject, Summary, Worker};
+    pub use raftbox_tools::search::{About, Observer, Search, Searchable, Stop, Summary, Worker};
 
     pub mod merge {
         pub use raftbox_tools::search::merge::{Merged, read};

@@ -11,7 +11,7 @@ use raftbox_event::units::Span;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::cores;
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::search::{About, Observer, Stop, Subject, shard, without_program};
+use raftbox_tools::search::{About, Observer, Searchable, Stop, shard, without_program};
 use std::io::Write;
 use std::ops::Range;
 use std::path::PathBuf;
@@ -139,7 +139,7 @@ impl Execution {
     /// Runs the seeds, and prints each failure. The results are there also after the errors that follow them.
     pub(super) fn search(
         &self,
-        subject: Subject<'_>,
+        subject: Searchable<'_>,
         seeds: Range<u64>,
         printer: &Printer<'_>,
         out: &mut DeferredErrors<'_>,

@@ -30,7 +30,7 @@ use raftbox_tools::hunt::coverage::Coverage;
 use raftbox_tools::hunt::ledger::{self, Before};
 use raftbox_tools::hunt::tally::Tally;
 use raftbox_tools::scope::{Item, Topic};
-use raftbox_tools::search::{About, Subject, Worker};
+use raftbox_tools::search::{About, Searchable, Worker};
 use raftbox_tools::shrink::{minimize, without};
 use raftbox_tools::trials;
 use std::ops::{ControlFlow, Range};
@@ -481,7 +481,7 @@ impl Runner {
     }
 
     /// Returns at least one program for a search with the report of this command.
-    pub(crate) fn subject<'a>(all: &'a [Self], tool: &str, see: See<'a>) -> Subject<'a> {
+    pub(crate) fn subject<'a>(all: &'a [Self], tool: &str, see: See<'a>) -> Searchable<'a> {
         let (first, flags) = (&all[0], all[0].scheduling.flags());
         let each =
             |part: &dyn Fn(&Binary) -> String| all.iter().map(|one| part(&one.binary)).collect::<Vec<_>>().join(", ");
@@ -503,7 +503,7 @@ impl Runner {
                 if ENDS_SEEDS.load(Ordering::Relaxed) { Ok(None) } else { outcome.map(Some) }
             }))
         };
-        Subject {
+        Searchable {
             about: About {
                 tested: Tested::Test,
                 tool: tool.to_owned(),

@@ -26,7 +26,7 @@ use crate::hunt::settings::refused;
 use crate::hunt::story;
 use crate::hunt::tally::Tally;
 use crate::released::failures::load;
-use crate::search::{About, Search, Subject, Summary};
+use crate::search::{About, Search, Searchable, Summary};
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::released::failures::Broken;
@@ -281,12 +281,12 @@ impl<E: Engine<Turn>> Campaign<E> {
         if let Some(reason) = refused(make()?, &self.header(seeds.start))? {
             panic!("every node halted at boot: {reason}; check the settings from `set`");
         }
-        let subject = Subject {
+        let subject = Searchable {
             inputs: None,
             about: self.about(),
             run: String::new(),
             before: Box::new(|_| Ok(Before::default())),
-            worker: Box::new(move |twice| Subject::judge(&*make, |seed| self.header(seed), twice, &NEVER)),
+            worker: Box::new(move |twice| Searchable::judge(&*make, |seed| self.header(seed), twice, &NEVER)),
             story: Box::new(|seed| self.story(seed)),
         };
         let search = Search::new(Ok(subject), seeds).shard(1, 1);

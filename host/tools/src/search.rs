@@ -16,7 +16,7 @@ mod subject;
 mod summary;
 
 pub use book::without_program;
-pub use subject::{About, Inputs, Subject, Worker};
+pub use subject::{About, Inputs, Searchable, Worker};
 pub use summary::{Conclusion, Stop, Summary};
 
 use crate::error::{Error, wrong};
@@ -46,7 +46,7 @@ use std::time::{Duration, Instant};
 /// | `RAFTBOX_JOBS=4` | use this number of threads |
 #[must_use = "`check` or `run` starts a search"]
 pub struct Search<'a> {
-    subject: Result<Subject<'a>, Error>,
+    subject: Result<Searchable<'a>, Error>,
     settings: Settings,
 }
 
@@ -85,7 +85,7 @@ pub(crate) const SEED: &str = "RAFTBOX_SEED";
 
 impl<'a> Search<'a> {
     #[doc(hidden)]
-    pub fn new(subject: Result<Subject<'a>, Error>, seeds: Range<u64>) -> Self {
+    pub fn new(subject: Result<Searchable<'a>, Error>, seeds: Range<u64>) -> Self {
         Self { subject, settings: Settings { seeds, ..Settings::default() } }
     }
 

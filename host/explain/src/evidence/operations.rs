@@ -17,14 +17,14 @@ const MESSAGES_MAX: usize = 60;
 
 /// An operation with its times. One that failed or has no result has ended too.
 #[derive(Clone, Debug)]
-pub(crate) struct Asked {
+pub(crate) struct TimedOperation {
     pub(crate) operation: Operation,
     pub(crate) has_failed: bool,
     pub(crate) began: EventRef,
     pub(crate) ended: Option<EventRef>,
 }
 
-impl Asked {
+impl TimedOperation {
     /// Returns the value that it writes if it takes effect.
     pub(crate) fn writes(&self) -> Option<&[u8]> {
         match (&self.operation.call, &self.operation.answered) {
@@ -67,25 +67,25 @@ pub struct Details {
 
 impl Evidence {
     /// Returns the operation that begins in an event.
-    pub(crate) fn operation(&self, began: u64) -> Option<&Asked> {
+    pub(crate) fn operation(&self, began: u64) -> Option<&TimedOperation> {
         self.operations.get(self.operations.binary_search_by_key(&began, |asked| asked.began.event).ok()?)
     }
 
     /// Returns the server that sent the answer to an operation, and then those whose reply it passed on.
-    pub(crate) fn answerers(&self, asked: &Asked) -> Vec<NodeId> {
+    pub(crate) fn answerers(&self, asked: &TimedOperation) -> Vec<NodeId> {
         let of_guests = self.reply_of_guest(asked).map(|(node, _)| node);
         self.traffic.exchange(asked.began.event).hops.iter().map(|(_, reply)| reply.from).chain(of_guests).collect()
     }
 
     /// Returns the write whose value a read has found.
-    pub(crate) fn source(&self, read: &Asked) -> Option<&Asked> {
+    pub(crate) fn source(&self, read: &TimedOperation) -> Option<&TimedOperation> {
         let value = read.finds().filter(|_| read.writes().is_none())?;
         let mut earlier = self.operations.iter().rev().filter(|one| one.began < read.last());
         earlier.find(|one| one.operation.key == read.operation.key && one.writes() == Some(value))
     }
 
     /// Returns the name of an operation, such as `P2's put "7" of "k1"`.
-    pub(crate) fn name(&self, Asked { operation, .. }: &Asked) -> String {
+    pub(crate) fn name(&self, TimedOperation { operation, .. }: &TimedOperation) -> String {
         let of = if operation.key == REGISTER { String::new() } else { format!(" of {}", shown(&operation.key)) };
         format!("{}'s {}{of}", self.client(operation), operation.words().0)
     }
@@ -95,7 +95,7 @@ impl Evidence {
     }
 
     /// Returns an operation as a span. The line at its end has the details.
-    pub(crate) fn span(&self, Asked { operation, began, ended, .. }: &Asked) -> Span {
+    pub(crate) fn span(&self, TimedOperation { operation, began, ended, .. }: &TimedOperation) -> Span {
         let text = format!("{}: {}", self.client(operation), shortened(&operation.words().0, 15));
         Span {
             lane: Lane::Clients,
@@ -106,7 +106,7 @@ impl Evidence {
     }
 
     /// Returns the events in which a server has worked on an operation. If its client has asked several, returns all its events.
-    pub(crate) fn at_server(&self, asked: &Asked) -> Range<u64> {
+    pub(crate) fn at_server(&self, asked: &TimedOperation) -> Range<u64> {
         let Exchange { hops, own } = self.traffic.exchange(asked.began.event);
         let is_alone = |(first, _): &(&Message, _)| own.iter().all(|one| [one.from, one.to].contains(&first.to));
         match hops.last() {
@@ -118,7 +118,7 @@ impl Evidence {
     }
 
     /// Returns the sentence about the end of an operation. `other` is a server that may have missed it.
-    pub(crate) fn sentence(&self, asked: &Asked, other: Option<NodeId>) -> Line {
+    pub(crate) fn sentence(&self, asked: &TimedOperation, other: Option<NodeId>) -> Line {
         let (exchange, servers, last) = (self.traffic.exchange(asked.began.event), self.answerers(asked), asked.last());
         let since = if self.overlaps_a_write(asked) {
             format!(" (sent at {})", seconds(asked.began.at))
@@ -158,7 +158,7 @@ impl Evidence {
     }
 
     /// Returns the write and the sync of the server that has acknowledged a write, and its answer.
-    fn actions(&self, asked: &Asked, exchange: &Exchange<'_>) -> Vec<(Action, u64)> {
+    fn actions(&self, asked: &TimedOperation, exchange: &Exchange<'_>) -> Vec<(Action, u64)> {
         let Some(&(request, reply)) = exchange.hops.last() else { return Vec::new() };
         let events = request.arrived.map_or(0, |arrived| arrived.event)..reply.sent.event;
         let is_acknowledged = asked.writes().is_some() && asked.operation.answered.is_some();
@@ -170,15 +170,15 @@ impl Evidence {
     }
 
     /// Whether another operation wrote its key, and ended while it ran.
-    fn overlaps_a_write(&self, asked: &Asked) -> bool {
+    fn overlaps_a_write(&self, asked: &TimedOperation) -> bool {
         let is_inside =
-            |other: &&Asked| other.began != asked.began && (asked.began..asked.last()).contains(&other.last());
+            |other: &&TimedOperation| other.began != asked.began && (asked.began..asked.last()).contains(&other.last());
         let mut inside = self.operations.iter().filter(is_inside);
         inside.any(|other| other.operation.key == asked.operation.key && other.writes().is_some())
     }
 
     /// Returns the message of another server on which a server has sent its answer, in the same turn.
-    pub(crate) fn trigger(&self, asked: &Asked) -> Option<Line> {
+    pub(crate) fn trigger(&self, asked: &TimedOperation) -> Option<Line> {
         let &(request, reply) = self.traffic.exchange(asked.began.event).hops.last()?;
         let is_of_peer = |one: &&Message| one.has_data && one.from <= SERVERS_MAX && one.from != request.from;
         let input = self.traffic.turn(reply.sent.event).1.filter(is_of_peer)?;
@@ -187,11 +187,11 @@ impl Evidence {
     }
 
     /// Says that a client has asked only the server that answered, although it also asks several at once.
-    fn asked_alone(&self, asked: &Asked, exchange: &Exchange<'_>) -> Option<String> {
+    fn asked_alone(&self, asked: &TimedOperation, exchange: &Exchange<'_>) -> Option<String> {
         let [(request, reply)] = exchange.hops[..] else { return None };
         let is_alone = exchange.own.iter().all(|one| [one.from, one.to].contains(&reply.from));
         let is_known = exchange.own.iter().any(|one| one.sent == request.sent);
-        let asks_several = |other: &Asked| {
+        let asks_several = |other: &TimedOperation| {
             let exchange = self.traffic.exchange(other.began.event);
             let servers: BTreeSet<NodeId> = exchange.own.iter().filter(|one| one.has_data).map(|one| one.to).collect();
             other.writes().is_some() && servers.range(..=SERVERS_MAX).count() > 1
@@ -203,7 +203,7 @@ impl Evidence {
     }
 
     /// Describes what the server did between the request and its reply.
-    fn work(&self, asked: &Asked, exchange: &Exchange<'_>) -> Option<String> {
+    fn work(&self, asked: &TimedOperation, exchange: &Exchange<'_>) -> Option<String> {
         let &(request, reply) = exchange.hops.last()?;
         let (server, events) = (reply.from, request.arrived?.event + 1..reply.sent.event);
         let is_peer = |node: NodeId| node <= SERVERS_MAX && node != request.from;
@@ -247,7 +247,7 @@ impl Evidence {
     }
 
     /// Says why a server has no part in an operation, if the events show it.
-    fn absence(&self, asked: &Asked, exchange: &Exchange<'_>, server: NodeId) -> Option<String> {
+    fn absence(&self, asked: &TimedOperation, exchange: &Exchange<'_>, server: NodeId) -> Option<String> {
         if self.answerers(asked).contains(&server) {
             return None;
         }
@@ -279,7 +279,7 @@ impl Evidence {
     }
 
     /// Returns the sender and a sentence for each time that a server gets the request of a write again, or only after the end of the write.
-    pub(crate) fn repeats(&self, asked: &Asked, until: u64) -> Vec<(NodeId, Line)> {
+    pub(crate) fn repeats(&self, asked: &TimedOperation, until: u64) -> Vec<(NodeId, Line)> {
         let exchange = self.traffic.exchange(asked.began.event);
         let carries = |one: &&Message| {
             one.content.as_ref().zip(asked.writes()).is_some_and(|(content, value)| {
@@ -303,7 +303,7 @@ impl Evidence {
     }
 
     /// Returns the request and the reply of an operation as they are on the wire, if they are readable.
-    pub(crate) fn wire(&self, asked: &Asked) -> Option<Line> {
+    pub(crate) fn wire(&self, asked: &TimedOperation) -> Option<Line> {
         let &(request, reply) = self.traffic.exchange(asked.began.event).hops.last()?;
         let text =
             format!("S{} gets {}, and replies {}", reply.from, request.content.as_ref()?, reply.content.as_ref()?);

@@ -2,7 +2,7 @@
 
 use super::chain::Chain;
 use super::losses;
-use crate::evidence::{Asked, Category, Told};
+use crate::evidence::{Category, Incident, TimedOperation};
 use crate::timeline::Topic;
 use raftbox_check::history::{Call, shown};
 use raftbox_event::NodeId;
@@ -62,7 +62,7 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<(Option<NodeId>, String)> {
 }
 
 /// Adds the loss of the last missed write that a crash has taken before the event `end`. Returns whether there is one.
-fn add_loss(chain: &mut Chain<'_>, missed: &[&Asked], end: u64) -> bool {
+fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: u64) -> bool {
     for write in missed.iter().rev().filter(|asked| asked.writes().is_some()) {
         // A write must be durable once it is acknowledged, or once a read has seen it.
         let promise = match write.operation.answered {
@@ -80,21 +80,23 @@ fn add_loss(chain: &mut Chain<'_>, missed: &[&Asked], end: u64) -> bool {
 }
 
 /// Adds the role of the server that has answered, the source of its state since an event, and the reasons why it can have missed operations.
-fn add_server(chain: &mut Chain<'_>, server: NodeId, since: u64, missed: &[&Asked], culprit: &Asked) {
+fn add_server(chain: &mut Chain<'_>, server: NodeId, since: u64, missed: &[&TimedOperation], culprit: &TimedOperation) {
     let end = culprit.last().event;
     let role = chain.last(server, &[Category::Leads, Category::State, Category::Restart], end);
-    chain.add(role.filter(|told| told.category != Category::Restart).map(Told::line));
-    chain.add(chain.election(end).map(Told::line));
+    chain.add(role.filter(|told| told.category != Category::Restart).map(Incident::line));
+    chain.add(chain.election(end).map(Incident::line));
     chain.add_state(server, &(since..end));
     for asked in missed {
         let absent = chain.last(server, &[Category::Stop, Category::Restart, Category::Pause], asked.last().event);
-        chain.add(absent.filter(|told| told.category == Category::Stop || told.topic == Topic::Pauses).map(Told::line));
+        chain.add(
+            absent.filter(|told| told.category == Category::Stop || told.topic == Topic::Pauses).map(Incident::line),
+        );
         chain.add(chain.cut(asked.last().event));
     }
     chain.add(chain.damage(server, end).filter(|line| line.event >= since));
 }
 
-fn violation(chain: &Chain<'_>, culprit: &Asked, server: Option<NodeId>, is_unwritten: bool) -> String {
+fn violation(chain: &Chain<'_>, culprit: &TimedOperation, server: Option<NodeId>, is_unwritten: bool) -> String {
     let name = chain.evidence.name(culprit);
     if let Some((_, reason)) = culprit.operation.on_collection() {
         return format!(

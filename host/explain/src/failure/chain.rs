@@ -3,7 +3,7 @@
 use super::losses::Loss;
 use super::source::Samples;
 use super::{Action, Lane, Line, Phase, Span};
-use crate::evidence::{Asked, Category, Evidence, Output, Told};
+use crate::evidence::{Category, Evidence, Incident, Output, TimedOperation};
 use crate::phrases::shortened;
 use crate::timeline::Topic;
 use crate::view::EventRef;
@@ -80,7 +80,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Adds the end of an operation, and its span. `other` is a server that may have missed it.
-    pub(super) fn add_operation(&mut self, asked: &Asked, other: Option<NodeId>) {
+    pub(super) fn add_operation(&mut self, asked: &TimedOperation, other: Option<NodeId>) {
         let before = self.lines.len();
         self.add([self.evidence.sentence(asked, other)]);
         if self.lines.len() > before {
@@ -95,7 +95,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Returns the sentences of the story in some events, up to the failure.
-    pub(super) fn story(&self, events: Range<u64>) -> impl DoubleEndedIterator<Item = &'a Told> + Clone + use<'a> {
+    pub(super) fn story(&self, events: Range<u64>) -> impl DoubleEndedIterator<Item = &'a Incident> + Clone + use<'a> {
         let story = &self.evidence.story;
         let [from, to] = [events.start, events.end.min(self.end.event + 1)]
             .map(|event| story.partition_point(|told| told.entry.event < event));
@@ -103,7 +103,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Returns the last sentence about a server before an event, among those of some categories.
-    pub(super) fn last(&self, node: NodeId, categories: &[Category], before: u64) -> Option<&'a Told> {
+    pub(super) fn last(&self, node: NodeId, categories: &[Category], before: u64) -> Option<&'a Incident> {
         self.story(0..before).rfind(|told| told.node == node && categories.contains(&told.category))
     }
 
@@ -113,7 +113,7 @@ impl<'a> Chain<'a> {
     }
 
     /// Returns the last restart of a server in some events. Its first start is none.
-    pub(super) fn restart(&self, node: NodeId, events: &Range<u64>) -> Option<&'a Told> {
+    pub(super) fn restart(&self, node: NodeId, events: &Range<u64>) -> Option<&'a Incident> {
         self.story(events.clone()).rfind(|told| told.node == node && matches!(told.topic, Topic::Restarts { .. }))
     }
 
@@ -148,7 +148,7 @@ impl<'a> Chain<'a> {
         let restart = self.restart(node, events);
         let life = restart.map_or(events.start, |told| told.entry.event)..events.end;
         let install = self.output(node, &life).rfind(|line| has_word(line, &["snapshot"]) && has_word(line, &INSTALLS));
-        install.map(|line| self.with_input(quoted(line).by(Action::Log))).or(restart.map(Told::line))
+        install.map(|line| self.with_input(quoted(line).by(Action::Log))).or(restart.map(Incident::line))
     }
 
     /// Returns the last line of a server about any snapshot in some events.
@@ -163,32 +163,32 @@ impl<'a> Chain<'a> {
     }
 
     /// Adds a restart with its stop.
-    pub(super) fn add_restart(&mut self, restart: Option<&Told>) {
+    pub(super) fn add_restart(&mut self, restart: Option<&Incident>) {
         if let Some(restart) = restart {
             self.add([restart.line()].into_iter().chain(self.stop_before(restart.node, restart.entry.event)));
         }
     }
 
     /// Returns the last election before an event.
-    pub(super) fn election(&self, before: u64) -> Option<&'a Told> {
+    pub(super) fn election(&self, before: u64) -> Option<&'a Incident> {
         self.story(0..before).rfind(|told| told.category == Category::Leads)
     }
 
     /// Returns the cut of the network that is in force at an event.
     pub(super) fn cut(&self, at: u64) -> Option<Line> {
         let last = self.story(0..at).rfind(|told| told.category == Category::Network);
-        last.filter(|told| told.topic == Topic::Network { is_whole: false }).map(Told::line)
+        last.filter(|told| told.topic == Topic::Network { is_whole: false }).map(Incident::line)
     }
 
     /// Returns the last fault of a server's disk before an event, or its last restart with a loss.
     pub(super) fn damage(&self, node: NodeId, before: u64) -> Option<Line> {
-        let has_loss = |told: &Told| {
+        let has_loss = |told: &Incident| {
             let restart = self.evidence.restarts.iter().find(|restart| restart.event.0 == told.entry.event);
             restart.map_or(told.topic == Topic::Restarts { has_loss: true }, |restart| !restart.losses.is_empty())
         };
         let is_damage =
-            |told: &&Told| told.category == Category::Disk || told.category == Category::Restart && has_loss(told);
-        self.story(0..before).filter(|told| told.node == node).rfind(is_damage).map(Told::line)
+            |told: &&Incident| told.category == Category::Disk || told.category == Category::Restart && has_loss(told);
+        self.story(0..before).filter(|told| told.node == node).rfind(is_damage).map(Incident::line)
     }
 
     /// Adds a restart at which a file has lost something, and the change that the crash has interrupted. `others` have lost the same data.

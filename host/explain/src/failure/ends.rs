@@ -3,7 +3,7 @@
 use super::chain::{Chain, quoted};
 use super::losses::Loss;
 use super::{Action, Line};
-use crate::evidence::{Category, Told};
+use crate::evidence::{Category, Incident};
 use crate::phrases::{clock, ordinal};
 use crate::view::EventRef;
 use raftbox_check::reasons::begins_crash;
@@ -37,7 +37,7 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     loss.iter().for_each(|loss| chain.add_loss(loss, &[], false));
     let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
     chain.add(lines.next());
-    chain.add(chain.restart(node, &(0..end)).map(Told::line));
+    chain.add(chain.restart(node, &(0..end)).map(Incident::line));
     chain.add(chain.new_state(node, &(from + 1..end)).into_iter().chain(chain.snapshot(node, &(from..end))));
     let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.event < end);
     for (moment, _, jump, ppm) in jumps.take(JUMPS_MAX) {

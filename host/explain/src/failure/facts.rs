@@ -2,7 +2,7 @@
 
 use super::chain::Chain;
 use super::{Action, Lane, Line, Phase, Span};
-use crate::evidence::{Output, Told};
+use crate::evidence::{Incident, Output};
 use crate::phrases::{appends, becomes, commits, deletes, installs, takes_snapshot};
 use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
@@ -78,5 +78,5 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
     let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
     chain.add_restart(chain.restart(*node, &(since..breach.event)));
     chain.add(chain.damage(*node, breach.event).filter(|line| line.event > since));
-    chain.add(chain.election(breach.event).map(Told::line));
+    chain.add(chain.election(breach.event).map(Incident::line));
 }

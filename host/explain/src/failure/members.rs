@@ -2,7 +2,7 @@
 
 use super::Line;
 use super::chain::Chain;
-use crate::evidence::{Category, Told};
+use crate::evidence::{Category, Incident};
 use crate::phrases::node_names;
 use crate::timeline::Topic;
 use raftbox_event::NodeId;
@@ -11,12 +11,14 @@ use raftbox_event::NodeId;
 /// adds their last starts.
 pub(super) fn add(chain: &mut Chain<'_>, machines: &[NodeId]) {
     chain.add(Vec::from_iter((1..=chain.evidence.servers).filter_map(|node| unnoticed_move(chain, node))));
-    chain.add(chain.story(0..u64::MAX).rfind(|told| told.topic == Topic::Members { names_all: true }).map(Told::line));
-    chain.add(chain.story(0..u64::MAX).rfind(|told| told.category == Category::Members).map(Told::line));
+    chain.add(
+        chain.story(0..u64::MAX).rfind(|told| told.topic == Topic::Members { names_all: true }).map(Incident::line),
+    );
+    chain.add(chain.story(0..u64::MAX).rfind(|told| told.category == Category::Members).map(Incident::line));
     for node in machines.iter().copied().take(2) {
-        chain.add(chain.last(node, &[Category::Members], u64::MAX).map(Told::line));
+        chain.add(chain.last(node, &[Category::Members], u64::MAX).map(Incident::line));
         if chain.evidence.has_versions {
-            chain.add(chain.last(node, &[Category::Restart], u64::MAX).map(Told::line));
+            chain.add(chain.last(node, &[Category::Restart], u64::MAX).map(Incident::line));
         }
     }
 }
@@ -47,6 +49,6 @@ pub(super) fn add_list(chain: &mut Chain<'_>, node: NodeId) {
         let cut = chain.cut(told.entry.event);
         let since = told.entry.event.min(cut.as_ref().map_or(u64::MAX, |cut| cut.event));
         chain.add(cut);
-        chain.add(chain.story(since..u64::MAX).find(|told| told.category == Category::Leads).map(Told::line));
+        chain.add(chain.story(since..u64::MAX).find(|told| told.category == Category::Leads).map(Incident::line));
     }
 }

@@ -2,7 +2,7 @@
 
 use super::chain::{Chain, quoted};
 use super::{Action, Line};
-use crate::evidence::{Category, Told};
+use crate::evidence::{Category, Incident};
 use crate::timeline::Topic;
 use raftbox_check::{Breach, Clue, assertions};
 use raftbox_event::NodeId;
@@ -13,7 +13,7 @@ fn report(chain: &Chain<'_>, node: NodeId, event: u64) -> Option<Line> {
     let printed = chain.output(node, &(event..event + 1)).next()?;
     // The story has an assertion in words.
     let sentence = chain.story(event..event + 1).next().filter(|_| assertions::start(&printed.text).is_some());
-    let line = sentence.map_or_else(|| quoted(printed), Told::line).by(Action::Log);
+    let line = sentence.map_or_else(|| quoted(printed), Incident::line).by(Action::Log);
     let role = chain.last(node, &[Category::Leads, Category::State, Category::Restart], event);
     let leads = role.is_some_and(|told| told.category == Category::Leads);
     Some(chain.with_input(line.with(leads.then(|| "it leads".into()))))
@@ -27,8 +27,8 @@ pub(super) fn add_elections(chain: &mut Chain<'_>, term: u64) {
     chain.show(last.node, chain.with_input(last.line().by(Action::Log)));
     chain.add([chain.with_input(first.line())]);
     add_votes(chain, last);
-    for Told { node, entry, .. } in [first, last] {
-        chain.add(chain.last(*node, &[Category::State, Category::Restart], entry.event).map(Told::line));
+    for Incident { node, entry, .. } in [first, last] {
+        chain.add(chain.last(*node, &[Category::State, Category::Restart], entry.event).map(Incident::line));
     }
     chain.add(chain.cut(last.entry.event));
 }
@@ -41,7 +41,7 @@ fn add_any_restart(chain: &mut Chain<'_>, events: Range<u64>) {
 }
 
 /// Adds the last message of each server to a new leader, since that has last reported another state.
-fn add_votes(chain: &mut Chain<'_>, Told { node, entry, .. }: &Told) {
+fn add_votes(chain: &mut Chain<'_>, Incident { node, entry, .. }: &Incident) {
     let (evidence, began) = (chain.evidence, chain.last(*node, &[Category::State, Category::Restart], entry.event));
     let events = began.map_or(0, |told| told.entry.event)..entry.event;
     chain.add((1..=evidence.servers).filter_map(|voter| {
@@ -73,7 +73,7 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
         chain.add_state(node, &(0..event));
     }
     let elections = [event, first].map(|event| chain.election(event));
-    chain.add(elections.into_iter().flatten().map(Told::line));
+    chain.add(elections.into_iter().flatten().map(Incident::line));
     add_any_restart(chain, first..event);
     elections[0].into_iter().filter(|told| told.entry.event > first).for_each(|told| add_votes(chain, told));
     for (node, event) in all.into_iter().rev() {

@@ -3,7 +3,7 @@
 use super::chain::{Chain, quoted};
 use super::source::Samples;
 use super::{Action, Line};
-use crate::evidence::{Category, Message, Told};
+use crate::evidence::{Category, Incident, Message};
 use crate::phrases::node_names;
 use crate::timeline::{Topic, seconds};
 use crate::view::EventRef;
@@ -49,11 +49,12 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, behind: Option<NodeId>
     for node in &servers {
         chain.add(chain.problem(*node, &(since.max(chain.life_start(*node, end.event))..end.event)));
     }
-    let is_fault = |told: &&Told| told.category != Category::State && (told.node == 0 || servers.contains(&told.node));
+    let is_fault =
+        |told: &&Incident| told.category != Category::State && (told.node == 0 || servers.contains(&told.node));
     let faults = chain.story(since..u64::MAX).filter(is_fault).take(FAULTS_MAX);
     let first = faults.clone().find(|told| told.node != 0 && told.category != Category::Leads);
     chain.suspect = chain.suspect.or(behind).or(first.map(|told| told.node));
-    chain.add(faults.map(Told::line));
+    chain.add(faults.map(Incident::line));
 }
 
 /// Chooses the turns after which raftbox compares the stacks of each running server: in the middle of the standstill, and at its end.
@@ -73,7 +74,7 @@ fn add_samples(chain: &mut Chain<'_>, progress: EventRef) {
 }
 
 /// Returns the end of a server that has ended by itself, and has not run since.
-fn last_end<'a>(chain: &Chain<'a>, node: NodeId) -> Option<&'a Told> {
+fn last_end<'a>(chain: &Chain<'a>, node: NodeId) -> Option<&'a Incident> {
     chain.last(node, &[Category::Stop, Category::Restart], u64::MAX).filter(|told| told.topic == Topic::Exits)
 }
 
@@ -132,8 +133,8 @@ fn last_state(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
     let last_message = sent.map(Message::line);
     let line = told
         .filter(|told| told.category != Category::Restart)
-        .map(Told::line)
+        .map(Incident::line)
         .or(last_message)
-        .or(told.map(Told::line))?;
+        .or(told.map(Incident::line))?;
     Some(line.with(waits.iter().map(|wait| format!("in the end {wait}"))))
 }

@@ -23,7 +23,7 @@ use std::collections::BTreeMap;
 
 /// The evidence of a decision.
 #[derive(Default)]
-pub(super) struct Evidence {
+pub(super) struct DecisionNotes {
     pub(super) notes: BTreeMap<NodeId, Vec<Token>>,
     /// The index that each server compares, and whether the result is good.
     pub(super) compared: BTreeMap<NodeId, (u64, bool)>,
@@ -32,7 +32,7 @@ pub(super) struct Evidence {
     pub(super) counted: Vec<NodeId>,
 }
 
-impl Evidence {
+impl DecisionNotes {
     /// Adds a message, and the note of its receiver. A lost message has a note of its own.
     fn receive(&mut self, exchange: &Exchange<'_>, note: Vec<Token>) {
         let Exchange { from, to, is_lost, .. } = *exchange;
@@ -95,8 +95,8 @@ fn decision(scene: &Scene<'_>, since: u64) -> Decision {
 }
 
 /// Returns the evidence of the subject's decision, from an event on.
-pub(super) fn of(scene: &Scene<'_>, since: u64) -> Evidence {
-    let mut evidence = Evidence::default();
+pub(super) fn of(scene: &Scene<'_>, since: u64) -> DecisionNotes {
+    let mut evidence = DecisionNotes::default();
     match scene.subject.decision.unwrap_or_else(|| decision(scene, since)) {
         Decision::Nothing => {}
         Decision::Votes(term) => votes::add(&mut evidence, scene, term, since),

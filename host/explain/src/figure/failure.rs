@@ -5,7 +5,7 @@ use crate::failure::{FailureAccount, Line};
 use crate::view::{Recording, View, lane};
 use raftbox_check::Breach;
 use raftbox_event::{Cause, Endpoint, Event};
-use raftbox_scenario::teaching::{Decision, Detail, Subject};
+use raftbox_scenario::teaching::{Decision, Detail, FigureParts};
 use serde::Serialize;
 
 /// The most clients of a figure.
@@ -15,7 +15,7 @@ const SEARCHED: u64 = 10_000;
 
 /// A line of an account with its figure.
 #[derive(Clone, Debug, Serialize)]
-pub struct Beat {
+pub struct LineWithFigure {
     /// The line.
     #[serde(flatten)]
     pub line: Line,
@@ -35,7 +35,7 @@ fn actor(recording: &Recording, line: &Line) -> Option<Endpoint> {
 }
 
 /// Returns the parts of the figure that an account needs.
-fn subject(recording: &Recording, account: &FailureAccount) -> Subject {
+fn subject(recording: &Recording, account: &FailureAccount) -> FigureParts {
     let has_changed = |view: View| view.nodes().any(|(_, node)| node.members.as_ref().is_some_and(|all| all.index > 0));
     let changes = account.chain.iter().any(|line| has_changed(recording.view(line.event)));
     // A lab notes no disks.
@@ -51,11 +51,17 @@ fn subject(recording: &Recording, account: &FailureAccount) -> Subject {
     }
     clients.truncate(CLIENTS);
     let entry = account.breach.entry.filter(|index| *index > 0);
-    Subject { entry, clients, details: details.into_iter().flatten().collect(), ..Subject::default() }
+    FigureParts { entry, clients, details: details.into_iter().flatten().collect(), ..FigureParts::default() }
 }
 
 /// Returns a line of an account with the state after its turn.
-fn of_line(recording: &Recording, breaches: &[Breach], subject: &Subject, line: &Line, rule: &str) -> Beat {
+fn of_line(
+    recording: &Recording,
+    breaches: &[Breach],
+    subject: &FigureParts,
+    line: &Line,
+    rule: &str,
+) -> LineWithFigure {
     let events = step_start(recording, line.event)..recording.step_end(line.event);
     let moment = Moment { before: events.start, at: line.at, events };
     let mut figure = Figure::new(recording, breaches, &moment, subject, false);
@@ -65,7 +71,7 @@ fn of_line(recording: &Recording, breaches: &[Breach], subject: &Subject, line: 
         && let Some((_, Event::Cause(Cause::Deliver { message, .. }))) = recording.event(moment.before)
         && let (Endpoint::Node(from), Endpoint::Node(to)) = (message.from, message.to)
     {
-        let subject = Subject { decision: Some(Decision::Message(from, to)), ..subject.clone() };
+        let subject = FigureParts { decision: Some(Decision::Message(from, to)), ..subject.clone() };
         figure = Figure::new(recording, breaches, &moment, &subject, false);
     }
     if let Some(Endpoint::Node(id)) = actor(recording, line).filter(|_| line.is_wrong()) {
@@ -84,12 +90,12 @@ fn of_line(recording: &Recording, breaches: &[Breach], subject: &Subject, line: 
             }
         }
     }
-    Beat { line: line.clone(), figure }
+    LineWithFigure { line: line.clone(), figure }
 }
 
 /// Returns a beat for each step of an account.
 #[must_use]
-pub fn of_failure(recording: &Recording, account: &FailureAccount) -> Vec<Beat> {
+pub fn of_failure(recording: &Recording, account: &FailureAccount) -> Vec<LineWithFigure> {
     let subject = subject(recording, account);
     let mut breaches = vec![account.breach.clone()];
     // Labs and servers have their own sources of notes, so only their account knows the judge's result.

@@ -5,7 +5,7 @@ use crate::view::label::writes_word;
 use crate::view::picture::sides;
 use crate::view::{Recording, View};
 use raftbox_event::NodeId;
-use raftbox_scenario::teaching::{Detail, Subject};
+use raftbox_scenario::teaching::{Detail, FigureParts};
 use std::borrow::Cow;
 
 /// The most columns.
@@ -80,7 +80,7 @@ impl Figure {
         // A lab notes no disks.
         let has_disks = recording.last().nodes().any(|(_, node)| node.noted.durable > 0);
         let subject =
-            Subject { details: if has_disks { vec![Detail::Disks] } else { Vec::new() }, ..Subject::default() };
+            FigureParts { details: if has_disks { vec![Detail::Disks] } else { Vec::new() }, ..FigureParts::default() };
         let scene = Scene { is_live: true, ..Scene::of_view(recording, &subject, Cow::Borrowed(view)) };
         let ids = Vec::from_iter(view.shown().map(|(id, _)| id));
         let mut figure = Self { columns: scene.live_columns(&ids), ..Self::default() };

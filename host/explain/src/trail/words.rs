@@ -2,7 +2,7 @@
 
 use super::turns::{Act, Action, Input, Turn, Turns};
 use super::{Describe, Step};
-use crate::evidence::{Category, Told};
+use crate::evidence::{Category, Incident};
 use crate::failure::{self, Line};
 use crate::phrases::{
     appends, becomes, commits, deletes, exchange, installs, members, names, reply, request, shortened, takes_snapshot,
@@ -15,10 +15,16 @@ use raftbox_event::Endpoint;
 /// The most characters of a guest's description of a message.
 const MESSAGE_MAX: usize = 80;
 
-pub(super) fn line(turns: &Turns<'_>, step: &Step<'_>, is_last: bool, story: &[Told], describe: Describe<'_>) -> Line {
+pub(super) fn line(
+    turns: &Turns<'_>,
+    step: &Step<'_>,
+    is_last: bool,
+    story: &[Incident],
+    describe: Describe<'_>,
+) -> Line {
     let place = step.turn;
     let Turn { node, began, input, wrote } = turns.all[place];
-    let is_restart = |told: &&Told| told.entry.event == began.event && told.category == Category::Restart;
+    let is_restart = |told: &&Incident| told.entry.event == began.event && told.category == Category::Restart;
     let restart = story.iter().find(is_restart);
     let done = Vec::from_iter(step.actions.values().filter_map(|action| action_words(action, describe)));
     let text = match restart {

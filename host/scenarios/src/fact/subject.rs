@@ -10,7 +10,7 @@ use std::str::FromStr;
 
 /// A quantity. Its node can be one that the run decides, as in a step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Subject {
+pub(super) struct QuantityRef {
     /// The quantity, of S1 if the run decides which node it is.
     quantity: Quantity,
     /// `leader` or `crashed`.
@@ -23,13 +23,13 @@ pub(super) enum Operand {
     Value(Value),
     /// `leader` or `crashed`, as a node.
     Target(Target),
-    Subject(Subject),
+    Quantity(QuantityRef),
 }
 
 /// The node in the text of a quantity, while the run has not decided which one it is.
 const ANY: NodeId = 1;
 
-impl From<Quantity> for Subject {
+impl From<Quantity> for QuantityRef {
     fn from(quantity: Quantity) -> Self {
         Self { quantity, decided: None }
     }
@@ -40,7 +40,7 @@ fn decided(text: &str) -> Option<Target> {
     text.parse().ok().filter(|target| !matches!(target, Target::Node(_)))
 }
 
-impl Subject {
+impl QuantityRef {
     /// The last index of a node's log.
     pub(super) fn log_of(target: Target) -> Self {
         match target {
@@ -100,7 +100,7 @@ impl Subject {
             return Ok(Operand::Target(target));
         }
         match text.parse::<Self>() {
-            Ok(other) if other.quantity.kind() == kind => Ok(Operand::Subject(other)),
+            Ok(other) if other.quantity.kind() == kind => Ok(Operand::Quantity(other)),
             Ok(other) => Err(format!("{self} is {kind}, and {other} is {}", other.quantity.kind())),
             Err(what) if text.contains(" of ") => Err(what),
             Err(_) => Err(wrong),
@@ -108,7 +108,7 @@ impl Subject {
     }
 }
 
-impl fmt::Display for Subject {
+impl fmt::Display for QuantityRef {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let text = self.quantity.to_string();
         match (self.decided, text.rsplit_once(' ')) {
@@ -119,7 +119,7 @@ impl fmt::Display for Subject {
     }
 }
 
-impl FromStr for Subject {
+impl FromStr for QuantityRef {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
@@ -139,7 +139,7 @@ impl fmt::Display for Operand {
         match self {
             Self::Value(value) => value.fmt(f),
             Self::Target(target) => target.fmt(f),
-            Self::Subject(subject) => subject.fmt(f),
+            Self::Quantity(subject) => subject.fmt(f),
         }
     }
 }

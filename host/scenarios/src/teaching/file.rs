@@ -1,6 +1,6 @@
 //! The file of a lesson with beats.
 
-use super::{About, Beat, Lesson, Level, OPTIONS_MAX, Question, Rule, Source, Subject, Switch, Task};
+use super::{About, Beat, FigureParts, Lesson, Level, OPTIONS_MAX, Question, Rule, Source, Switch, Task};
 use crate::fact::Fact;
 use crate::lesson::LessonFile;
 use crate::reader::{parse, read_table};
@@ -168,7 +168,7 @@ impl File {
                 "the lesson needs `scenario`: a built-in one such as \"figure-8\", or a file such as \"mine.toml\"";
             return wrong("", what);
         };
-        let shows = Subject::default().with(&self.shows).or_else(|what| wrong("shows", what))?;
+        let shows = FigureParts::default().with(&self.shows).or_else(|what| wrong("shows", what))?;
         let list = |table, beats, run: &str, switch| List { table, shows: &shows, switch }.resolve(beats, run);
         let sides = match &self.rule {
             None => vec![list("beat", &self.beat, &scenario, None)?],
@@ -216,7 +216,7 @@ impl Goal {
 struct List<'a> {
     table: &'a str,
     /// The parts that each figure has.
-    shows: &'a Subject,
+    shows: &'a FigureParts,
     switch: Option<Switch>,
 }
 

@@ -1,6 +1,6 @@
 //! Makes beats of the steps of a released lesson. A step is a beat, and its question is one more beat before it.
 
-use super::{About, Beat, Lesson, Level, Question, Subject, Task};
+use super::{About, Beat, FigureParts, Lesson, Level, Question, Task};
 use crate::lesson::{Goal, LessonFile};
 
 impl From<LessonFile> for Lesson {
@@ -45,7 +45,7 @@ fn beats(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Vec<Beat> 
             more: format!("{}. {}", step.title, step.text),
             restarts: beats.last().is_none_or(|last| last.run != run || last.at > Some(first)),
             run,
-            shows: Subject::from(&scene.focus),
+            shows: FigureParts::from(&scene.focus),
             ..Beat::default()
         };
         if let Some(number) = step.asks {
@@ -56,7 +56,7 @@ fn beats(LessonFile { lesson, scenario, scenes, .. }: &LessonFile) -> Vec<Beat> 
                 answered_by: beats.len() + 1,
                 is_about_end: true,
             };
-            let shows = Subject { entry: None, ..beat.shows.clone() };
+            let shows = FigureParts { entry: None, ..beat.shows.clone() };
             beats.push(Beat {
                 say: asked.ask.clone(),
                 at: Some(first),

@@ -72,7 +72,7 @@ const EXAMPLES: [&str; 7] = ["copies of S1", "S1 to S2", "entry 4", "from 4", "S
 
 /// The parts of a figure. It always has the role, the term, the vote and the log of each server.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Subject {
+pub struct FigureParts {
     /// The decision; by default that which has changed the figure.
     pub decision: Option<Decision>,
     /// The further details.
@@ -89,7 +89,7 @@ pub struct Subject {
     pub all_clients: bool,
 }
 
-impl Subject {
+impl FigureParts {
     /// Whether it has a detail.
     #[must_use]
     pub fn has(&self, detail: Detail) -> bool {
@@ -144,7 +144,7 @@ impl Subject {
     }
 }
 
-impl From<&Focus> for Subject {
+impl From<&Focus> for FigureParts {
     fn from(focus: &Focus) -> Self {
         let details =
             [(focus.data, Detail::Data), (focus.members, Detail::Members), (focus.conflict, Detail::Conflict)];

@@ -1,6 +1,6 @@
 //! Writes the ledger of a search.
 
-use super::{About, Inputs, Stop, Subject, Summary};
+use super::{About, Inputs, Searchable, Stop, Summary};
 use crate::error::{Error, wrong};
 use crate::files;
 use crate::hunt::Outcome;
@@ -114,7 +114,7 @@ pub fn without_program(about: About, ledger: Option<PathBuf>) -> Result<Summary,
 
 impl Book {
     /// Opens the ledger, if there is one, and reads the earlier results of a subject.
-    pub(super) fn open(file: Option<PathBuf>, subject: &Subject<'_>) -> Result<(Self, Before), Error> {
+    pub(super) fn open(file: Option<PathBuf>, subject: &Searchable<'_>) -> Result<(Self, Before), Error> {
         let (mut book, Earlier { text, mut before }) = Self::append_to(file, subject.run.clone(), &subject.before)?;
         let has_changed = |(path, then): (&String, &String)| {
             subject.inputs.as_deref().is_some_and(|inputs| hash(inputs, Path::new(path)) != *then)

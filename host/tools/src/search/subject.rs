@@ -27,7 +27,7 @@ pub trait Inputs {
 }
 
 /// A cluster or a test that is ready to run.
-pub struct Subject<'a> {
+pub struct Searchable<'a> {
     /// Its description.
     pub about: About,
     /// The name of its runs in a ledger.
@@ -42,7 +42,7 @@ pub struct Subject<'a> {
     pub story: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
 }
 
-impl<'a> Subject<'a> {
+impl<'a> Searchable<'a> {
     /// Takes the outcome of its only seed from a run that the caller has made. `None` says that the user has ended that run.
     pub fn reuse(&mut self, outcome: Option<Outcome>) {
         self.worker = Box::new(move |_| {

@@ -1,6 +1,6 @@
 //! The evidence of replication: the entry that an append compares, and the copies that a leader counts.
 
-use super::{Evidence, breaks, is_hopeless, tally, text};
+use super::{DecisionNotes, breaks, is_hopeless, tally, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::{Scene, Token};
 use crate::view::message::Shape;
@@ -89,7 +89,7 @@ impl Check {
 }
 
 /// Adds one append.
-pub(super) fn add_one(evidence: &mut Evidence, scene: &Scene<'_>, append: &Exchange<'_>) {
+pub(super) fn add_one(evidence: &mut DecisionNotes, scene: &Scene<'_>, append: &Exchange<'_>) {
     let check = Check::new(scene, append);
     let on_its_way = || vec![text(format!("{} on the way", entries(append)))];
     let mut note = check.as_ref().map_or_else(on_its_way, |check| check.note(scene, append));
@@ -107,7 +107,7 @@ pub(super) fn add_one(evidence: &mut Evidence, scene: &Scene<'_>, append: &Excha
 }
 
 /// Adds an append to each follower, from an event on: the last one that has entries or fails its check, or else the last heartbeat.
-pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>, since: u64) {
+pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>, since: u64) {
     let mut chosen = BTreeMap::new();
     let is_shown = |id| scene.subject.servers.is_empty() || scene.subject.servers.contains(&id);
     for append in scene.exchanges(since).filter(|one| is_shown(one.to) && !is_hopeless(scene, one)) {
@@ -130,7 +130,7 @@ pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>, since: u64) {
 }
 
 /// Adds the copies of the subject's entry, or of the one that the leader has committed since an event, or of its last one.
-pub(super) fn add_copies(evidence: &mut Evidence, scene: &Scene<'_>, leader: Option<NodeId>, since: u64) {
+pub(super) fn add_copies(evidence: &mut DecisionNotes, scene: &Scene<'_>, leader: Option<NodeId>, since: u64) {
     let Some(leader) = leader.or_else(|| scene.view.leader()) else { return };
     let noted = &scene.node(leader).noted;
     let has_committed =

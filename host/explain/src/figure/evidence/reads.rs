@@ -1,6 +1,6 @@
 //! The evidence of a read: its index, and the servers that confirm the leader.
 
-use super::{Evidence, breaks, tally, text};
+use super::{DecisionNotes, breaks, tally, text};
 use crate::figure::exchange::Exchange;
 use crate::figure::{Scene, Token};
 use crate::view::client::Read;
@@ -11,7 +11,7 @@ use raftbox_event::{Cause, Endpoint, Event, NodeId};
 use std::collections::BTreeMap;
 
 /// Adds the last read of the subject's clients, or of all clients.
-pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>) {
+pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>) {
     let is_shown = |id| scene.subject.clients.is_empty() || scene.subject.clients.contains(&id);
     let reads = scene
         .operations()
@@ -48,7 +48,7 @@ pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>) {
 
 /// Adds the answers to the appends that a leader has sent since a read arrived. Returns the leader's note.
 fn confirmations(
-    evidence: &mut Evidence,
+    evidence: &mut DecisionNotes,
     scene: &Scene<'_>,
     leader: NodeId,
     arrived: u64,
@@ -93,7 +93,7 @@ fn confirmations(
 
 /// Adds the index that a follower has got from its leader since a read arrived. Returns the follower's note.
 fn of_follower(
-    evidence: &mut Evidence,
+    evidence: &mut DecisionNotes,
     scene: &Scene<'_>,
     follower: NodeId,
     arrived: u64,

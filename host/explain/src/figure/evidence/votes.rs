@@ -1,7 +1,7 @@
 //! The evidence of an election: the two last entries that each voter compares, and the count of each candidate.
 //! The requests and the replies come from the notes of their senders.
 
-use super::{Evidence, breaks, is_hopeless, tally, text};
+use super::{DecisionNotes, breaks, is_hopeless, tally, text};
 use crate::figure::exchange::{Exchange, SEARCHED};
 use crate::figure::{Entry, EntryState, Scene, Token};
 use crate::view::message::Message;
@@ -115,7 +115,7 @@ fn comparison(scene: &Scene<'_>, request: &Exchange<'_>, theirs: (u64, u64), own
 }
 
 /// Adds the last election, or that of a term. A rival is part of it if its requests have arrived from an event on, or during the election.
-pub(super) fn add(evidence: &mut Evidence, scene: &Scene<'_>, term: Option<u64>, since: u64) {
+pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>, term: Option<u64>, since: u64) {
     let sent = scene.sent().iter().rev().take(SEARCHED).filter_map(|message| scene.exchange(message));
     let (mut ballots, mut newest) = (BTreeMap::new(), None);
     for request in sent {
