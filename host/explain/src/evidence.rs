@@ -1,61 +1,34 @@
-//! The facts of a run that explain a failure: its faults, its operations, its messages and its output.
+//! Collects the facts of a run that explain a failure: its faults, its operations, its messages and its output.
 //!
 //! | file | concept |
 //! |---|---|
 //! | `traffic` | the messages and turns of programs, and those of one operation |
+//! | `timed` | an operation with its events |
 //! | `operations` | sentences about operations: who answered, and after what |
 
 mod operations;
+mod timed;
 mod traffic;
 
-pub use crate::trail::Describe;
-pub use operations::Details;
-pub(crate) use operations::TimedOperation;
-pub(crate) use traffic::{Message, Traffic, Write};
+pub use crate::phrases::Describe;
+pub(crate) use timed::TimedOperation;
+pub(crate) use traffic::{Traffic, Write, within};
 
-use crate::failure::{LABEL_MAX, Line};
-use crate::phrases::shortened;
-use crate::timeline::{Entry, Sentence, Timeline, Topic};
+use crate::account_line::Line;
+use crate::incident::Incident;
+use crate::timeline::Timeline;
 use crate::trail::{Trail, Turns};
-use crate::view::{self, EventRef};
+use crate::view;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, Clue, Contradiction, LINEARIZABILITY};
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId};
-use raftbox_observe::Observed;
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, MessageName, Micros, NodeId};
 use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
+use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Plan;
+use serde::Serialize;
 use std::collections::BTreeMap;
-
-/// A group of topics that accounts treat alike.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Category {
-    /// A crash, a signal or an exit.
-    Stop,
-    Restart,
-    /// A pause, or its end.
-    Pause,
-    Disk,
-    Network,
-    Clock,
-    /// A server is elected.
-    Leads,
-    /// An action of the operator.
-    Members,
-    /// Another change of a server's state.
-    State,
-}
-
-/// A sentence of the story. A change of the network has the node 0.
-#[derive(Clone, Debug)]
-pub(crate) struct Incident {
-    pub(crate) entry: Entry,
-    label: String,
-    pub(crate) topic: Topic,
-    pub(crate) category: Category,
-    pub(crate) node: NodeId,
-}
 
 /// A line that a program prints, or that a guest logs.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,6 +42,22 @@ pub struct Output {
     pub text: String,
 }
 
+/// All that is known of one operation.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Details {
+    /// Its sentence.
+    pub line: Line,
+    /// The server that answered it.
+    pub server: Option<String>,
+    /// The reply of that server.
+    pub reply: Option<String>,
+    /// Its messages. Those of other operations that its client began in the same turn can be among them.
+    pub messages: Vec<Line>,
+    /// If its answer is impossible, the operations that contradict it, each after the write that it has seen.
+    pub missed: Vec<Line>,
+}
+
 /// The facts of a run.
 #[derive(Debug, Default)]
 pub struct Evidence {
@@ -76,12 +65,14 @@ pub struct Evidence {
     pub(crate) has_programs: bool,
     /// Whether the servers can run different versions.
     pub(crate) has_versions: bool,
-    /// That key of the client, if the client can have it.
+    /// The key `stale_reads` of the built-in client, if the scenario has that client.
     pub(crate) stale_reads: Option<bool>,
-    pub(crate) story: Vec<Incident>,
+    /// The faults and the changes of state, in order.
+    pub(crate) incidents: Vec<Incident>,
     pub(crate) output: Vec<Output>,
-    /// The events that the clues of the failure name, each with its fact if it has one, and the machine of each ID in the facts up to there.
+    /// The events that the clues of the failure name. The text is the fact that the program reported there, or empty.
     pub(crate) facts: Vec<Output>,
+    /// The machine of each node ID in the facts up to the failure.
     pub(crate) machines: BTreeMap<String, NodeId>,
     pub(crate) restarts: Vec<Restart>,
     pub(crate) traffic: Traffic,
@@ -90,49 +81,41 @@ pub struct Evidence {
     pub(crate) contradiction: Option<Contradiction>,
     /// The turns of guests to which the failure leads.
     pub(crate) trail: Trail,
-    /// The ends of programs with their codes, and the jumps of clocks with the new drift.
+    /// The ends of programs, with their exit codes.
     pub(crate) exits: Vec<(EventRef, NodeId, u32)>,
+    /// The jumps of clocks, with their distance and the new drift.
     pub(crate) jumps: Vec<(EventRef, NodeId, i64, i32)>,
     /// The servers whose disks have reported syncs without saving anything.
     pub(crate) lying_disks: Vec<NodeId>,
     /// The event of the failure, and its node.
     pub(crate) end: EventRef,
     pub(crate) last_machine: Option<NodeId>,
-    /// The server that sent each answer to a client of guests and the event of that, by the event of the answer.
+    /// See [`GuestReplies::received`].
     answerers: BTreeMap<u64, (NodeId, u64)>,
 }
 
-impl Incident {
-    pub(crate) fn line(&self) -> Line {
-        let Entry { event, at, mark, ref text, .. } = self.entry;
-        Line::new(EventRef { event, at }, mark, text).labelled(&self.label)
-    }
+/// Follows the replies of guests to their clients. Each is its sender and the event in which that sent it.
+#[derive(Default)]
+struct GuestReplies {
+    sent: BTreeMap<MessageName, (NodeId, u64)>,
+    /// The reply that the last delivery has brought.
+    delivered: Option<(NodeId, u64)>,
+    /// The reply behind each event in which a client gets an answer.
+    received: BTreeMap<u64, (NodeId, u64)>,
+}
 
-    /// Keeps a sentence if it is about a fault or the state of a server.
-    fn of(sentence: Sentence) -> Option<Self> {
-        let Sentence { ref entry, node, topic, .. } = sentence;
-        let category = match topic {
-            // The first state of a machine is no fault.
-            Topic::Starts | Topic::Restarts { .. } | Topic::Clock if entry.at == 0 => return None,
-            Topic::Starts | Topic::Restarts { .. } => Category::Restart,
-            Topic::Stops(_) | Topic::Signal(_) | Topic::Exits | Topic::ShutDown => Category::Stop,
-            Topic::Members { .. } | Topic::Moves => Category::Members,
-            Topic::Pauses | Topic::Resumes => Category::Pause,
-            Topic::Disk => Category::Disk,
-            Topic::Network { .. } => Category::Network,
-            Topic::Clock => Category::Clock,
-            Topic::Leadership { .. } => Category::Leads,
-            Topic::State => Category::State,
-            Topic::Other => return None,
-        };
-        let label = if topic == (Topic::Restarts { has_loss: true }) { &entry.text } else { sentence.headline() };
-        Some(Self {
-            label: shortened(label, LABEL_MAX),
-            entry: sentence.entry,
-            topic,
-            category,
-            node: node.unwrap_or(0),
-        })
+impl GuestReplies {
+    fn observe(&mut self, observed: &Observed<'_>) {
+        match observed.event {
+            Event::Effect(Effect::Sent { message, .. }) if matches!(message.to, Endpoint::Client(_)) => {
+                self.sent.insert(*message, (message.from.program(), observed.index));
+            }
+            Event::Cause(Cause::Deliver { message, .. }) => self.delivered = self.sent.get(message).copied(),
+            Event::Effect(Effect::Received { .. }) if let Some(reply) = self.delivered => {
+                self.received.insert(observed.index, reply);
+            }
+            _ => {}
+        }
     }
 }
 
@@ -146,68 +129,78 @@ impl Evidence {
         breach: Option<&Breach>,
         describe: Describe<'_>,
     ) -> Self {
-        let (servers, has_programs) = (plan.scenario.nodes, plan.scenario.has_programs());
+        let scenario = &plan.scenario;
         let mut all = Self {
-            servers,
-            has_programs,
-            has_versions: !plan.scenario.version_names().is_empty(),
-            stale_reads: plan.scenario.stale_reads(),
+            servers: scenario.nodes,
+            has_programs: scenario.has_programs(),
+            has_versions: !scenario.version_names().is_empty(),
+            stale_reads: scenario.stale_reads(),
             ..Self::default()
         };
-        let (mut timeline, mut files) = (Timeline::of(&plan.scenario), Files::new(plan.scenario.disk.stale_cache));
-        let mut programs = has_programs.then(|| plan.program_checks());
-        let mut recorder =
-            breach.filter(|breach| !has_programs && breach.property == LINEARIZABILITY).map(|_| Recorder::default());
-        let mut turns = breach.filter(|_| !has_programs).map(|breach| Turns::new(servers, breach));
-        let (mut replies, mut sender) = (BTreeMap::new(), None);
+        let mut timeline = Timeline::of(scenario);
+        let mut files = Files::new(scenario.disk.stale_cache);
+        // Programs print their history. For guests, a recorder collects it, but only to explain a wrong answer.
+        let (mut programs, mut turns, mut recorder) = (None, None, None);
+        if all.has_programs {
+            programs = Some(plan.program_checks());
+        } else if let Some(breach) = breach {
+            turns = Some(Turns::new(all.servers, breach));
+            recorder = (breach.property == LINEARIZABILITY).then(Recorder::default);
+        }
+        let mut replies = GuestReplies::default();
         for (index, (at, event)) in (0..).zip(events) {
             let note = view::note(&event);
-            let (observed, moment) =
-                (Observed { index, at, event: &event, note: note.as_ref() }, EventRef { event: index, at });
+            let observed = Observed { index, at, event: &event, note: note.as_ref() };
             timeline.observe(&observed);
-            all.story.extend(timeline.take_sentences().into_iter().filter_map(Incident::of));
-            if breach.is_some_and(|breach| index <= breach.event) {
-                (all.end, all.last_machine) = (moment, event.node());
-            }
-            turns.iter_mut().for_each(|turns| turns.observe(&observed, &event));
+            all.incidents.extend(timeline.take_sentences().into_iter().filter_map(Incident::of));
+            all.observe(&observed, breach);
             if let Some(programs) = &mut programs {
                 programs.observe(&observed);
                 all.restarts.extend(files.observe(&observed));
                 all.traffic.observe(&observed, &files);
-                breach.into_iter().for_each(|breach| all.follow_facts(&observed, breach));
             }
-            recorder.iter_mut().for_each(|recorder| recorder.observe(index, at, &event));
-            match (&event, &recorder) {
-                (&Event::Effect(Effect::Printed { node, line }), _) => {
-                    all.output.push(Output { moment, node, text: String::from_utf8_lossy(line).into_owned() });
-                }
-                (&Event::Effect(Effect::Exited { node, code }), _) => all.exits.push((moment, node, code)),
-                (&Event::Cause(Cause::Disk { node, fault: DiskFault::Lies { lies: true } }), _) => {
-                    all.lying_disks.push(node);
-                }
-                (&Event::Cause(Cause::Clock { node, jump, ppm }), _) if jump != 0 && at > 0 => {
-                    all.jumps.push((moment, node, jump, ppm));
-                }
-                (Event::Effect(Effect::Sent { message, .. }), Some(_)) if matches!(message.to, Endpoint::Client(_)) => {
-                    replies.insert(*message, (message.from.program(), index));
-                }
-                (Event::Cause(Cause::Deliver { message, .. }), Some(_)) => sender = replies.get(message).copied(),
-                (Event::Effect(Effect::Received { .. }), Some(_)) => {
-                    all.answerers.extend(sender.map(|sent| (index, sent)));
-                }
-                _ => {}
+            if let Some(turns) = &mut turns {
+                turns.observe(&observed, &event);
+            }
+            if let Some(recorder) = &mut recorder {
+                recorder.observe(index, at, &event);
+                replies.observe(&observed);
             }
         }
-        all.story.sort_by_key(|told| told.entry.event);
+        all.answerers = replies.received;
+        all.incidents.sort_by_key(|incident| incident.entry.event);
         all.add_history(programs.as_ref().and_then(Programs::judge_history), recorder.as_ref());
-        if let Some((turns, breach)) = turns.zip(breach) {
-            all.trail =
-                match all.contradiction.as_ref().and_then(|found| all.reply_of_guest(all.operation(found.culprit)?)) {
-                    Some((_, sent)) => Trail::of_answer(&turns, breach, sent, describe),
-                    None => Trail::follow(&turns, breach, &all.story, describe),
-                };
+        if let (Some(turns), Some(breach)) = (turns, breach) {
+            all.trail = match all.wrong_answer().and_then(|op| all.reply_of_guest(op)) {
+                Some((_, sent)) => Trail::of_answer(&turns, breach, sent, describe),
+                None => Trail::follow(&turns, breach, &all.incidents, describe),
+            };
         }
         all
+    }
+
+    /// Keeps the event of the failure, the output, the exits, and the faults whose numbers the story does not have.
+    fn observe(&mut self, observed: &Observed<'_>, breach: Option<&Breach>) {
+        let moment = observed.moment();
+        if let Some(breach) = breach {
+            if moment.event <= breach.event {
+                (self.end, self.last_machine) = (moment, observed.event.node());
+            }
+            if self.has_programs {
+                self.follow_facts(observed, breach);
+            }
+        }
+        match *observed.event {
+            Event::Effect(Effect::Printed { node, line }) => {
+                self.output.push(Output { moment, node, text: String::from_utf8_lossy(line).into_owned() });
+            }
+            Event::Effect(Effect::Exited { node, code }) => self.exits.push((moment, node, code)),
+            Event::Cause(Cause::Disk { node, fault: DiskFault::Lies { lies: true } }) => self.lying_disks.push(node),
+            Event::Cause(Cause::Clock { node, jump, ppm }) if jump != 0 && moment.at > 0 => {
+                self.jumps.push((moment, node, jump, ppm));
+            }
+            _ => {}
+        }
     }
 
     fn follow_facts(&mut self, observed: &Observed<'_>, breach: &Breach) {
@@ -217,7 +210,10 @@ impl Evidence {
             let (node, text) = facts::text(observed.event).unwrap_or_default();
             self.facts.push(Output { moment: observed.moment(), node, text: text.into() });
         }
-        match RaftFact::of(observed.event).filter(|_| observed.index <= breach.event) {
+        if observed.index > breach.event {
+            return;
+        }
+        match RaftFact::of(observed.event) {
             Some((machine, RaftFact { node: name, change: Change::Start(_), .. }))
             | Some((machine, RaftFact { change: Change::Role { alias: Some(name), .. }, .. })) => {
                 self.machines.insert(name.into(), machine);
@@ -226,29 +222,45 @@ impl Evidence {
         }
     }
 
+    /// Returns the operation that begins in an event.
+    pub(crate) fn operation(&self, began: u64) -> Option<&TimedOperation> {
+        self.operations.get(self.operations.binary_search_by_key(&began, |op| op.began.event).ok()?)
+    }
+
+    /// Returns the operation whose answer no order of the operations explains.
+    pub(crate) fn wrong_answer(&self) -> Option<&TimedOperation> {
+        self.operation(self.contradiction.as_ref()?.culprit)
+    }
+
     /// Returns the guest that has answered an operation, and the event in which it sent the answer.
-    fn reply_of_guest(&self, asked: &TimedOperation) -> Option<(NodeId, u64)> {
-        self.answerers.get(&asked.ended?.event).copied()
+    fn reply_of_guest(&self, op: &TimedOperation) -> Option<(NodeId, u64)> {
+        self.answerers.get(&op.ended?.event).copied()
     }
 
     fn add_history(&mut self, judged: Option<JudgedHistory>, recorder: Option<&Recorder>) {
         if let Some(JudgedHistory { operations, failed, contradiction, .. }) = judged {
-            let all = operations.into_iter().map(|one| (one, false)).chain(failed.into_iter().map(|one| (one, true)));
-            let asked = all.filter_map(|(operation, has_failed)| {
-                let (began, ended) = self.traffic.span(operation.asked)?;
-                Some(TimedOperation { operation, has_failed, began, ended })
-            });
-            (self.operations, self.contradiction) = (asked.collect(), contradiction);
+            for (list, has_failed) in [(operations, false), (failed, true)] {
+                for operation in list {
+                    if let Some((began, ended)) = self.traffic.span(operation.asked) {
+                        self.operations.push(TimedOperation { operation, has_failed, began, ended });
+                    }
+                }
+            }
+            self.contradiction = contradiction;
         } else if let Some(recorder) = recorder {
             let moment = |event| EventRef { event, at: recorder.time(event) };
-            let asked = recorder.history().operations.into_iter().map(|operation| {
-                let (began, ended) =
-                    (moment(operation.asked), operation.answered.as_ref().map(|(event, _)| moment(*event)));
-                TimedOperation { operation, has_failed: false, began, ended }
-            });
-            (self.operations, self.contradiction) = (asked.collect(), recorder.contradiction());
+            for operation in recorder.history().operations {
+                let ended = operation.answered.as_ref().map(|(event, _)| moment(*event));
+                self.operations.push(TimedOperation {
+                    began: moment(operation.asked),
+                    ended,
+                    operation,
+                    has_failed: false,
+                });
+            }
+            self.contradiction = recorder.contradiction();
         }
-        self.operations.sort_by_key(|asked| asked.began.event);
+        self.operations.sort_by_key(|op| op.began.event);
     }
 
     /// Adds a line that a guest has logged right after an event. The lines must come in order.

@@ -5,9 +5,13 @@
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
 use raftbox_abi::note::{ReadMode, Role};
+use raftbox_check::history;
 use raftbox_event::units::Span;
 use raftbox_event::{Endpoint, Micros, NodeId, one_line};
 pub use raftbox_event::{names, printable};
+
+/// Describes a message between guests, as the guest does.
+pub type Describe<'a> = &'a mut dyn FnMut(&[u8]) -> Option<String>;
 
 /// The name of a log level.
 #[must_use]
@@ -30,10 +34,7 @@ pub fn log_line(node: NodeId, number: u32, text: &str) -> String {
 /// Bytes as a quoted text, or their number if there are many.
 fn quoted(bytes: &[u8]) -> String {
     const SHOWN: usize = 24;
-    match bytes {
-        [head @ .., _] if head.len() >= SHOWN => format!("({} bytes)", bytes.len()),
-        bytes => format!("\"{}\"", bytes.escape_ascii()),
-    }
+    if bytes.len() > SHOWN { format!("({} bytes)", bytes.len()) } else { format!("\"{}\"", bytes.escape_ascii()) }
 }
 
 /// A key without quotes, if it is a short and plain word.
@@ -79,6 +80,12 @@ pub fn operation(operation: &Operation<'_>) -> String {
             format!("members: {}", all.into_iter().flatten().collect::<Vec<_>>().join(", "))
         }
     }
+}
+
+/// The call of an operation in a history, with its key unless there is only one: `put "7" of "k1"`.
+pub(crate) fn call(operation: &history::Operation) -> String {
+    let (call, _) = operation.words();
+    if operation.key == history::REGISTER { call } else { format!("{call} of {}", history::shown(&operation.key)) }
 }
 
 /// The operation in the body of a client's request.
@@ -131,7 +138,7 @@ pub fn reply(body: &[u8]) -> String {
 
 // The words for the steps of Raft. They follow the name of a guest or of a server.
 
-/// A term that is not known is 0.
+/// A new role. `term` is 0 if it is not known.
 pub(crate) fn becomes(role: Role, term: u64) -> String {
     match (role, term) {
         (Role::Leader, 0) => "leads the cluster".into(),
@@ -219,24 +226,18 @@ pub(super) fn node_names<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> Strin
 /// How a clock jumped, and how fast it runs.
 #[must_use]
 pub fn clock(jump: i64, ppm: i32) -> String {
-    let jumps = match jump {
-        0 => None,
-        jump => {
-            let way = if jump > 0 { "ahead" } else { "back" };
-            let by = jump.unsigned_abs();
-            let is_long = by >= 60_000_000 && by % 1_000_000 == 0;
-            Some(format!("jumps {way} by {}", if is_long { Span(by).to_string() } else { milliseconds(by) }))
-        }
+    let runs = if ppm == 0 {
+        "runs normally".to_owned()
+    } else {
+        let (way, ppm) = (if ppm > 0 { "fast" } else { "slow" }, ppm.unsigned_abs());
+        format!("runs {}.{:02} % {way}", ppm / 10_000, ppm % 10_000 / 100)
     };
-    let runs = match ppm {
-        0 => "runs normally".to_owned(),
-        ppm => {
-            let way = if ppm > 0 { "fast" } else { "slow" };
-            let ppm = ppm.unsigned_abs();
-            format!("runs {}.{:02} % {way}", ppm / 10_000, ppm % 10_000 / 100)
-        }
-    };
-    jumps.map_or_else(|| runs.clone(), |jumps| format!("{jumps} and {runs}"))
+    if jump == 0 {
+        return runs;
+    }
+    let (way, by) = (if jump > 0 { "ahead" } else { "back" }, jump.unsigned_abs());
+    let is_long = by >= 60_000_000 && by % 1_000_000 == 0;
+    format!("jumps {way} by {} and {runs}", if is_long { Span(by).to_string() } else { milliseconds(by) })
 }
 
 /// Returns at most this many characters of a text, and then `…` if it has more.

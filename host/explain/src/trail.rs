@@ -27,9 +27,6 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use turns::{Act, Action, Input, Turn};
 
-/// Describes a message between guests, as the guest does.
-pub type Describe<'a> = &'a mut dyn FnMut(&[u8]) -> Option<String>;
-
 /// A turn in the trail.
 #[derive(Debug, Default)]
 struct Step<'t> {
@@ -93,7 +90,7 @@ fn clues(servers: NodeId, breach: &Breach) -> Vec<Clue> {
 
 impl Trail {
     /// Follows the clues of a violation. The story has the sentences about faults.
-    pub(crate) fn follow(turns: &Turns<'_>, breach: &Breach, story: &[Incident], describe: Describe<'_>) -> Self {
+    pub(crate) fn follow(turns: &Turns<'_>, breach: &Breach, incidents: &[Incident], describe: Describe<'_>) -> Self {
         let mut follower = Follower { turns, breach, steps: Vec::new(), last: None };
         let clues = &turns.clues;
         // A time limit ends in an arbitrary event.
@@ -179,7 +176,7 @@ impl<'t> Follower<'t> {
         step
     }
 
-    fn finish(self, story: &[Incident], describe: Describe<'_>) -> Trail {
+    fn finish(self, incidents: &[Incident], describe: Describe<'_>) -> Trail {
         let (turns, mut trail) = (self.turns, Trail::default());
         for step in &self.steps {
             let is_last = self.last == Some(step.turn);
@@ -200,10 +197,10 @@ impl<'t> Follower<'t> {
 }
 
 /// Returns the stop before a start of a node, and the last two faults of its disk since its previous start.
-fn faults_before(turns: &Turns<'_>, boot: usize, story: &[Incident]) -> impl Iterator<Item = Line> {
+fn faults_before(turns: &Turns<'_>, boot: usize, incidents: &[Incident]) -> impl Iterator<Item = Line> {
     let (node, event) = (turns.all[boot].node, |turn: usize| turns.all[turn].began.event);
     let life = turns.boot(node, boot).map_or(0, event)..event(boot);
-    let own = story.iter().rev().filter(move |told| told.node == node && life.contains(&told.entry.event));
-    let stop = own.clone().find(|told| told.category == Category::Stop);
-    own.filter(|told| told.category == Category::Disk).take(2).chain(stop).map(Incident::line)
+    let own = story.iter().rev().filter(move |incident| incident.node == node && life.contains(&incident.entry.event));
+    let stop = own.clone().find(|incident| incident.category == Category::Stop);
+    own.filter(|incident| incident.category == Category::Disk).take(2).chain(stop).map(Incident::line)
 }

@@ -1,17 +1,27 @@
-//! The messages and turns of programs. A turn has one input, so the events say which message a printed answer came from.
+//! Records the packets, turns and disk writes of programs, and finds the messages of a client's operation.
+//!
+//! A *turn* is one run of a program after one input. So the turn in which a client prints an answer names the packet with the reply.
+//! The request is the last data before it on that connection. The same step leads from a proxy to the server behind it.
 
-use crate::failure::{Action, Line};
-use crate::view::EventRef;
+use crate::account_line::{ActionKind, Line};
 use raftbox_check::programs::is_entry;
 use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::{
     Cause, Effect, Endpoint, Event, FileName, MessageName, Micros, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes,
 };
+use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
 use raftbox_observe::files::{Change, Files};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
+
+/// Returns the items whose events are in a range. The items must be in the order of their events.
+pub(crate) fn within<'a, T>(items: &'a [T], events: &Range<u64>, event: fn(&T) -> u64) -> &'a [T] {
+    let start = items.partition_point(|item| event(item) < events.start);
+    let end = items.partition_point(|item| event(item) < events.end);
+    &items[start..end.max(start)]
+}
 
 /// A packet that does more than acknowledge.
 #[derive(Clone, Debug)]
@@ -24,8 +34,9 @@ pub(crate) struct Message {
     pub(crate) has_data: bool,
     pub(crate) sent: EventRef,
     pub(crate) arrived: Option<EventRef>,
-    /// Its description, and that of its data if that is readable.
+    /// The description of the packet.
     pub(crate) words: String,
+    /// That of its data, if it is readable, such as `GET /value` or `200 OK`.
     pub(crate) content: Option<String>,
     /// The name of a method in binary data.
     name: Option<String>,
@@ -60,7 +71,7 @@ impl Message {
     /// Returns its departure as a line of an account.
     pub(crate) fn line(&self) -> Line {
         Line::new(self.sent, '→', &format!("S{} sends a message to S{}{}", self.from, self.to, self.gist()))
-            .by(Action::Send)
+            .by(ActionKind::Send)
     }
 
     /// Whether its data has arrived in one of these events.
@@ -117,6 +128,14 @@ pub(crate) struct Exchange<'a> {
     pub(crate) own: Vec<&'a Message>,
 }
 
+impl Exchange<'_> {
+    /// Whether the client has talked to no other server than this one.
+    pub(super) fn is_only_with(&self, server: NodeId) -> bool {
+        self.own.iter().all(|one| one.from == server || one.to == server)
+    }
+}
+
+/// The packets, turns and writes of a whole run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Traffic {
     /// The messages, in the order in which they were sent.
@@ -143,13 +162,15 @@ pub(crate) struct Traffic {
 
 impl Traffic {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, files: &Files) {
-        let (event, moment) = (observed.index, EventRef { event: observed.index, at: observed.at });
+        let (event, moment) = (observed.index, observed.moment());
         self.follow_runs(observed);
         match *observed.event {
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(Cause::Deliver { message, .. }) => {
                 let place = self.in_flight.remove(&message);
-                place.into_iter().for_each(|place| self.messages[place].arrived = Some(moment));
+                if let Some(place) = place {
+                    self.messages[place].arrived = Some(moment);
+                }
                 self.turns.push((event, place.map_or(Input::Unknown, Input::Message)));
             }
             Event::Cause(ref cause) => {
@@ -223,8 +244,10 @@ impl Traffic {
 
     fn send(&mut self, name: MessageName, bytes: &[u8], sent: EventRef) {
         let Some(packet) = Packet::read(bytes).filter(|packet| !packet.is_quiet()) else { return };
-        let (Packet { ports, sequence, .. }, has_data) = (packet, !packet.bytes.is_empty());
-        let (from, to, content) = (name.from.program(), name.to.program(), packet.content().filter(|_| has_data));
+        let Packet { ports, sequence, .. } = packet;
+        let has_data = !packet.bytes.is_empty();
+        let (from, to) = (name.from.program(), name.to.program());
+        let content = if has_data { packet.content() } else { None };
         self.in_flight.insert(name, self.messages.len());
         self.messages.push(Message {
             from,
@@ -236,13 +259,17 @@ impl Traffic {
             arrived: None,
             words: packet.words(),
             purpose: packet.purpose(),
-            name: content.is_none().then(|| first_name(packet.bytes)).flatten(),
+            name: if content.is_some() { None } else { first_name(packet.bytes) },
             content,
         });
     }
 
+    /// Notes the start or the end of an operation, if the line belongs to a history.
     fn print(&mut self, node: NodeId, line: &str, moment: EventRef) {
-        let Some(entry) = is_entry(line).then(|| serde_json::from_str::<Value>(line).ok()).flatten() else { return };
+        if !is_entry(line) {
+            return;
+        }
+        let Ok(entry) = serde_json::from_str::<Value>(line) else { return };
         let process = entry["process"].to_string();
         if entry["type"].as_str().is_some_and(|kind| kind.ends_with("invoke")) {
             self.invokes.insert(moment.event, Invoke { node, began: moment, ended: None });
@@ -272,14 +299,11 @@ impl Traffic {
 
     /// Describes the input of the turn with an effect, as a clause.
     pub(crate) fn input_words(&self, event: u64) -> Option<String> {
-        match self.turns[..self.turns.partition_point(|(first, _)| *first < event)].last()?.1 {
+        match within(&self.turns, &(0..event), |(first, _)| *first).last()?.1 {
             Input::Message(place) => {
                 let message = &self.messages[place];
-                Some(format!(
-                    "its turn began with a message from {}{}",
-                    Endpoint::of_node(message.from),
-                    message.gist()
-                ))
+                let sender = Endpoint::of_node(message.from);
+                Some(format!("its turn began with a message from {sender}{}", message.gist()))
             }
             Input::Other(words) => Some(words.into()),
             Input::Unknown => None,
@@ -294,9 +318,7 @@ impl Traffic {
 
     /// Returns the messages that were sent in some events.
     pub(crate) fn sent(&self, events: &Range<u64>) -> &[Message] {
-        let [from, to] =
-            [events.start, events.end].map(|event| self.messages.partition_point(|one| one.sent.event < event));
-        &self.messages[from..to.max(from)]
+        within(&self.messages, events, |one| one.sent.event)
     }
 
     /// Whether a machine has asked another one for a connection in some events.
@@ -306,19 +328,17 @@ impl Traffic {
 
     /// Returns the messages that arrived in some events, in that order.
     pub(crate) fn arrived(&self, events: &Range<u64>) -> impl DoubleEndedIterator<Item = &Message> + Clone {
-        let [from, to] =
-            [events.start, events.end].map(|event| self.turns.partition_point(|(first, _)| *first < event));
-        self.turns[from..to.max(from)].iter().filter_map(|(_, input)| Some(&self.messages[input.message()?]))
+        within(&self.turns, events, |(first, _)| *first)
+            .iter()
+            .filter_map(|(_, input)| Some(&self.messages[input.message()?]))
     }
 
     /// Returns the writes of a machine in some events.
     pub(crate) fn writes(&self, node: NodeId, events: &Range<u64>) -> impl Iterator<Item = &Write> + Clone {
-        let [from, to] =
-            [events.start, events.end].map(|event| self.writes.partition_point(|write| write.moment.event < event));
-        self.writes[from..to.max(from)].iter().filter(move |write| write.node == node)
+        within(&self.writes, events, |write| write.moment.event).iter().filter(move |write| write.node == node)
     }
 
-    /// Returns the request that a reply follows on its connection, and the start of the reply. Both arrived after an event.
+    /// Returns the request and the first packet of the reply that ends with `last`. Both arrived after the event `since`.
     fn pair<'a>(&'a self, last: &'a Message, since: u64) -> Option<(&'a Message, &'a Message)> {
         let (events, connection) = (since..last.arrived?.event + 1, last.connection());
         let data = self.arrived(&events).rev().filter(|one| one.has_data && one.connection() == connection);
@@ -342,11 +362,14 @@ impl Traffic {
         let events = began..ended.event;
         let mut exchange = Exchange { hops: Vec::new(), own: self.own(node, &events) };
         let mut last = self.turn(ended.event).1.filter(|message| message.to == node);
-        while let Some((request, reply)) =
-            last.and_then(|last| self.pair(last, began)).filter(|(_, reply)| reply.from <= SERVERS_MAX)
+        // Each round finds one server. It is a proxy if its turn began with the same reply from another server.
+        while let Some(packet) = last
+            && let Some((request, reply)) = self.pair(packet, began)
+            && reply.from <= SERVERS_MAX
         {
-            let outer = exchange.hops.last().map(|(outer, _)| outer.content.as_deref());
-            if outer.is_some_and(|outer| !can_forward(request.content.as_deref(), outer)) {
+            if let Some((outer, _)) = exchange.hops.last()
+                && !can_forward(request.content.as_deref(), outer.content.as_deref())
+            {
                 break;
             }
             exchange.hops.push((request, reply));
@@ -358,7 +381,7 @@ impl Traffic {
         exchange
     }
 
-    /// Returns the messages that a client sends in the first turn of an operation, their replies, and what it sends after these.
+    /// Returns the messages that a client sends in the first turn of an operation, their replies, and its answers to those.
     fn own(&self, node: NodeId, events: &Range<u64>) -> Vec<&Message> {
         let (mut connections, mut own) = (BTreeSet::new(), Vec::new());
         for message in self.sent(events) {
@@ -368,7 +391,9 @@ impl Traffic {
             if message.from == node && follows && (message.has_data || message.purpose == Purpose::Connect) {
                 connections.insert(message.connection());
             }
-            own.extend(connections.contains(&message.connection()).then_some(message));
+            if connections.contains(&message.connection()) {
+                own.push(message);
+            }
         }
         own
     }

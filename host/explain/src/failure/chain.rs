@@ -1,16 +1,18 @@
-//! Collects the lines of an account, and has the facts that several rules follow. Rules add the most important lines first.
+//! Collects the lines of an account, and has the searches that several rules share.
+//!
+//! A chain ignores new lines once it is full, so each rule adds its most important lines first.
 
-use super::losses::Loss;
-use super::source::Samples;
-use super::{Action, Lane, Line, Phase, Span};
-use crate::evidence::{Category, Evidence, Incident, Output, TimedOperation};
+use super::account::{Phase, Samples, Span};
+use crate::account_line::{ActionKind, Lane, Line};
+use crate::evidence::{Evidence, Output, TimedOperation, within};
+use crate::incident::{Category, Incident};
 use crate::phrases::shortened;
 use crate::timeline::Topic;
-use crate::view::EventRef;
 use raftbox_check::programs::is_entry;
 use raftbox_check::reasons::last_line;
 use raftbox_event::{Endpoint, NodeId};
-use raftbox_observe::files::{ChangeKind, Restart};
+use raftbox_observe::EventRef;
+
 use serde_json::Value;
 use std::ops::Range;
 
@@ -45,9 +47,12 @@ fn has_word(line: &Output, words: &[&str]) -> bool {
 /// Returns a line of a program or a guest as a line of an account.
 pub(super) fn quoted(Output { moment, node, text }: &Output) -> Line {
     let fields = serde_json::from_str::<Value>(text).unwrap_or_default();
-    let known = ["level", "msg", "message", "@message", "error"].into_iter().filter_map(|key| fields[key].as_str());
-    let text = Some(Vec::from_iter(known).join(": ")).filter(|text| text.contains(": ")).or_else(|| last_line(text));
-    let text = shortened(&text.unwrap_or_default().replace('\t', " "), OUTPUT_MAX);
+    // Of a line in JSON, only the message matters. A single field is enough only if it has a cause behind a colon.
+    let known =
+        Vec::from_iter(["level", "msg", "message", "@message", "error"].iter().filter_map(|key| fields[key].as_str()));
+    let is_enough = known.len() > 1 || known.iter().any(|field| field.contains(": "));
+    let text = if is_enough { known.join(": ") } else { last_line(text).unwrap_or_default() };
+    let text = shortened(&text.replace('\t', " "), OUTPUT_MAX);
     Line::new(*moment, '·', &format!("{}: {text}", Endpoint::of_node(*node)))
 }
 
@@ -57,7 +62,7 @@ impl<'a> Chain<'a> {
         Self { evidence, end: evidence.end, is_wrong_step, suspect: None, hint: None, lines, spans, samples }
     }
 
-    /// Adds some lines. An event keeps its first one.
+    /// Adds lines while there is room. It skips a line whose event already has one.
     pub(super) fn add(&mut self, lines: impl IntoIterator<Item = Line>) {
         for line in lines {
             if self.lines.len() < LINES_MAX && self.lines.iter().all(|known| known.event != line.event) {
@@ -66,8 +71,20 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Adds a line that has a place even in a full chain.
-    fn insert(&mut self, line: Line) {
+    /// Adds the line of an incident, if there is one.
+    pub(super) fn add_incident(&mut self, incident: Option<&Incident>) {
+        self.add(incident.map(Incident::line));
+    }
+
+    /// Makes a server the suspect, unless a more important line has named one.
+    pub(super) fn blame(&mut self, node: Option<NodeId>) {
+        if self.suspect.is_none() {
+            self.suspect = node;
+        }
+    }
+
+    /// Adds a line even to a full chain, which then drops its least important line.
+    pub(super) fn insert(&mut self, line: Line) {
         self.lines.retain(|known| known.event != line.event);
         self.lines.insert(0, line);
         self.lines.truncate(LINES_MAX);
@@ -75,17 +92,24 @@ impl<'a> Chain<'a> {
 
     /// Adds the step of a server that shows the violation.
     pub(super) fn show(&mut self, node: NodeId, line: Line) {
-        self.suspect.get_or_insert(node);
+        self.blame(Some(node));
         self.insert(line.showing(self.is_wrong_step));
     }
 
     /// Adds the end of an operation, and its span. `other` is a server that may have missed it.
-    pub(super) fn add_operation(&mut self, asked: &TimedOperation, other: Option<NodeId>) {
+    pub(super) fn add_operation(&mut self, op: &TimedOperation, other: Option<NodeId>) {
         let before = self.lines.len();
-        self.add([self.evidence.sentence(asked, other)]);
+        self.add([self.evidence.sentence(op, other)]);
         if self.lines.len() > before {
-            self.spans.push(self.evidence.span(asked));
+            self.add_span(op);
         }
+    }
+
+    /// Adds the time in which an operation ran to the picture.
+    pub(super) fn add_span(&mut self, op: &TimedOperation) {
+        let text = format!("{}: {}", self.evidence.client(op), shortened(&op.operation.words().0, 15));
+        let (from, to) = (op.began.event, op.ended.map(|ended| ended.event));
+        self.spans.push(Span { lane: Lane::Clients, phase: Phase::Operation(text), from, to });
     }
 
     /// Adds the input of its turn to the line of a program.
@@ -94,27 +118,35 @@ impl<'a> Chain<'a> {
         line.with(input)
     }
 
-    /// Returns the sentences of the story in some events, up to the failure.
-    pub(super) fn story(&self, events: Range<u64>) -> impl DoubleEndedIterator<Item = &'a Incident> + Clone + use<'a> {
-        let story = &self.evidence.story;
-        let [from, to] = [events.start, events.end.min(self.end.event + 1)]
-            .map(|event| story.partition_point(|told| told.entry.event < event));
-        story[from..to.max(from)].iter()
+    /// Returns the incidents in some events, up to the failure.
+    pub(super) fn incidents(
+        &self,
+        events: Range<u64>,
+    ) -> impl DoubleEndedIterator<Item = &'a Incident> + Clone + use<'a> {
+        let events = events.start..events.end.min(self.end.event + 1);
+        within(&self.evidence.incidents, &events, |incident| incident.entry.event).iter()
     }
 
-    /// Returns the last sentence about a server before an event, among those of some categories.
+    /// Returns the last incident of a server before an event, among those of some categories.
     pub(super) fn last(&self, node: NodeId, categories: &[Category], before: u64) -> Option<&'a Incident> {
-        self.story(0..before).rfind(|told| told.node == node && categories.contains(&told.category))
+        self.incidents(0..before).rfind(|incident| incident.node == node && categories.contains(&incident.category))
+    }
+
+    /// Returns the last role that a server has reported before an event, unless it has restarted since.
+    pub(super) fn role(&self, node: NodeId, before: u64) -> Option<&'a Incident> {
+        let last = self.last(node, &[Category::Leads, Category::State, Category::Restart], before);
+        last.filter(|incident| incident.category != Category::Restart)
     }
 
     /// Returns the event in which a server has last restarted before an event, or 0.
     pub(super) fn life_start(&self, node: NodeId, before: u64) -> u64 {
-        self.last(node, &[Category::Restart], before).map_or(0, |told| told.entry.event)
+        self.last(node, &[Category::Restart], before).map_or(0, |incident| incident.entry.event)
     }
 
     /// Returns the last restart of a server in some events. Its first start is none.
     pub(super) fn restart(&self, node: NodeId, events: &Range<u64>) -> Option<&'a Incident> {
-        self.story(events.clone()).rfind(|told| told.node == node && matches!(told.topic, Topic::Restarts { .. }))
+        self.incidents(events.clone())
+            .rfind(|incident| incident.node == node && matches!(incident.topic, Topic::Restarts { .. }))
     }
 
     /// Returns the lines of a machine in some events, without those of a history.
@@ -123,11 +155,14 @@ impl<'a> Chain<'a> {
         node: NodeId,
         events: &Range<u64>,
     ) -> impl DoubleEndedIterator<Item = &'a Output> + use<'a> {
-        let all = &self.evidence.output;
-        let [from, to] = [events.start, events.end].map(|event| all.partition_point(|line| line.moment.event < event));
-        all[from..to.max(from)]
+        within(&self.evidence.output, events, |line| line.moment.event)
             .iter()
             .filter(move |line| line.node == node && !line.text.trim().is_empty() && !is_entry(&line.text))
+    }
+
+    /// Returns the line that a machine has printed in an event.
+    pub(super) fn printed(&self, node: NodeId, event: u64) -> Option<&'a Output> {
+        self.output(node, &(event..event + 1)).next()
     }
 
     /// Returns the last line of a machine in some events that reports a problem.
@@ -143,17 +178,22 @@ impl<'a> Chain<'a> {
         [stop.line()].into_iter().chain(words.map(quoted)).collect()
     }
 
-    /// Returns the last step in some events that has given a server a new state: a restart, or a snapshot by its log.
+    /// Returns the last step in some events that has given a server a new state: a restart, or a later snapshot that it logs.
     pub(super) fn new_state(&self, node: NodeId, events: &Range<u64>) -> Option<Line> {
         let restart = self.restart(node, events);
-        let life = restart.map_or(events.start, |told| told.entry.event)..events.end;
+        let life = restart.map_or(events.start, |incident| incident.entry.event)..events.end;
         let install = self.output(node, &life).rfind(|line| has_word(line, &["snapshot"]) && has_word(line, &INSTALLS));
-        install.map(|line| self.with_input(quoted(line).by(Action::Log))).or(restart.map(Incident::line))
+        match install {
+            Some(line) => Some(self.with_input(quoted(line).by(ActionKind::Log))),
+            None => restart.map(Incident::line),
+        }
     }
 
     /// Returns the last line of a server about any snapshot in some events.
     pub(super) fn snapshot(&self, node: NodeId, events: &Range<u64>) -> Option<Line> {
-        self.output(node, events).rfind(|line| has_word(line, &["snapshot"])).map(|line| quoted(line).by(Action::Log))
+        self.output(node, events)
+            .rfind(|line| has_word(line, &["snapshot"]))
+            .map(|line| quoted(line).by(ActionKind::Log))
     }
 
     /// Adds the step of [`new_state`](Self::new_state), and the server's last restart in these events with its stop.
@@ -171,51 +211,27 @@ impl<'a> Chain<'a> {
 
     /// Returns the last election before an event.
     pub(super) fn election(&self, before: u64) -> Option<&'a Incident> {
-        self.story(0..before).rfind(|told| told.category == Category::Leads)
+        self.incidents(0..before).rfind(|incident| incident.category == Category::Leads)
     }
 
     /// Returns the cut of the network that is in force at an event.
     pub(super) fn cut(&self, at: u64) -> Option<Line> {
-        let last = self.story(0..at).rfind(|told| told.category == Category::Network);
-        last.filter(|told| told.topic == Topic::Network { is_whole: false }).map(Incident::line)
+        let last = self.incidents(0..at).rfind(|incident| incident.category == Category::Network);
+        last.filter(|incident| incident.topic == Topic::Network { is_whole: false }).map(Incident::line)
     }
 
     /// Returns the last fault of a server's disk before an event, or its last restart with a loss.
     pub(super) fn damage(&self, node: NodeId, before: u64) -> Option<Line> {
-        let has_loss = |told: &Incident| {
-            let restart = self.evidence.restarts.iter().find(|restart| restart.event.0 == told.entry.event);
-            restart.map_or(told.topic == Topic::Restarts { has_loss: true }, |restart| !restart.losses.is_empty())
-        };
-        let is_damage =
-            |told: &&Incident| told.category == Category::Disk || told.category == Category::Restart && has_loss(told);
-        self.story(0..before).filter(|told| told.node == node).rfind(is_damage).map(Incident::line)
-    }
-
-    /// Adds a restart at which a file has lost something, and the change that the crash has interrupted. `others` have lost the same data.
-    pub(super) fn add_loss(&mut self, loss: &Loss<'_>, others: &[&Loss<'_>], is_wrong: bool) {
-        let Restart { node, event: (event, at), .. } = *loss.restart;
-        self.suspect = Some(node);
-        let restart =
-            Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {} {}", loss.path, loss.words));
-        self.insert(restart.with(others.iter().map(|other| format!("S{} loses its copy too", other.restart.node))));
-        for Loss { restart, change, .. } in others.iter().chain([&loss]) {
-            let Some(change) = change else { continue };
-            let (action, verb, data, unsaved) = match change.kind {
-                ChangeKind::Write => (Action::Write, "writes to", "write", "saves that"),
-                ChangeKind::Truncate => (Action::Truncate, "truncates", "new content", "saves the new content"),
-                ChangeKind::Extend => (Action::Truncate, "extends", "new size", "saves that"),
-                ChangeKind::Create => (Action::Create, "creates", "name", "of the folder saves that"),
-                ChangeKind::Rename => (Action::Rename, "renames a file to", "rename", "of the folder saves that"),
-            };
-            let stop = self.stop_before(restart.node, restart.event.0);
-            let (from, to) = (change.moment.event, Some(stop.first().map_or(restart.event.0, |stop| stop.event)));
-            self.spans.push(Span { lane: Lane::Server(restart.node), phase: Phase::Unsaved(data.into()), from, to });
-            if restart.node == node {
-                let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
-                let line = Line::new(change.moment, '·', &text).by(action);
-                self.insert(if is_wrong { line.showing(true) } else { line });
+        let has_loss = |incident: &Incident| {
+            let restart = self.evidence.restarts.iter().find(|restart| restart.event.0 == incident.entry.event);
+            match restart {
+                Some(of_program) => !of_program.losses.is_empty(),
+                None => incident.topic == Topic::Restarts { has_loss: true },
             }
-        }
-        self.add(self.stop_before(node, event));
+        };
+        let is_damage = |incident: &&Incident| {
+            incident.category == Category::Disk || incident.category == Category::Restart && has_loss(incident)
+        };
+        self.incidents(0..before).filter(|incident| incident.node == node).rfind(is_damage).map(Incident::line)
     }
 }

@@ -1,13 +1,13 @@
-//! The lines for a server that ends: the first such end, the file that its error names, and the server's earlier faults.
+//! Chooses the lines for a server that exits or panics: its last output, the file that its error names, and its earlier faults.
 
 use super::chain::{Chain, quoted};
-use super::losses::Loss;
-use super::{Action, Line};
-use crate::evidence::{Category, Incident};
+use super::losses::{self, Loss};
+use crate::account_line::{ActionKind, Line};
+use crate::incident::Category;
 use crate::phrases::{clock, ordinal};
-use crate::view::EventRef;
 use raftbox_check::reasons::begins_crash;
 use raftbox_event::NodeId;
+use raftbox_observe::EventRef;
 use std::ops::Range;
 
 /// The number of a program's lines before its end.
@@ -18,6 +18,7 @@ const JUMPS_MAX: usize = 2;
 /// Adds the lines.
 pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     let (evidence, last) = (chain.evidence, chain.end);
+    // If the server fails again at each start, the cause lies before the first of these ends.
     let equal = equal_ends(chain, node);
     if let [_, .., first] = equal[..] {
         let count = ordinal(u32::try_from(equal.len()).unwrap_or(u32::MAX));
@@ -27,24 +28,32 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     let (end, from) = (chain.end.event, chain.life_start(node, u64::MAX));
     let panic = chain.output(node, &evidence.traffic.turn(end).0).find(|line| begins_crash(&line.text));
     let before = from..panic.map_or(end, |line| line.moment.event + 1);
-    let own = chain.last(node, &[Category::Stop], u64::MAX).filter(|told| told.entry.event == end);
-    // A Rust program has left the function of its panic when it ends.
-    let actions = panic.map(|line| (Action::Panic, line.moment.event)).into_iter().chain([(Action::Exit, end)]);
-    let own = own.map(|told| chain.with_input(told.line().with_actions(actions)));
-    own.into_iter().for_each(|line| chain.show(node, line));
-    // The server may have to survive that loss, so it is no wrong step.
+    if let Some(stop) = chain.last(node, &[Category::Stop], u64::MAX)
+        && stop.entry.event == end
+    {
+        // A Rust program has left the function of its panic when it ends.
+        let line = stop.line().with_actions(panic.map(|line| (ActionKind::Panic, line.moment.event)));
+        chain.show(node, chain.with_input(line.by(ActionKind::Exit)));
+    }
     let loss = named_loss(chain, node, &before);
-    loss.iter().for_each(|loss| chain.add_loss(loss, &[], false));
+    if let Some(loss) = &loss {
+        // The server may have to survive that loss, so it is no wrong step.
+        losses::add(chain, loss, &[], false);
+    }
     let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
     chain.add(lines.next());
-    chain.add(chain.restart(node, &(0..end)).map(Incident::line));
-    chain.add(chain.new_state(node, &(from + 1..end)).into_iter().chain(chain.snapshot(node, &(from..end))));
+    chain.add_incident(chain.restart(node, &(0..end)));
+    chain.add(chain.new_state(node, &(from + 1..end)));
+    chain.add(chain.snapshot(node, &(from..end)));
     let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.event < end);
     for (moment, _, jump, ppm) in jumps.take(JUMPS_MAX) {
         chain.add([Line::new(*moment, '✗', &format!("S{node}'s clock {}", clock(*jump, *ppm)))]);
     }
-    chain.add(chain.damage(node, end).filter(|_| loss.is_none()));
-    chain.add(chain.stop_before(node, from).into_iter().chain(lines));
+    if loss.is_none() {
+        chain.add(chain.damage(node, end));
+    }
+    chain.add(chain.stop_before(node, from));
+    chain.add(lines);
 }
 
 /// Returns the last ends of a server that have the code and the last line of its failure, the latest first. Numbers can differ.

@@ -1,8 +1,11 @@
-//! The lines for a rule of Raft that a node inside a program has broken. The violation names its facts.
+//! Chooses the lines for a rule of Raft that a program with a tap has broken.
+//!
+//! The violation has a clue for each fact that the checker compared, such as a vote or an append. Each clue becomes one line.
 
+use super::account::{Phase, Span};
 use super::chain::Chain;
-use super::{Action, Lane, Line, Phase, Span};
-use crate::evidence::{Incident, Output};
+use crate::account_line::{ActionKind, Lane, Line};
+use crate::evidence::Output;
 use crate::phrases::{appends, becomes, commits, deletes, installs, takes_snapshot};
 use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
@@ -52,9 +55,9 @@ fn line(chain: &Chain<'_>, clue: &Clue) -> Option<(NodeId, Line)> {
     let name =
         |id: &str| evidence.machines.get(id).map_or_else(|| format!("node {id}"), |machine| format!("S{machine}"));
     let (text, action) = match (clue, RaftFact::read(text)) {
-        (Clue::LateSync(..), _) => ("begins its next sync, which the reply does not wait for".into(), Action::Sync),
-        (_, Ok(fact)) => (words(fact.change, &name), Action::Step),
-        (_, Err(_)) => ("has sent that reply by now".into(), Action::Send),
+        (Clue::LateSync(..), _) => ("begins its next sync, which the reply does not wait for".into(), ActionKind::Sync),
+        (_, Ok(fact)) => (words(fact.change, &name), ActionKind::Step),
+        (_, Err(_)) => ("has sent that reply by now".into(), ActionKind::Send),
     };
     Some((node, Line::new(*moment, '·', &format!("S{node} {text}")).by(action)))
 }
@@ -66,7 +69,10 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
     chain.show(*node, own.clone());
     chain.add(others.iter().map(|(_, line)| line.clone()));
     // The span of an entry follows from the events, but they do not say when a vote is on disk.
-    let is_vote = |fact: RaftFact<'_>| matches!(fact.change, Change::Term { term, vote } if Some(term) == breach.term && !vote.is_empty());
+    let is_vote = |fact: RaftFact<'_>| match fact.change {
+        Change::Term { term, vote } => Some(term) == breach.term && !vote.is_empty(),
+        _ => false,
+    };
     let saved = chain.evidence.facts.iter().rfind(|fact| RaftFact::read(&fact.text).is_ok_and(is_vote));
     if breach.caveats.contains(&Caveat::NoSync)
         && breach.entry.is_none()
@@ -78,5 +84,5 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
     let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
     chain.add_restart(chain.restart(*node, &(since..breach.event)));
     chain.add(chain.damage(*node, breach.event).filter(|line| line.event > since));
-    chain.add(chain.election(breach.event).map(Incident::line));
+    chain.add_incident(chain.election(breach.event));
 }

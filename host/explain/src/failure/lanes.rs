@@ -1,78 +1,33 @@
-//! The surroundings of an account's steps: the state of each server and of the network, and the messages that began the steps.
+//! Finds the background of an account's picture: the state of each server and of the network over time, and the messages that began the steps.
+//!
+//! Each server has a *lane*. A *span* is a stretch of a lane with one state, such as "leader, term 3" or "down".
 
-use super::{FailureAccount, Line};
-use crate::evidence::Describe;
-use crate::phrases::{members, shortened};
-use crate::view::{self, EventRef};
+use super::account::{Arrow, FailureAccount, Phase, Span};
+use crate::account_line::{Lane, Line};
+use crate::phrases::{Describe, members, shortened};
+use crate::view;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::datagram::Packet;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId, Operation, printable};
-use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
 use raftbox_observe::logs::{Logs, Server};
 use raftbox_observe::nodes::{Nodes, State};
 use raftbox_observe::roster::Roster;
+use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::Scenario;
-use serde::{Deserialize, Serialize};
+
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most characters of a message's description, and the most cut links that a span names.
 const MESSAGE_MAX: usize = 40;
 const LINKS_MAX: usize = 4;
 
-/// The owner of a step or a span.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Lane {
-    /// All clients.
-    Clients,
-    /// One server.
-    Server(NodeId),
-    /// The links.
-    Network,
-    /// The configuration of the cluster.
-    Members,
-}
-
-impl From<Endpoint> for Lane {
-    fn from(machine: Endpoint) -> Self {
-        if let Endpoint::Node(node) = machine { Self::Server(node) } else { Self::Clients }
-    }
-}
-
-/// The meaning of a span. A term that is not known is 0.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub(crate) enum Phase {
-    Leader(u64),
-    Candidate(u64),
-    Running(u64),
-    Down,
-    Paused,
-    /// This data is written, but not on disk.
-    Unsaved(String),
-    Operation(String),
-    Cut(String),
-    Members(String),
-}
-
-/// A phase between two events. One without an end lasts beyond the last step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Span {
-    pub(crate) lane: Lane,
-    pub(crate) phase: Phase,
-    pub(crate) from: u64,
-    pub(crate) to: Option<u64>,
-}
-
-/// A message. An end in the turn of a step has the event of that step.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Arrow {
-    pub(super) from: Lane,
-    pub(super) to: Lane,
-    pub(super) sent: u64,
-    pub(super) arrived: u64,
-    pub(super) text: String,
+/// The two things that a lane can show at once.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Layer {
+    State,
+    /// An entry that is not on the server's disk.
+    Unsaved,
 }
 
 /// Follows the phases of all lanes, and keeps those that touch a step.
@@ -90,12 +45,13 @@ struct Phases<'a> {
     cuts: Cuts,
     roster: Roster,
     /// The current phase of each lane, and of each disk, with its start.
-    open: BTreeMap<(Lane, bool), (Phase, EventRef)>,
+    open: BTreeMap<(Lane, Layer), (Phase, EventRef)>,
     spans: Vec<Span>,
 }
 
 impl Phases<'_> {
-    fn set(&mut self, key: (Lane, bool), new: Option<Phase>, mut now: EventRef) {
+    /// Ends the current phase of a layer, and begins a new one if there is one.
+    fn set(&mut self, key: (Lane, Layer), new: Option<Phase>, mut now: EventRef) {
         if self.open.get(&key).map(|(phase, _)| phase) == new.as_ref() {
             return;
         }
@@ -104,6 +60,7 @@ impl Phases<'_> {
             let is_touched = self.steps.iter().any(|step| (from.at..=now.at).contains(&step.at));
             let has_step = key.0 != Lane::Network && self.steps.iter().any(|step| (from..now).contains(step));
             if from.at == now.at && !has_step {
+                // The phase took no time, so the next one replaces it.
                 now = from;
             } else if is_touched {
                 self.spans.push(Span { lane: key.0, phase, from: from.event, to: Some(now.event) });
@@ -121,22 +78,23 @@ impl Phases<'_> {
         match *observed.event {
             Event::Cause(Cause::Link { from, to, up }) => {
                 self.cuts.set(from, to, up);
-                self.set((Lane::Network, false), cut(&self.cuts), now);
+                self.set((Lane::Network, Layer::State), cut(&self.cuts), now);
             }
             Event::Effect(Effect::Exited { node, .. }) => _ = self.exited.insert(node),
             Event::Cause(Cause::Boot { node, .. }) => _ = self.exited.remove(&node),
             _ => {}
         }
         if let Some(members) = self.new_members(observed) {
-            self.set((Lane::Members, false), Some(Phase::Members(members)), now);
+            self.set((Lane::Members, Layer::State), Some(Phase::Members(members)), now);
         }
         let Some((id, node)) = observed.event.node().and_then(|id| Some((id, self.nodes.get(id)?))) else { return };
         let is_down = !node.state.is_up() || self.exited.contains(&id);
+        if is_down {
+            self.reported.remove(&id);
+        }
+        // A program reports its role in its log, and a guest in its notes.
         let phase = match self.reported.get(&id).map_or((node.role, node.term), |server| (server.role, server.term)) {
-            _ if is_down => {
-                self.reported.remove(&id);
-                Phase::Down
-            }
+            _ if is_down => Phase::Down,
             _ if node.state == State::Paused => Phase::Paused,
             (Some(Role::Leader), term) => Phase::Leader(term),
             (Some(Role::Candidate), term) => Phase::Candidate(term),
@@ -146,10 +104,10 @@ impl Phases<'_> {
         let unsaved = unsaved.map(|index| Phase::Unsaved(format!("{index}@{}", node.log.term(index))));
         // An entry that has reached the disk before the violation is no news.
         if unsaved.is_none() && !is_down && now.event < self.violation {
-            self.open.remove(&(Lane::Server(id), true));
+            self.open.remove(&(Lane::Server(id), Layer::Unsaved));
         }
-        self.set((Lane::Server(id), false), Some(phase), now);
-        self.set((Lane::Server(id), true), unsaved, now);
+        self.set((Lane::Server(id), Layer::State), Some(phase), now);
+        self.set((Lane::Server(id), Layer::Unsaved), unsaved, now);
     }
 
     /// Describes the members, if the operator or a leader changes them in an event.
@@ -167,6 +125,7 @@ impl Phases<'_> {
 /// Describes the cut links, if there are any.
 fn cut(cuts: &Cuts) -> Option<Phase> {
     let link = |(from, to)| match cuts.is_cut(to, from) {
+        // A link that is cut in both directions is named once.
         true => (from < to).then(|| format!("{from}–{to}")),
         false => Some(format!("{from}→{to}")),
     };
@@ -181,11 +140,14 @@ fn cut(cuts: &Cuts) -> Option<Phase> {
 
 /// Returns the words on the arrow of a message. A packet without data gets no arrow.
 fn words(scenario: &Scenario, name: MessageName, bytes: &[u8], describe: Describe<'_>) -> Option<String> {
-    let text = match (name.from, name.to) {
-        _ if scenario.has_programs() && Packet::read(bytes)?.bytes.is_empty() => return None,
-        (Endpoint::Client(_), _) | (_, Endpoint::Client(_)) => None,
-        _ if scenario.has_programs() => Packet::read(bytes)?.content(),
-        _ => describe(bytes),
+    let packet = if scenario.has_programs() { Some(Packet::read(bytes)?) } else { None };
+    let is_of_client = matches!((name.from, name.to), (Endpoint::Client(_), _) | (_, Endpoint::Client(_)));
+    let text = match packet {
+        Some(packet) if packet.bytes.is_empty() => return None,
+        // The line of an operation already names it.
+        _ if is_of_client => None,
+        Some(packet) => packet.content(),
+        None => describe(bytes),
     };
     Some(shortened(&printable(&text.unwrap_or_default()), MESSAGE_MAX))
 }
@@ -216,7 +178,9 @@ impl FailureAccount {
             open: BTreeMap::new(),
             spans: Vec::new(),
         };
-        let (mut sent, mut input, mut step_of_turn) = (BTreeMap::new(), None, None);
+        let mut sent = BTreeMap::new();
+        // The message that began the current turn, and the step in that turn, from which its own messages start.
+        let (mut input, mut step_of_turn) = (None, None);
         for (index, (at, event)) in (0..=last).zip(events) {
             phases.observe(&Observed { index, at, event: &event, note: view::note(&event).as_ref() });
             match event {

@@ -2,9 +2,12 @@
 //!
 //! Events do not have the content of a write. So a server has lost its copy only if it has lost all that it wrote during the operation.
 
+use super::account::{Phase, Span};
 use super::chain::Chain;
+use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Write};
 use raftbox_event::NodeId;
+use raftbox_observe::EventRef;
 use raftbox_observe::files::{Change, ChangeKind, Restart};
 use std::ops::Range;
 
@@ -19,28 +22,38 @@ pub(super) struct Loss<'a> {
 /// Returns the loss of a write at a restart, if that has taken it away.
 fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Option<Loss<'a>> {
     let naming = |file| evidence.traffic.naming(restart.node, file, restart.event.0);
+    // A rename can have given the file another path since the write.
     let own = naming(write.file);
     let (path, words) = restart.losses.iter().find(|(path, _)| path == own.map_or(&write.path, |own| &own.path))?;
-    let (undone, found) = (restart.undone(path)?, restart.after.iter().find(|file| file.path == *path));
+    // The first change that the crash has undone, and the file that has this path after the restart.
+    let undone = restart.undone(path)?;
+    let found = restart.after.iter().find(|file| file.path == *path);
     let is_lost = |(file, bytes): &(u32, Range<u64>)| {
         *file == write.file && bytes.start < write.bytes.end && write.bytes.start < bytes.end
     };
     let change = match found {
-        Some(found)
-            if found.file == write.file && undone.moment <= write.moment && restart.lost.iter().any(is_lost) =>
-        {
-            Change { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
-        }
-        // The server has cut the data off, to write the file again. A file that is longer than before has lost that cut instead.
         Some(found) if found.file == write.file => {
+            // The server has cut the data off, to write the file again. A file that is longer than before has lost that cut instead.
             let is_cut = undone.moment > write.moment
                 && evidence.traffic.truncates.get(&undone.moment.event).is_some_and(|size| *size < write.bytes.end)
                 && restart.before.iter().any(|before| before.file == found.file && before.size >= found.size);
-            is_cut.then(|| undone.clone())?
+            if undone.moment <= write.moment && restart.lost.iter().any(is_lost) {
+                Change { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
+            } else if is_cut {
+                undone.clone()
+            } else {
+                return None;
+            }
         }
         // A newer file has taken its place, and is damaged if it got the name before its sync.
-        Some(found) if let Some(newer) = naming(found.file).filter(|newer| newer.moment > write.moment) => {
-            (undone.moment < newer.moment).then(|| undone.clone())?
+        Some(found)
+            if let Some(newer) = naming(found.file)
+                && newer.moment > write.moment =>
+        {
+            if undone.moment >= newer.moment {
+                return None;
+            }
+            undone.clone()
         }
         // The name leads to an older file, or to none.
         _ => own?.clone(),
@@ -50,15 +63,17 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
 
 /// Adds the loss of a write before the event `end`, if at most half of its copies are left. Returns whether that is so.
 /// `server` has acknowledged the write at the end of its `events`.
-pub(super) fn add(chain: &mut Chain<'_>, events: &Range<u64>, server: Option<NodeId>, end: u64) -> bool {
-    let (evidence, mut copies, mut losses) = (chain.evidence, 0, Vec::new());
+pub(super) fn add_if_lost(chain: &mut Chain<'_>, events: &Range<u64>, server: Option<NodeId>, end: u64) -> bool {
+    let evidence = chain.evidence;
+    let (mut copies, mut losses) = (0, Vec::new());
     for node in 1..=evidence.servers {
-        // Beside a synced file, the others do not hold the data.
+        // If the server has synced a file, its other files do not hold the data.
         let mut writes = Vec::from_iter(evidence.traffic.writes(node, events));
         let synced = Vec::from_iter(writes.iter().filter(|write| write.synced.is_some()).map(|write| write.file));
         writes.retain(|write| synced.is_empty() || synced.contains(&write.file));
         let Some(last) = writes.last() else { continue };
         copies += 1;
+        // The copy is gone if one restart has undone all these writes.
         let mut restarts =
             evidence.restarts.iter().filter(|one| one.node == node && (last.moment.event..end).contains(&one.event.0));
         let lost: Option<Vec<_>> =
@@ -70,13 +85,40 @@ pub(super) fn add(chain: &mut Chain<'_>, events: &Range<u64>, server: Option<Nod
             has_promised && !evidence.lying_disks.contains(&node) && lost.iter().all(|one| one.path == lost[0].path);
         losses.push((is_wrong, lost.swap_remove(0)));
     }
-    let is_gone = 2 * losses.len() >= copies;
-    match losses.iter().max_by_key(|(is_wrong, loss)| (*is_wrong, Some(loss.restart.node) == server)) {
-        Some((is_wrong, loss)) if is_gone => {
-            let others = losses.iter().map(|(_, other)| other).filter(|other| other.restart.node != loss.restart.node);
-            chain.add_loss(loss, &Vec::from_iter(others), *is_wrong);
-        }
-        _ => return false,
+    if 2 * losses.len() < copies {
+        return false;
     }
+    // The account has room for one loss: a wrong step if there is one, and then that of the server that answered.
+    let main = losses.iter().max_by_key(|(is_wrong, loss)| (*is_wrong, Some(loss.restart.node) == server));
+    let Some((is_wrong, loss)) = main else { return false };
+    let others = losses.iter().map(|(_, other)| other).filter(|other| other.restart.node != loss.restart.node);
+    add(chain, loss, &Vec::from_iter(others), *is_wrong);
     true
+}
+
+/// Adds a restart at which a file has lost something, and the change that the crash has interrupted. `others` have lost the same data.
+pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], is_wrong: bool) {
+    let Restart { node, event: (event, at), .. } = *loss.restart;
+    chain.suspect = Some(node);
+    let restart = Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {} {}", loss.path, loss.words));
+    chain.insert(restart.with(others.iter().map(|other| format!("S{} loses its copy too", other.restart.node))));
+    for Loss { restart, change, .. } in others.iter().chain([&loss]) {
+        let Some(change) = change else { continue };
+        let (action, verb, data, unsaved) = match change.kind {
+            ChangeKind::Write => (ActionKind::Write, "writes to", "write", "saves that"),
+            ChangeKind::Truncate => (ActionKind::Truncate, "truncates", "new content", "saves the new content"),
+            ChangeKind::Extend => (ActionKind::Truncate, "extends", "new size", "saves that"),
+            ChangeKind::Create => (ActionKind::Create, "creates", "name", "of the folder saves that"),
+            ChangeKind::Rename => (ActionKind::Rename, "renames a file to", "rename", "of the folder saves that"),
+        };
+        let stop = chain.stop_before(restart.node, restart.event.0);
+        let (from, to) = (change.moment.event, Some(stop.first().map_or(restart.event.0, |stop| stop.event)));
+        chain.spans.push(Span { lane: Lane::Server(restart.node), phase: Phase::Unsaved(data.into()), from, to });
+        if restart.node == node {
+            let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
+            let line = Line::new(change.moment, '·', &text).by(action);
+            chain.insert(if is_wrong { line.showing(true) } else { line });
+        }
+    }
+    chain.add(chain.stop_before(node, event));
 }

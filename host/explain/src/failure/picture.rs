@@ -3,8 +3,8 @@
 mod layout;
 mod pen;
 
-use super::lanes::{Arrow, Lane, Phase};
-use super::{FailureAccount, Line};
+use super::account::{Arrow, FailureAccount, Phase};
+use crate::account_line::{Lane, Line};
 use crate::phrases::shortened;
 use crate::timeline::seconds;
 use layout::{Band, DISC, Flow, Layout, PADDING, SLANT, SMALL, Step, WORDS};
@@ -36,11 +36,9 @@ impl FailureAccount {
     pub fn picture(&self, width: u16, is_in_page: bool) -> String {
         let width = i32::from(width.max(280));
         let margin = if width < WIDE { 12 } else { 24 };
-        let (room, [head, foot]) = (width - 2 * margin, self.captions(width - 2 * margin, is_in_page));
-        let length = room - NAMES - PADDING;
-        let labels: &[i32] = if width < WIDE { &[] } else { &[240, 190, 150, 120, 96] };
-        let mut wide = labels.iter().map(|most| Layout::new(self, Flow::Right(*most), length));
-        let layout = &wide.find(|one| one.length() <= length).unwrap_or_else(|| Layout::new(self, Flow::Down, room));
+        let room = width - 2 * margin;
+        let [head, foot] = self.captions(room, is_in_page);
+        let layout = &self.layout(width, room);
         let top = head.height + 20;
         let (corner, bottom) = match layout.flow {
             Flow::Right(_) => ([margin + NAMES, top], top + layout.breadth() + 44),
@@ -66,6 +64,20 @@ impl FailureAccount {
         format!("{}</svg>\n", pen.svg)
     }
 
+    /// Lets time run to the right, with the widest labels that fit into `room`. If none fit, time runs down.
+    fn layout(&self, width: i32, room: i32) -> Layout<'_> {
+        let length = room - NAMES - PADDING;
+        if width >= WIDE {
+            for label_width in [240, 190, 150, 120, 96] {
+                let layout = Layout::new(self, Flow::Right(label_width), length);
+                if layout.length() <= length {
+                    return layout;
+                }
+            }
+        }
+        Layout::new(self, Flow::Down, room)
+    }
+
     /// Returns the texts above and below the lanes.
     fn captions(&self, width: i32, is_in_page: bool) -> [Block; 2] {
         let [mut head, mut foot] = [Block::default(), Block::default()];
@@ -75,15 +87,13 @@ impl FailureAccount {
         // Without a wrong step, the reader needs the details of all steps. The page has them beside the picture.
         let has_details = |step: &Line| !is_in_page && (step.tag().is_some() || self.unknown.is_some());
         for (step, number) in self.chain.iter().zip(1..).filter(|(step, _)| has_details(step)) {
-            let sentence = step.label.as_ref().map(|_| &step.text);
-            for text in sentence.into_iter().chain(step.source.iter().map(|source| &source.text)) {
-                foot.add(
-                    &format!("{number}: {text}"),
-                    Font(13, false),
-                    if step.tag().is_some() { INK } else { FAINT },
-                    width,
-                );
+            let colour = if step.tag().is_some() { INK } else { FAINT };
+            let mut add = |text: &str| foot.add(&format!("{number}: {text}"), Font(13, false), colour, width);
+            // Without a shorter label, the lane already has the whole sentence.
+            if step.label.is_some() {
+                add(&step.text);
             }
+            step.source.iter().for_each(|source| add(&source.text));
         }
         for (word, text) in self.findings().into_iter().chain(self.command.clone().map(|command| ("repeat", command))) {
             foot.add(&format!("{word}: {}", shortened(&text, HEADLINE_MAX)), Font(13, false), FAINT, width);
@@ -110,25 +120,15 @@ impl Drawing<'_> {
     fn lanes(&mut self) {
         let (layout, before) = (self.layout, if self.is_down() { 32 } else { NAMES });
         for (lane, strips) in &layout.lanes {
-            let (start, last, middle) = (
-                layout.strips[strips.start() + 1].start,
-                &layout.strips[*strips.end()],
-                layout.middle(strips.start() + 2),
-            );
+            let start = layout.strips[strips.start() + 1].start;
+            let last = &layout.strips[*strips.end()];
+            let middle = layout.middle(strips.start() + 2);
             let breadth = last.start + last.size - start + if self.is_down() { 0 } else { 5 };
-            self.pen.rect(
-                self.point(-before, start),
-                self.size(before + layout.length() + PADDING, breadth),
-                SURFACE,
-                LINE,
-                "",
-            );
+            let size = self.size(before + layout.length() + PADDING, breadth);
+            self.pen.rect(self.point(-before, start), size, SURFACE, LINE, "");
             // This line shows where the picture omits the phases between two steps.
-            self.pen.line(
-                &[self.point(0, middle), self.point(layout.length(), middle)],
-                EDGE,
-                "stroke-dasharray='1 4'",
-            );
+            let ends = [self.point(0, middle), self.point(layout.length(), middle)];
+            self.pen.line(&ends, EDGE, "stroke-dasharray='1 4'");
             let [name, short] = match lane {
                 Lane::Clients => ["Clients", "C"].map(String::from),
                 Lane::Server(node) => [format!("S{node}"), format!("S{node}")],
@@ -156,9 +156,9 @@ impl Drawing<'_> {
 
     fn band(&mut self, band: &Band<'_>) {
         let (layout, phase) = (self.layout, &band.span.phase);
-        let ([from, to], middle) = (band.events.map(|event| layout.places[&(event, 0)]), layout.middle(band.strip));
-        let (words, half) =
-            (layout.places[&(band.events[0], WORDS)] + band.indent(), layout.strips[band.strip].size / 2 - 2);
+        let [from, to] = band.events.map(|event| layout.places[&(event, 0)]);
+        let words = layout.places[&(band.events[0], WORDS)] + band.indent();
+        let (middle, half) = (layout.middle(band.strip), layout.strips[band.strip].size / 2 - 2);
         let ([ink, fill], stroke, style) = match *phase {
             Phase::Leader(term) => (hues(term), hues(term)[0], ""),
             Phase::Candidate(term) | Phase::Running(term) => (hues(term), NONE, ""),
@@ -168,24 +168,17 @@ impl Drawing<'_> {
             Phase::Operation(_) => ([INK, SURFACE], FAINT, ""),
             Phase::Cut(_) => ([INK, SURFACE], NONE, ""),
         };
-        self.pen.rect(
-            self.point(from + 1, middle - half),
-            self.size((to - from - 2).max(0), 2 * half),
-            fill,
-            stroke,
-            style,
-        );
+        let size = self.size((to - from - 2).max(0), 2 * half);
+        self.pen.rect(self.point(from + 1, middle - half), size, fill, stroke, style);
+        // A leader gets a crown, a crash a bar, and a cut a zigzag line.
         match phase {
             Phase::Leader(_) => {
                 let [x, y] = self.point(words - 12, middle);
                 self.pen.shape(&format!("path d='M{x} {y}m-6 5l-2-9 5 4 3-6 3 6 5-4-2 9z'"), CROWN, NONE);
             }
             Phase::Down if from > 0 => {
-                self.pen.line(
-                    &[-half - 3, half + 3].map(|side| self.point(from, middle + side)),
-                    INK,
-                    "stroke-width='3'",
-                );
+                let bar = [-half - 3, half + 3].map(|side| self.point(from, middle + side));
+                self.pen.line(&bar, INK, "stroke-width='3'");
             }
             Phase::Cut(_) => {
                 for stretch in [from..words - 3, words + SMALL.width(&band.words) + 4..to] {
@@ -201,7 +194,7 @@ impl Drawing<'_> {
         }
     }
 
-    /// A message that is long on its way runs beside its sender's band first, where it crosses no label.
+    /// Draws a message. One that is long on its way runs beside its sender's band first, where it crosses no label.
     fn arrow(&mut self, arrow: &Arrow) {
         let (layout, side) = (self.layout, if arrow.from < arrow.to { DISC + 2 } else { -DISC - 2 });
         let (sent, arrived) = (layout.departure(arrow), layout.places[&(arrow.arrived, 0)]);
@@ -210,8 +203,8 @@ impl Drawing<'_> {
         let way = [(sent, from - side / 3), (sent, from), (arrived - SLANT, from), (arrived - 3, to)];
         self.pen.line(&way.map(|(along, across)| self.point(along, across)), INK, "marker-end='url(#tip)'");
         if !self.is_down() && !arrow.text.is_empty() {
-            let ([x, y], width) =
-                (self.point(arrived - SLANT / 2, layout.middle(layout.seam(arrow)) + 2), SMALL.width(&arrow.text) + 12);
+            let [x, y] = self.point(arrived - SLANT / 2, layout.middle(layout.seam(arrow)) + 2);
+            let width = SMALL.width(&arrow.text) + 12;
             self.pen.rect([x - width / 2, y - 9], [width, 18], SURFACE, EDGE, "");
             self.pen.centred([x, y], &arrow.text, SMALL, INK);
         }
@@ -219,15 +212,15 @@ impl Drawing<'_> {
 
     fn step(&mut self, step: &Step<'_>, number: u32) {
         let (layout, line) = (self.layout, step.line);
-        let (place, top) =
-            (layout.places[&step.moment], layout.strips[layout.lanes[&line.lane()].start() + 2].start - 6);
+        let place = layout.places[&step.moment];
+        let top = layout.strips[layout.lanes[&line.lane()].start() + 2].start - 6;
         let across = match layout.flow {
             Flow::Right(_) => top - step.size()[1],
             Flow::Down if layout.is_crowded => 0,
             Flow::Down => layout.breadth() + 2 * PADDING,
         };
-        let (corner, centre @ [x, y]) =
-            (self.point(place + step.offset, across), self.point(place, layout.middle(step.band)));
+        let corner = self.point(place + step.offset, across);
+        let centre @ [x, y] = self.point(place, layout.middle(step.band));
         // The colours of the label, of its frame, of the disc, and of the number.
         let [fill, frame, disc, digit] = match (line.is_wrong(), line.is_harm) {
             (true, _) => [BAD, BAD, BAD, SURFACE],

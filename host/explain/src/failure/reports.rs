@@ -1,8 +1,8 @@
-//! The lines for a violation in the output of servers: two leaders, two states, a term that falls, or a false assertion.
+//! Chooses the lines for a violation in the output of servers: two leaders, two states, a term that falls, or a false assertion.
 
 use super::chain::{Chain, quoted};
-use super::{Action, Line};
-use crate::evidence::{Category, Incident};
+use crate::account_line::{ActionKind, Line};
+use crate::incident::{Category, Incident};
 use crate::timeline::Topic;
 use raftbox_check::{Breach, Clue, assertions};
 use raftbox_event::NodeId;
@@ -10,40 +10,44 @@ use std::ops::Range;
 
 /// Returns a line that a checker has read, with the input of its turn.
 fn report(chain: &Chain<'_>, node: NodeId, event: u64) -> Option<Line> {
-    let printed = chain.output(node, &(event..event + 1)).next()?;
-    // The story has an assertion in words.
-    let sentence = chain.story(event..event + 1).next().filter(|_| assertions::start(&printed.text).is_some());
-    let line = sentence.map_or_else(|| quoted(printed), Incident::line).by(Action::Log);
-    let role = chain.last(node, &[Category::Leads, Category::State, Category::Restart], event);
-    let leads = role.is_some_and(|told| told.category == Category::Leads);
-    Some(chain.with_input(line.with(leads.then(|| "it leads".into()))))
+    let printed = chain.printed(node, event)?;
+    let mut line = match chain.incidents(event..event + 1).next() {
+        // The story has an assertion in words.
+        Some(incident) if assertions::start(&printed.text).is_some() => incident.line(),
+        _ => quoted(printed),
+    };
+    if chain.role(node, event).is_some_and(|role| role.category == Category::Leads) {
+        line = line.with(["it leads".into()]);
+    }
+    Some(chain.with_input(line.by(ActionKind::Log)))
 }
 
 /// Adds the elections of a term that two servers have led.
 pub(super) fn add_elections(chain: &mut Chain<'_>, term: u64) {
-    let all = chain.story(0..u64::MAX).filter(|told| told.topic == Topic::Leadership { term: Some(term) });
+    let all = chain.incidents(0..u64::MAX).filter(|incident| incident.topic == Topic::Leadership { term: Some(term) });
     let (Some(first), Some(last)) = (all.clone().next(), all.clone().next_back()) else { return };
     add_any_restart(chain, first.entry.event..last.entry.event);
-    chain.show(last.node, chain.with_input(last.line().by(Action::Log)));
+    chain.show(last.node, chain.with_input(last.line().by(ActionKind::Log)));
     chain.add([chain.with_input(first.line())]);
     add_votes(chain, last);
     for Incident { node, entry, .. } in [first, last] {
-        chain.add(chain.last(*node, &[Category::State, Category::Restart], entry.event).map(Incident::line));
+        chain.add_incident(chain.last(*node, &[Category::State, Category::Restart], entry.event));
     }
     chain.add(chain.cut(last.entry.event));
 }
 
 /// Adds the last restart of any server in some events. That server can have forgotten a vote or an entry.
 fn add_any_restart(chain: &mut Chain<'_>, events: Range<u64>) {
-    let restart = chain.story(events).rfind(|told| told.category == Category::Restart);
-    chain.suspect = chain.suspect.or(restart.map(|told| told.node));
+    let restart = chain.incidents(events).rfind(|incident| incident.category == Category::Restart);
+    chain.blame(restart.map(|incident| incident.node));
     chain.add_restart(restart);
 }
 
 /// Adds the last message of each server to a new leader, since that has last reported another state.
 fn add_votes(chain: &mut Chain<'_>, Incident { node, entry, .. }: &Incident) {
-    let (evidence, began) = (chain.evidence, chain.last(*node, &[Category::State, Category::Restart], entry.event));
-    let events = began.map_or(0, |told| told.entry.event)..entry.event;
+    let evidence = chain.evidence;
+    let began = chain.last(*node, &[Category::State, Category::Restart], entry.event);
+    let events = began.map_or(0, |incident| incident.entry.event)..entry.event;
     chain.add((1..=evidence.servers).filter_map(|voter| {
         let message =
             evidence.traffic.arrived(&events).rfind(|one| one.has_data && (one.from, one.to) == (voter, *node))?;
@@ -58,8 +62,11 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
     if all.is_empty() {
         all.push((culprit, breach.event));
     }
-    let ((_, first), (node, event)) = (all[0], all[all.len() - 1]);
-    report(chain, node, event).into_iter().for_each(|line| chain.show(node, line));
+    let (_, first) = all[0];
+    let (node, event) = all[all.len() - 1];
+    if let Some(line) = report(chain, node, event) {
+        chain.show(node, line);
+    }
     chain.add(Vec::from_iter(all.iter().filter_map(|(node, event)| report(chain, *node, *event))));
     if breach.is_wrong_step {
         return chain.add_restart(chain.restart(node, &(first..event)));
@@ -72,13 +79,18 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
     for &(node, event) in all.iter().rev() {
         chain.add_state(node, &(0..event));
     }
-    let elections = [event, first].map(|event| chain.election(event));
-    chain.add(elections.into_iter().flatten().map(Incident::line));
+    let election = chain.election(event);
+    chain.add_incident(election);
+    chain.add_incident(chain.election(first));
     add_any_restart(chain, first..event);
-    elections[0].into_iter().filter(|told| told.entry.event > first).for_each(|told| add_votes(chain, told));
+    // A leader that was elected between the compared lines can have replaced an entry.
+    if let Some(election) = election
+        && election.entry.event > first
+    {
+        add_votes(chain, election);
+    }
     for (node, event) in all.into_iter().rev() {
-        chain.add(
-            chain.damage(node, event).into_iter().chain(chain.problem(node, &(chain.life_start(node, event)..event))),
-        );
+        chain.add(chain.damage(node, event));
+        chain.add(chain.problem(node, &(chain.life_start(node, event)..event)));
     }
 }

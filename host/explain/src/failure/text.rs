@@ -1,6 +1,7 @@
 //! An account as text: rows for the terminal, and a report in Markdown.
 
-use super::{FailureAccount, LabHints, shrink_command};
+use super::account::{FailureAccount, LabHints, shrink_command};
+use crate::account_line::Line;
 use crate::timeline::seconds;
 use std::fmt;
 
@@ -29,7 +30,7 @@ fn fenced(code: &str) -> String {
 impl FailureAccount {
     /// Returns the sentence below its headline.
     pub(super) fn subtitle(&self) -> String {
-        let mark = match self.chain.iter().position(super::Line::is_wrong) {
+        let mark = match self.chain.iter().position(Line::is_wrong) {
             Some(place) if self.breach.is_wrong_step || self.lab.is_some() => {
                 format!("Step {} breaks this rule.", place + 1)
             }
@@ -81,7 +82,9 @@ impl FailureAccount {
         rows.extend(self.findings().iter().map(|(word, text)| row(word, text)));
         if let Some(LabHints { lesson, .. }) = &self.lab {
             rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
-            rows.extend((!lesson.is_empty()).then(|| row("lesson", &format!("raftbox lesson {lesson}"))));
+            if !lesson.is_empty() {
+                rows.push(row("lesson", &format!("raftbox lesson {lesson}")));
+            }
         } else if self.needed.is_none() {
             let command = shrink_command(self.has_programs);
             rows.push(row("needed", &format!("not tried; `{command}` finds the faults that this failure needs")));
@@ -98,10 +101,9 @@ impl FailureAccount {
             b'-' | b'.' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => char::from(byte).into(),
             _ => format!("%{byte:02X}"),
         };
-        parts.extend(
-            picture
-                .map(|name| format!("![The steps below, as lanes]({})", String::from_iter(name.bytes().map(in_link)))),
-        );
+        if let Some(name) = picture {
+            parts.push(format!("![The steps below, as lanes]({})", String::from_iter(name.bytes().map(in_link))));
+        }
         let (mut table, mut excerpts) = ("| step | time | event |\n|--:|--:|---|".to_owned(), Vec::new());
         for (step, number) in self.steps().zip(1..) {
             let tag = step.tag().map(|tag| format!("**{tag}:** ")).unwrap_or_default();
@@ -109,17 +111,21 @@ impl FailureAccount {
                 String::from_iter(step.source.iter().map(|source| format!("<br><sub>{}</sub>", plain(&source.text))));
             table += &format!("\n| {number} | {} | {tag}{}{stacks} |", seconds(step.at), plain(&step.text));
             if let (Some(excerpt), Some(_)) = (&step.excerpt, step.tag()) {
-                let sign = |line: u32| if line == excerpt.frame.line { '>' } else { ' ' };
-                let code = excerpt.lines.iter().map(|(line, text)| format!("{}{line:>5}  {text}", sign(*line)));
+                let cursor = |line: u32| if line == excerpt.frame.line { '>' } else { ' ' };
+                let code = excerpt.lines.iter().map(|(line, text)| format!("{}{line:>5}  {text}", cursor(*line)));
                 excerpts.push(format!("Step {number} is in {}:", plain(&excerpt.frame.to_string())));
                 excerpts.push(fenced(&Vec::from_iter(code).join("\n")));
             }
         }
         let mut findings = self.findings();
-        findings.extend((self.broken != self.headline).then(|| ("broken", self.broken.clone())));
+        if self.broken != self.headline {
+            findings.push(("broken", self.broken.clone()));
+        }
         findings.push(("versions", self.versions.join("; ")));
         let findings = Vec::from_iter(findings.iter().map(|(word, text)| format!("- {word}: {}", plain(text))));
-        parts.extend([table].into_iter().chain(excerpts).chain([findings.join("\n")]));
+        parts.push(table);
+        parts.extend(excerpts);
+        parts.push(findings.join("\n"));
         parts.extend(self.command.as_deref().map(|command| format!("To repeat it:\n\n{}", fenced(command))));
         parts.join("\n\n") + "\n\n"
     }

@@ -1,10 +1,10 @@
 //! The turns of guests: what began each, and what the node did in it.
 
-use crate::view::EventRef;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::{Breach, Clue};
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, Nodes};
 use std::collections::BTreeMap;

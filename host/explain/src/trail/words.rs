@@ -19,12 +19,13 @@ pub(super) fn line(
     turns: &Turns<'_>,
     step: &Step<'_>,
     is_last: bool,
-    story: &[Incident],
+    incidents: &[Incident],
     describe: Describe<'_>,
 ) -> Line {
     let place = step.turn;
     let Turn { node, began, input, wrote } = turns.all[place];
-    let is_restart = |told: &&Incident| told.entry.event == began.event && told.category == Category::Restart;
+    let is_restart =
+        |incident: &&Incident| incident.entry.event == began.event && incident.category == Category::Restart;
     let restart = story.iter().find(is_restart);
     let done = Vec::from_iter(step.actions.values().filter_map(|action| action_words(action, describe)));
     let text = match restart {
@@ -51,12 +52,12 @@ pub(super) fn line(
         )
     };
     if step.actions.values().any(is_saved) {
-        actions.extend(wrote.map(|event| (failure::Action::Write, event)));
+        actions.extend(wrote.map(|event| (ActionKind::Write, event)));
     }
     // Without a call that has an effect, the note is the nearest place.
     if is_last && actions.is_empty() {
         let note = last.filter(|action| matches!(action.act, Act::Note(_)));
-        actions.extend(note.map(|action| (failure::Action::Note, action.moment.event)));
+        actions.extend(note.map(|action| (ActionKind::Note, action.moment.event)));
     }
     Line::new(last.map_or(began, |action| action.moment), mark, &text)
         .labelled(&label)
@@ -65,13 +66,13 @@ pub(super) fn line(
 }
 
 /// Returns the kind of an action that has a place in the source.
-fn in_source(action: &Action<'_>) -> Option<failure::Action> {
+fn in_source(action: &Action<'_>) -> Option<ActionKind> {
     Some(match action.act {
-        Act::Send(Endpoint::Client(_), _) => failure::Action::Answer,
-        Act::Send(..) | Act::Rpc(_) => failure::Action::Send,
-        Act::Sync => failure::Action::Sync,
-        Act::Rewrite(_) => failure::Action::Write,
-        Act::Halt(..) => failure::Action::Halt,
+        Act::Send(Endpoint::Client(_), _) => ActionKind::Answer,
+        Act::Send(..) | Act::Rpc(_) => ActionKind::Send,
+        Act::Sync => ActionKind::Sync,
+        Act::Rewrite(_) => ActionKind::Write,
+        Act::Halt(..) => ActionKind::Halt,
         // The message of a panic has its place.
         Act::Note(_) | Act::Trap => return None,
     })

@@ -1,11 +1,19 @@
 //! Finds a place for each part of the picture. Positions show the order of events, not their distance.
 //!
-//! Each lane has *strips* that run along the time: a seam, its labels, and its bands. Each label, disc, word and arrow claims a stretch of
-//! some strips. One pass puts each moment just after the claims that it would hit. So nothing overlaps.
+//! Each lane consists of *strips* that run along the time axis:
+//!
+//! ```text
+//! seam      [vote term=2]                 the words on arrows
+//! labels          S2 votes for S1         the labels of steps
+//! band      ==term 1==(3)==term 2====     spans, and a numbered disc for each step; overlapping spans get more bands
+//! ```
+//!
+//! Each label, disc, word and arrow *claims* a stretch of some strips. One pass in the order of events puts each part just after the
+//! earlier claims on its strips. So nothing overlaps.
 
 use super::pen::{Block, FAINT, Font, INK, SURFACE};
-use crate::failure::lanes::{Arrow, Lane, Phase, Span};
-use crate::failure::{FailureAccount, Line};
+use crate::account_line::{Lane, Line};
+use crate::failure::account::{Arrow, FailureAccount, Phase, Span};
 use crate::timeline::seconds;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
@@ -18,8 +26,8 @@ pub(super) const SLANT: i32 = 26;
 /// The least width of the labels beside the lanes.
 const BESIDE_MIN: i32 = 150;
 
-/// An event, and a place among the things that it has: its steps, and then the words of its spans.
-type Moment = (u64, usize);
+/// An event, and a rank within it: its steps count from 0, and the words of its spans have the rank [`WORDS`].
+type Slot = (u64, usize);
 pub(super) const WORDS: usize = usize::MAX;
 
 /// The direction of time.
@@ -38,7 +46,7 @@ pub(super) struct Strip {
 
 pub(super) struct Step<'a> {
     pub(super) line: &'a Line,
-    pub(super) moment: Moment,
+    pub(super) moment: Slot,
     /// The strip of its disc.
     pub(super) band: usize,
     pub(super) label: Block,
@@ -55,6 +63,7 @@ pub(super) struct Band<'a> {
     pub(super) events: [u64; 2],
 }
 
+/// The room that a part needs on some strips, before and after its place.
 struct Claim {
     strips: RangeInclusive<usize>,
     before: i32,
@@ -71,7 +80,7 @@ pub(super) struct Layout<'a> {
     pub(super) arrows: &'a [Arrow],
     /// Whether the labels lie across the lanes.
     pub(super) is_crowded: bool,
-    pub(super) places: BTreeMap<Moment, i32>,
+    pub(super) places: BTreeMap<Slot, i32>,
 }
 
 fn words(phase: &Phase, is_short: bool) -> String {
@@ -105,17 +114,9 @@ impl Step<'_> {
 impl<'a> Layout<'a> {
     /// Lays an account out. `width` is that of the time if it runs to the right, and otherwise that of lanes and labels.
     pub(super) fn new(account: &'a FailureAccount, flow: Flow, width: i32) -> Self {
-        let (strips, bands, steps, arrows) = (Vec::new(), Vec::new(), Vec::new(), &*account.messages);
-        let mut layout = Self {
-            flow,
-            strips,
-            lanes: BTreeMap::new(),
-            bands,
-            steps,
-            arrows,
-            is_crowded: false,
-            places: BTreeMap::new(),
-        };
+        let arrows = &*account.messages;
+        let (strips, lanes, bands, steps, places) = Default::default();
+        let mut layout = Self { flow, strips, lanes, bands, steps, arrows, is_crowded: false, places };
         let lanes = account.steps().map(Line::lane).chain(account.spans.iter().map(|span| span.lane));
         for lane in BTreeSet::from_iter(lanes.chain(arrows.iter().flat_map(|arrow| [arrow.from, arrow.to]))) {
             layout.add_lane(account, lane);
@@ -136,9 +137,11 @@ impl<'a> Layout<'a> {
         account.steps().for_each(|line| layout.add_step(line, room));
         let mut start = 0;
         for strip in &mut layout.strips {
-            (strip.start, start) = (start, start + strip.size);
+            strip.start = start;
+            start += strip.size;
         }
         layout.place(0);
+        // A second pass spreads the unused width over the steps.
         if flow != Flow::Down && layout.length() < width {
             layout.place((width - layout.length()) / i32::try_from(layout.steps.len() + 1).unwrap_or(1));
             layout.places.insert((u64::MAX, 0), width);
@@ -148,7 +151,9 @@ impl<'a> Layout<'a> {
 
     /// Adds the strips of a lane. Spans that overlap get strips of their own, and unsaved data never has the first one.
     fn add_lane(&mut self, account: &'a FailureAccount, lane: Lane) {
-        let (seam, mut ends) = (self.strips.len(), vec![0]);
+        let seam = self.strips.len();
+        // The event at which each band is free again.
+        let mut ends = vec![0];
         let events = || account.steps().map(|step| step.event);
         let first = events().chain(self.arrows.iter().map(|arrow| arrow.sent)).min().unwrap_or(0);
         for span in account.spans.iter().filter(|span| span.lane == lane) {
@@ -199,7 +204,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the strip of an event in a lane: that of the operation which ends with it, or else the first band.
     pub(super) fn band(&self, lane: Lane, event: u64) -> usize {
-        let is_own = |band: &&Band<'_>| [lane, band.span.lane] == [Lane::Clients; 2] && band.events[1] == event;
+        let is_own = |band: &&Band<'_>| lane == Lane::Clients && band.span.lane == lane && band.events[1] == event;
         self.bands.iter().find(is_own).map_or(self.lanes[&lane].start() + 2, |band| band.strip)
     }
 
@@ -208,10 +213,10 @@ impl<'a> Layout<'a> {
         *self.lanes[&arrow.from.max(arrow.to)].start()
     }
 
-    fn claims(&self) -> BTreeMap<Moment, Vec<Claim>> {
+    fn claims(&self) -> BTreeMap<Slot, Vec<Claim>> {
         // Three more strips follow the lanes. Two keep later arrows and spans visibly after a step. The last has the times or the labels beside the lanes.
-        let (mut all, [order, starts, side]) =
-            (BTreeMap::<_, Vec<_>>::new(), [0, 1, 2].map(|more| self.strips.len() + more));
+        let [order, starts, side] = [0, 1, 2].map(|more| self.strips.len() + more);
+        let mut all = BTreeMap::<_, Vec<_>>::new();
         let mut claim =
             |moment, strips, before, after| all.entry(moment).or_default().push(Claim { strips, before, after });
         for band @ &Band { strip, events: [from, to], .. } in &self.bands {
@@ -235,8 +240,8 @@ impl<'a> Layout<'a> {
             }
         }
         for arrow in self.arrows {
-            let (moment, from, to) =
-                ((arrow.arrived, 0), self.band(arrow.from, arrow.sent), self.band(arrow.to, arrow.arrived));
+            let moment = (arrow.arrived, 0);
+            let (from, to) = (self.band(arrow.from, arrow.sent), self.band(arrow.to, arrow.arrived));
             claim(moment, from.min(to)..=from.max(to), SLANT - DISC, 0);
             claim(moment, from.min(to) + 1..=from.max(to) - 1, SLANT, 2);
             claim(moment, order..=order, SLANT, 0);

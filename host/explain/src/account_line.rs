@@ -1,0 +1,203 @@
+//! One line in the account of a failure, such as "0.412 s ! S2 commits the entries up to 7", with its places in the source.
+
+use raftbox_event::{Endpoint, Micros, NodeId, printable};
+use raftbox_observe::EventRef;
+use raftbox_observe::source::{Frame, Stack};
+use serde::{Deserialize, Serialize};
+use std::ops::Not;
+
+/// The mark of the wrong step.
+#[doc(hidden)]
+pub const WRONG: char = '!';
+
+/// The most characters of a long sentence in a label.
+pub(crate) const LABEL_MAX: usize = 110;
+
+/// An event of an account.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Line {
+    /// Its number in the run.
+    pub event: u64,
+    /// Its time.
+    #[serde(rename = "at_us")]
+    pub at: Micros,
+    /// A mark, as in the story. A wrong step has `!`.
+    pub mark: char,
+    /// The sentence.
+    pub text: String,
+    /// The main clause of the sentence, if that has further ones. It is for the picture, and can change in any release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) label: Option<String>,
+    /// Its lane. It is for the picture, and can change in any release.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub lane: Option<Lane>,
+    /// Whether it shows a violation, without being the wrong step. It is for the picture, and can change in any release.
+    #[serde(default, skip_serializing_if = "Not::not")]
+    pub(crate) is_harm: bool,
+    /// The lines of the user's source around it. It is for the picture, and can change in any release.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) excerpt: Option<Excerpt>,
+    /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`, and the
+    /// `stack` with each `function`, `file` and `line`.
+    #[doc(hidden)]
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub source: Vec<Source>,
+    /// The actions whose places are not known yet, each with its event.
+    #[serde(skip)]
+    pub(crate) actions: Vec<(ActionKind, u64)>,
+}
+
+impl Line {
+    #[doc(hidden)]
+    #[must_use]
+    pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
+        let (text, source, actions) = (printable(text).into_owned(), Vec::new(), Vec::new());
+        Self { event, at, mark, text, label: None, lane: None, is_harm: false, excerpt: None, source, actions }
+    }
+
+    /// Sets the part of the sentence that the picture shows.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn labelled(self, label: &str) -> Self {
+        Self { label: (label != self.text).then(|| printable(label).into()), ..self }
+    }
+
+    /// Adds clauses to the sentence, but not to its label.
+    pub(crate) fn with(mut self, clauses: impl IntoIterator<Item = String>) -> Self {
+        for clause in clauses {
+            self.label.get_or_insert_with(|| self.text.clone());
+            self.text += &format!("; {}", printable(&clause));
+        }
+        self
+    }
+
+    /// Marks it as the line that shows the violation: `!` for the wrong step, and `✗` for the harm that followed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn showing(self, is_wrong_step: bool) -> Self {
+        Self { mark: if is_wrong_step { WRONG } else { '✗' }, is_harm: !is_wrong_step, ..self }
+    }
+
+    pub(crate) fn label(&self) -> &str {
+        self.label.as_ref().unwrap_or(&self.text)
+    }
+
+    pub(crate) fn lane(&self) -> Lane {
+        self.lane.unwrap_or(Lane::Network)
+    }
+
+    pub(crate) fn moment(&self) -> EventRef {
+        EventRef { event: self.event, at: self.at }
+    }
+
+    /// Returns its title, if it is the wrong step or the harm.
+    pub(crate) fn tag(&self) -> Option<&'static str> {
+        if self.is_wrong() {
+            Some("Wrong step")
+        } else if self.is_harm {
+            Some("The harm")
+        } else {
+            None
+        }
+    }
+
+    /// Returns the one call that the picture names: one in the user's own source, or else the innermost one.
+    pub(crate) fn frame(&self) -> Option<&Frame> {
+        match &self.excerpt {
+            Some(excerpt) => Some(&excerpt.frame),
+            None => self.source.first()?.stack.first(),
+        }
+    }
+
+    /// Asks for the stack of its own event, which is this kind of action.
+    pub(crate) fn by(mut self, action: ActionKind) -> Self {
+        self.actions.push((action, self.event));
+        self
+    }
+
+    /// Asks for the stacks of other events that the sentence describes.
+    pub(crate) fn with_actions(mut self, actions: impl IntoIterator<Item = (ActionKind, u64)>) -> Self {
+        self.actions.extend(actions);
+        self
+    }
+
+    /// Whether it is a wrong step.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_wrong(&self) -> bool {
+        self.mark == WRONG
+    }
+}
+
+/// The row of the picture in which a line or a span is drawn.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Lane {
+    /// All clients.
+    Clients,
+    /// One server.
+    Server(NodeId),
+    /// The links.
+    Network,
+    /// The configuration of the cluster.
+    Members,
+}
+
+impl From<Endpoint> for Lane {
+    fn from(machine: Endpoint) -> Self {
+        if let Endpoint::Node(node) = machine { Self::Server(node) } else { Self::Clients }
+    }
+}
+
+/// The kind of an action whose stack an account can show.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(crate) enum ActionKind {
+    Write,
+    Truncate,
+    Create,
+    Rename,
+    Sync,
+    Send,
+    Answer,
+    Log,
+    Note,
+    Step,
+    Halt,
+    Panic,
+    Exit,
+}
+
+/// The calls that have caused an action.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Source {
+    action: ActionKind,
+    /// Whether a library has done the action after these calls had returned.
+    earlier: bool,
+    /// The calls, the innermost first.
+    pub stack: Vec<Frame>,
+    /// All this in words.
+    pub text: String,
+}
+
+/// The numbered lines of the user's source around a call.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct Excerpt {
+    pub(crate) frame: Frame,
+    pub(crate) lines: Vec<(u32, String)>,
+}
+
+impl Source {
+    pub(crate) fn new(action: ActionKind, Stack { frames, is_earlier }: Stack) -> Self {
+        let verb = format!("{action:?}").to_lowercase();
+        let text = format!("{verb} {} {}", if is_earlier { "after" } else { "in" }, calls(&frames));
+        Self { action, earlier: is_earlier, stack: frames, text: printable(&text).into_owned() }
+    }
+}
+
+/// Returns a stack as one line, the innermost call first.
+pub(crate) fn calls(frames: &[Frame]) -> String {
+    Vec::from_iter(frames.iter().map(Frame::to_string)).join(" ← ")
+}

@@ -1,0 +1,43 @@
+//! An operation of a client, with the events in which it began and ended.
+
+use raftbox_check::history::{Answer, Call, Operation};
+use raftbox_observe::EventRef;
+
+/// An operation with its times. One that failed or has no result has ended too.
+#[derive(Clone, Debug)]
+pub(crate) struct TimedOperation {
+    pub(crate) operation: Operation,
+    pub(crate) has_failed: bool,
+    pub(crate) began: EventRef,
+    pub(crate) ended: Option<EventRef>,
+}
+
+impl TimedOperation {
+    /// Returns the value that it writes if it takes effect.
+    pub(crate) fn writes(&self) -> Option<&[u8]> {
+        match (&self.operation.call, &self.operation.answered) {
+            (_, Some((_, Answer::Swapped(false)))) => None,
+            (Call::Put(value) | Call::CompareAndSet(_, value) | Call::Append(value), _) => Some(value),
+            _ => None,
+        }
+    }
+
+    /// Returns the value that it has found.
+    pub(crate) fn finds(&self) -> Option<&[u8]> {
+        match (&self.operation.call, &self.operation.answered) {
+            (_, Some((_, Answer::Value(value))))
+            | (Call::CompareAndSet(value, _), Some((_, Answer::Swapped(true)))) => value.as_deref(),
+            _ => None,
+        }
+    }
+
+    /// Whether it is a write that a server has acknowledged.
+    pub(crate) fn is_acknowledged_write(&self) -> bool {
+        self.writes().is_some() && self.operation.answered.is_some()
+    }
+
+    /// Returns its end, or its start if it has not ended.
+    pub(crate) fn last(&self) -> EventRef {
+        self.ended.unwrap_or(self.began)
+    }
+}

@@ -1,0 +1,265 @@
+//! The account of a failure as data. The terminal, JSON, Markdown and the picture only show these fields.
+
+use crate::account_line::{LABEL_MAX, Lane, Line};
+use crate::phrases::shortened;
+use raftbox_check::{Breach, BreachKind, is_seen_by_clients};
+use raftbox_event::{Endpoint, Micros, NodeId, printable};
+use raftbox_observe::source::Frame;
+use raftbox_scenario::judgement::Failure;
+use serde::{Deserialize, Serialize};
+use std::collections::BTreeSet;
+
+/// The account of a failure. It has at most nine events, each with the places in the source that raftbox knows.
+#[derive(Clone, Debug, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct FailureAccount {
+    /// The violated property.
+    pub property: String,
+    /// Its promise.
+    pub promise: String,
+    /// The machine that showed the violation, if it is known.
+    pub server: Option<String>,
+    /// The violation.
+    pub broken: String,
+    /// The events that concern it, in order.
+    pub chain: Vec<Line>,
+    /// The violation without its circumstances. It is for the picture, and can change in any release.
+    pub(super) headline: String,
+    /// The harm, if it comes after these events. It is for the picture, and can change in any release.
+    pub(super) ending: Option<Line>,
+    /// The states of nodes over time. It is for the picture, and can change in any release.
+    pub(super) spans: Vec<Span>,
+    /// The arrows between nodes. It is for the picture, and can change in any release.
+    pub(super) messages: Vec<Arrow>,
+    /// In a standstill, each `stack` that does not move, with its `servers`, its `call` and its `text`.
+    pub(super) waits: Vec<Wait>,
+    #[serde(skip)]
+    pub(super) samples: Samples,
+    /// The command that repeats the run, if it is known.
+    #[doc(hidden)]
+    pub command: Option<String>,
+    /// The version of raftbox, and the hash and the compiler of each module.
+    #[doc(hidden)]
+    pub versions: Vec<String>,
+    /// Says that the account marks no wrong step, if so.
+    #[doc(hidden)]
+    pub unknown: Option<String>,
+    /// The reason why its lines have no places in the source, if the user can change that.
+    #[doc(hidden)]
+    pub no_source: Option<String>,
+    /// The other properties that the run has violated, the earliest first.
+    #[doc(hidden)]
+    pub later: Vec<String>,
+    /// Says whether a client has seen harm, if the violation is a step inside the cluster.
+    #[doc(hidden)]
+    pub harm: Option<String>,
+    /// Only for a read of an old value: says how `stale_reads` concerns it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) hint: Option<String>,
+    /// The faults without which a run has passed, if such runs were tried.
+    pub needed: Option<String>,
+    /// The events between which the failure became certain, if that was measured.
+    pub certain: Option<String>,
+    /// The hints, if the failure is in the lab of a course.
+    #[doc(hidden)]
+    #[serde(flatten)]
+    pub lab: Option<LabHints>,
+    /// The violation with its fields.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub breach: Breach,
+    /// The server whose faults are worth a trial.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub suspect: Option<NodeId>,
+    #[serde(skip)]
+    pub(super) has_programs: bool,
+}
+
+/// The hints for a student, whose failure cannot be tried with other faults. A hint that is not known is empty.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LabHints {
+    /// In a lab: the line and the function of the wrong step in the student's sources.
+    pub place: String,
+    /// In a lab: the same for an earlier step that is probably its cause.
+    pub suspect: String,
+    /// In a lab: the built-in lesson about the rule.
+    pub lesson: String,
+}
+
+impl LabHints {
+    /// Creates the hints. The places are foreign text.
+    #[must_use]
+    pub fn new(place: &str, suspect: &str, lesson: &str) -> Self {
+        Self { place: printable(place).into(), suspect: printable(suspect).into(), lesson: lesson.into() }
+    }
+}
+
+/// The state that a span shows. A role has its term, or 0 if that is not known.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub(super) enum Phase {
+    Leader(u64),
+    Candidate(u64),
+    Running(u64),
+    Down,
+    Paused,
+    /// This data is written, but not on disk.
+    Unsaved(String),
+    Operation(String),
+    Cut(String),
+    Members(String),
+}
+
+/// A phase between two events. One without an end lasts beyond the last step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Span {
+    pub(super) lane: Lane,
+    pub(super) phase: Phase,
+    pub(super) from: u64,
+    pub(super) to: Option<u64>,
+}
+
+/// A message in the picture. If a step has sent or received it, `sent` or `arrived` is the event of that step.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Arrow {
+    pub(super) from: Lane,
+    pub(super) to: Lane,
+    pub(super) sent: u64,
+    pub(super) arrived: u64,
+    pub(super) text: String,
+}
+
+/// The goroutines or threads that have one stack, and do not move.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Wait {
+    pub(super) servers: BTreeSet<NodeId>,
+    pub(super) call: Option<String>,
+    pub(super) stack: Vec<Frame>,
+    pub(super) text: String,
+}
+
+/// The last turn of each running server before a time, and before the violation.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Samples {
+    pub(super) since: Micros,
+    pub(super) turns: Vec<(NodeId, [u64; 2])>,
+}
+
+/// Returns the command that shrinks a failure.
+#[doc(hidden)]
+#[must_use]
+pub fn shrink_command(has_programs: bool) -> &'static str {
+    if has_programs { "raftbox cluster --shrink FILE" } else { "raftbox shrink" }
+}
+
+impl FailureAccount {
+    /// Returns the account of a violation with some lines, as the watcher of a lab chooses them.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn of_lines(breach: Breach, promise: &str, chain: Vec<Line>, lab: Option<LabHints>) -> Self {
+        let is_known = chain.iter().any(Line::is_wrong);
+        // If no line shows the violation, the picture ends with it. A standstill is noticed in an arbitrary later event.
+        let is_shown = chain.iter().any(|line| line.tag().is_some());
+        let ending =
+            if is_shown { None } else { Some(ending(&breach).labelled(&format!("{} fails", breach.property))) };
+        Self {
+            property: breach.property.to_string(),
+            promise: promise.to_owned(),
+            server: breach.culprit.map(|server| server.to_string()),
+            broken: breach.sentence.clone(),
+            headline: breach.sentence.clone(),
+            unknown: (!is_known).then(|| "raftbox cannot identify the wrong step".into()),
+            versions: vec![concat!("raftbox ", env!("CARGO_PKG_VERSION")).into()],
+            suspect: breach.culprit.map(Endpoint::program),
+            chain,
+            ending,
+            lab,
+            breach,
+            ..Self::default()
+        }
+    }
+
+    /// Returns the steps of its picture.
+    pub(crate) fn steps(&self) -> impl Iterator<Item = &Line> {
+        self.chain.iter().chain(&self.ending)
+    }
+
+    /// Returns the harm of a wrong step, among the violations of its run: the first later one that a client has seen.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn harm_of<'a>(breach: &Breach, failures: &'a [Failure]) -> Option<&'a Breach> {
+        if !breach.is_wrong_step {
+            return None;
+        }
+        let mut all = failures.iter().filter_map(|failure| failure.breach.as_ref());
+        all.find(|harm| harm.event > breach.event && is_seen_by_clients(&harm.property))
+    }
+
+    /// Ends its picture with a later violation.
+    #[doc(hidden)]
+    pub fn end_with(&mut self, harm: &Breach) {
+        self.ending = Some(ending(harm));
+    }
+
+    /// Adds the later violations, and the harm that clients saw. `failures` are all those of a run that has clients.
+    #[doc(hidden)]
+    pub fn add_sequel(&mut self, failures: &[Failure]) {
+        // An earlier violation has an account of its own.
+        let is_later =
+            |failure: &&Failure| failure.breach.as_ref().is_some_and(|other| other.event >= self.breach.event);
+        let others = failures.iter().filter(is_later).filter(|failure| failure.property != self.property);
+        self.later = others.map(|failure| failure.property.clone()).collect();
+        self.later.dedup();
+        if is_seen_by_clients(&self.property) {
+            return;
+        }
+        if let Some(harm) = Self::harm_of(&self.breach, failures) {
+            self.end_with(harm);
+        }
+        self.harm = Some(match failures.iter().find(|failure| is_seen_by_clients(&failure.property)) {
+            Some(Failure { breach: Some(earlier), .. }) if earlier.event < self.breach.event => {
+                format!("not known, because {} has failed before", earlier.property)
+            }
+            Some(Failure { breach: Some(breach), .. }) => {
+                printable(&format!("{} ({})", breach.sentence, breach.property)).into()
+            }
+            Some(Failure { property, .. }) => format!("not known, because {property} is undecided"),
+            None => "no client saw any in this run".into(),
+        });
+    }
+
+    /// Returns the time at which the violation first showed.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shown_at(&self) -> Micros {
+        self.chain.iter().find(|line| line.is_harm).map_or(self.breach.at, |line| line.at)
+    }
+
+    /// Returns the server and the event of the wrong step.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn blamed(&self) -> Option<(NodeId, u64)> {
+        let wrong = self.chain.iter().find(|line| line.is_wrong())?;
+        Some((self.suspect?, wrong.event.min(self.breach.event)))
+    }
+
+    /// Returns it as one line, with the place that is most probably wrong.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn summary(&self) -> String {
+        let place = self.lab.iter().flat_map(|lab| [&lab.suspect, &lab.place]).find(|place| !place.is_empty());
+        let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
+        format!("{}: {}{place}", self.property, self.broken)
+    }
+}
+
+/// Returns a violation as the last step of a picture.
+fn ending(breach: &Breach) -> Line {
+    let label = match breach.kind {
+        BreachKind::WrongAnswer { .. } => "a client gets a wrong answer".into(),
+        _ => shortened(&breach.sentence, LABEL_MAX),
+    };
+    let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).showing(false);
+    Line { lane: Some(breach.culprit.map_or(Lane::Clients, Lane::from)), ..line }
+}

@@ -1,0 +1,78 @@
+//! Incidents: the sentences of the story that an account of a failure can quote, such as "S2 crashes" or "S1 leads term 3".
+
+use crate::account_line::{LABEL_MAX, Line};
+use crate::phrases::shortened;
+use crate::timeline::{Entry, Sentence, Topic};
+use raftbox_event::NodeId;
+use raftbox_observe::EventRef;
+
+/// A group of topics that accounts treat alike.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Category {
+    /// A crash, a signal or an exit.
+    Stop,
+    Restart,
+    /// A pause, or its end.
+    Pause,
+    Disk,
+    Network,
+    Clock,
+    /// A server is elected.
+    Leads,
+    /// An action of the operator.
+    Members,
+    /// Another change of a server's state.
+    State,
+}
+
+/// A fault, or a change of a server's state.
+#[derive(Clone, Debug)]
+pub(crate) struct Incident {
+    pub(crate) entry: Entry,
+    /// The short form of its sentence, for the picture.
+    label: String,
+    pub(crate) topic: Topic,
+    pub(crate) category: Category,
+    /// Its server, or 0 for a change of the network.
+    pub(crate) node: NodeId,
+}
+
+impl Incident {
+    pub(crate) fn line(&self) -> Line {
+        let Entry { event, at, mark, ref text, .. } = self.entry;
+        Line::new(EventRef { event, at }, mark, text).labelled(&self.label)
+    }
+
+    /// Whether its server is down or paused afterwards.
+    pub(crate) fn stops_server(&self) -> bool {
+        self.category == Category::Stop || self.topic == Topic::Pauses
+    }
+
+    /// Returns the incident in a sentence, if that is about a fault or the state of a server.
+    pub(crate) fn of(sentence: Sentence) -> Option<Self> {
+        let Sentence { ref entry, node, topic, .. } = sentence;
+        let category = match topic {
+            // The first state of a machine is no fault.
+            Topic::Starts | Topic::Restarts { .. } | Topic::Clock if entry.at == 0 => return None,
+            Topic::Starts | Topic::Restarts { .. } => Category::Restart,
+            Topic::Stops(_) | Topic::Signal(_) | Topic::Exits | Topic::ShutDown => Category::Stop,
+            Topic::Members { .. } | Topic::Moves => Category::Members,
+            Topic::Pauses | Topic::Resumes => Category::Pause,
+            Topic::Disk => Category::Disk,
+            Topic::Network { .. } => Category::Network,
+            Topic::Clock => Category::Clock,
+            Topic::Leadership { .. } => Category::Leads,
+            Topic::State => Category::State,
+            Topic::Other => return None,
+        };
+        // The loss at a restart is too important to cut off.
+        let label = if topic == (Topic::Restarts { has_loss: true }) { &entry.text } else { sentence.headline() };
+        Some(Self {
+            label: shortened(label, LABEL_MAX),
+            entry: sentence.entry,
+            topic,
+            category,
+            node: node.unwrap_or(0),
+        })
+    }
+}
