@@ -1,15 +1,24 @@
-//! A run of programs as the page needs it: its story, the rulings, and the history that the programs printed.
+//! A run of programs or of a lab as the page needs it: its story, the result of each property, and the printed history.
 //!
-//! The page shows such a run, but its first module leaves out what judges and tells it, since few readers need that. The second module
-//! writes this as a text, a line for each item, with tabs between the fields.
+//! To load quickly, the page's first WebAssembly module has neither the story nor the checkers of programs. A second module computes
+//! a [`JudgedRun`] on demand, and passes it to the first as text. That has a line for each item, with tabs between the fields:
+//!
+//! | first field | item |
+//! |---|---|
+//! | `s` | a sentence of the story |
+//! | `v`, `h`, `i` | a property that is violated, that held, or that is inconclusive |
+//! | `o` | an operation |
+//! | `c`, then `a`, `x`, `w` | a wrong answer, with each possible answer, each conflicting operation, and each write that was seen |
+//! | `b` | the blamed server |
 
 use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
+use crate::phrases::call;
 use crate::recorded;
 use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use crate::view::film::narration::Narration;
-use raftbox_check::history::{Operation, REGISTER, shown};
+use raftbox_check::history::Operation;
 use raftbox_check::programs::{LOG_RULES, PROGRAMS};
 use raftbox_check::{Breach, Contradiction, Ruling, Status};
 use raftbox_event::{ClientId, Event, Micros, NodeId, printable};
@@ -52,7 +61,7 @@ pub struct Printed {
 
 /// Returns the built-in property with a name.
 fn property(name: &str) -> &'static str {
-    raftbox_check::known(name).or((name == LOG_RULES).then_some(LOG_RULES)).unwrap_or(PROGRAMS)
+    if name == LOG_RULES { LOG_RULES } else { raftbox_check::known(name).unwrap_or(PROGRAMS) }
 }
 
 /// The letters for the tones of a story. Programs have no terms.
@@ -100,7 +109,8 @@ impl JudgedRun {
             last = Some((at, event));
         }
         timeline.finish();
-        let ((checked, finding), mut story) = (recorded::result(last.into_iter()).unwrap_or_default(), timeline.take());
+        let (checked, finding) = recorded::result(last.into_iter()).unwrap_or_default();
+        let mut story = timeline.take();
         story.sort_by_key(|entry| entry.event);
         let held = checked.iter().filter(|name| finding.as_ref().is_none_or(|finding| finding.property != **name));
         let mut rulings = Vec::from_iter(held.map(|name| Ruling::new(property(name), Status::Held)));
@@ -111,7 +121,7 @@ impl JudgedRun {
         Self { story, rulings, suspect, ..Self::default() }
     }
 
-    /// Adds the server that answered it to the text of each operation.
+    /// Adds to the text of each operation the server that answered it.
     #[must_use]
     pub fn with_servers(mut self, evidence: &Evidence) -> Self {
         let servers: BTreeMap<u64, NodeId> =
@@ -189,8 +199,8 @@ impl JudgedRun {
             "h" => self.rulings.push(Ruling::new(property(), Status::Held)),
             "i" => self.rulings.push(Ruling::new(property(), Status::Unknown(text(2).into()))),
             "o" => self.history.push(Printed {
-                process: ClientId::try_from(event).unwrap_or(ClientId::MAX),
-                asked: at,
+                process: ClientId::try_from(number(1)).unwrap_or(ClientId::MAX),
+                asked: number(2),
                 answered: Some(number(3)).filter(|event| *event != u64::MAX),
                 words: text(4).into(),
                 answer: text(5).into(),
@@ -210,16 +220,15 @@ impl JudgedRun {
     }
 }
 
-fn printed(operation @ Operation { process, key, asked, answered, .. }: &Operation, has_failed: bool) -> Printed {
-    let of = if key == REGISTER { String::new() } else { format!(" of {}", shown(key)) };
-    let (call, answer) = operation.words();
-    Printed {
-        process: ClientId::try_from(*process).unwrap_or(ClientId::MAX),
-        asked: *asked,
-        answered: answered.as_ref().map(|(event, _)| *event).or(has_failed.then_some(*asked)),
-        words: format!("{call}{of}"),
-        answer: answer.unwrap_or_default(),
-    }
+fn printed(operation: &Operation, has_failed: bool) -> Printed {
+    let answered = match operation.answered {
+        Some((event, _)) => Some(event),
+        None if has_failed => Some(operation.asked),
+        None => None,
+    };
+    let process = ClientId::try_from(operation.process).unwrap_or(ClientId::MAX);
+    let answer = operation.words().1.unwrap_or_default();
+    Printed { process, asked: operation.asked, answered, words: call(operation), answer }
 }
 
 #[cfg(test)]

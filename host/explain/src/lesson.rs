@@ -1,12 +1,14 @@
-//! Finds the moment of each beat of a lesson, checks its facts there, and makes its figure.
+//! Plays a lesson: finds the moment of each beat in its run, checks the beat's claims there, and makes its figure.
 //!
-//! The sentence, the facts and the figure of a beat all belong to one number of events. That is always the end of a turn.
+//! A *beat* is one step of a lesson: a sentence, the facts that must be true while the reader sees it, and a figure. All three refer to
+//! the same moment, which is always the end of a turn. So a lesson cannot say something that its run does not show.
 
 use crate::figure::{Figure, Moment, begins_step};
-use crate::view::{EventRef, Recording};
+use crate::view::Recording;
 use raftbox_check::Breach;
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, Event, Micros};
+use raftbox_observe::EventRef;
 use raftbox_scenario::fact::{Fact, Facts};
 use raftbox_scenario::teaching::{Beat, Lesson, Question};
 use raftbox_scenario::{Mistake, Scenario};
@@ -71,7 +73,8 @@ impl Beats {
     /// The first claim that is false, with the figure of its moment.
     pub fn new<'a>(lesson: &Lesson, runs: &dyn Fn(&str) -> Option<&'a Run>) -> Result<Self, Mistake> {
         let sides = lesson.sides.iter().map(|beats| play(lesson, beats, runs));
-        let (mut sides, mut fork) = (sides.collect::<Result<Vec<_>, _>>()?, None);
+        let mut sides = sides.collect::<Result<Vec<_>, _>>()?;
+        let mut fork = None;
         if let [off, on] = &mut sides[..]
             && off.iter().chain(&*on).all(Option::is_some)
         {
@@ -84,6 +87,7 @@ impl Beats {
     }
 }
 
+/// Returns each beat with its figure, or `None` if its run is missing.
 fn play<'a>(
     lesson: &Lesson,
     beats: &[Beat],
@@ -107,23 +111,24 @@ fn play<'a>(
             mistake
         };
         found.and_then(|()| cursor.check(beat)).map_err(wrong)?;
-        let questions = beats.iter().enumerate().filter_map(|(asked, beat)| Some((asked, beat.question.as_ref()?)));
-        let mut answered = questions.filter(|(_, question)| question.answered_by == place);
-        let answers = answered.next_back().map(|(asked, question)| Ok((asked, cursor.answer(question)?)));
+        let is_answered_here =
+            |other: &Beat| other.question.as_ref().is_some_and(|question| question.answered_by == place);
+        let mut answers = None;
+        if let Some(asked) = beats.iter().rposition(is_answered_here)
+            && let Some(question) = &beats[asked].question
+        {
+            answers = Some((asked, cursor.answer(question).map_err(wrong)?));
+        }
+        let options = beat.question.iter().flat_map(|question| &question.options);
         all.push(Some(Shown {
-            answers: answers.transpose().map_err(wrong)?,
+            answers,
             say: beat.say.clone(),
             more: beat.more.clone(),
             tag: beat.tag.clone(),
             scenario: cursor.run.scenario.name.clone(),
             at: cursor.moment.at,
             figure,
-            options: beat
-                .question
-                .iter()
-                .flat_map(|question| &question.options)
-                .map(|(text, _)| text.clone())
-                .collect(),
+            options: options.map(|(text, _)| text.clone()).collect(),
         }));
     }
     Ok(all)
@@ -165,7 +170,7 @@ impl<'a> Cursor<'a> {
         has_passed
     }
 
-    fn pass(&mut self, until: Micros) {
+    fn advance(&mut self, until: Micros) {
         while self.step(until) {}
         self.moment.at = until;
     }
@@ -182,7 +187,7 @@ impl<'a> Cursor<'a> {
             Some(at) if at < before.at => {
                 return wrong("at", format!("at is {}, but the previous beat is at {}", Span(at), Span(before.at)));
             }
-            Some(at) => self.pass(at),
+            Some(at) => self.advance(at),
             None if !beat.until.is_empty() && !beat.restarts && self.is_true(&beat.until) => {
                 return wrong("until", "this is already true at the previous beat; use `holds` to stay there".into());
             }
@@ -198,7 +203,7 @@ impl<'a> Cursor<'a> {
             }
         }
         if let Some(then) = beat.then {
-            self.pass(self.moment.at.saturating_add(then).min(end));
+            self.advance(self.moment.at.saturating_add(then).min(end));
         }
         // A beat that stays in a moment keeps its evidence, and the first one of a run marks no changes.
         let now = self.moment.events.end;
@@ -216,20 +221,18 @@ impl<'a> Cursor<'a> {
         let at = Span(self.moment.at);
         if let Some((key, fact)) = beat.facts().find(|(_, fact)| !fact.ask(&self.facts).1) {
             let actual = fact.actual(&self.facts);
-            return Err((
-                key,
-                format!("the run does not bear this out: at {at}, \"{fact}\" is false; the value is {actual}"),
-            ));
+            let what = format!("the run does not bear this out: at {at}, \"{fact}\" is false; the value is {actual}");
+            return Err((key, what));
         }
         let view = self.run.recording.before(self.moment.events.end);
         let last = view.shown().map(|(_, node)| node.noted.log.last()).max().unwrap_or(0);
-        match beat.shows.entry.filter(|index| *index > last) {
-            Some(index) => Err((
-                format!("{}.shows", beat.key),
-                format!("at {at}, no log has entry {index}; the longest one has {last}"),
-            )),
-            None => Ok(()),
+        if let Some(index) = beat.shows.entry
+            && index > last
+        {
+            let what = format!("at {at}, no log has entry {index}; the longest one has {last}");
+            return Err((format!("{}.shows", beat.key), what));
         }
+        Ok(())
     }
 
     /// Returns the place of the one correct option.
@@ -238,11 +241,11 @@ impl<'a> Cursor<'a> {
             true => (&self.run.end, "at the end of the scenario".into()),
             false => (&self.facts, format!("at {}, where a beat answers", Span(self.moment.at))),
         };
-        let mut correct = (0..options.len()).filter(|place| options[*place].1.ask(facts).1);
-        correct.next().filter(|_| correct.next().is_none()).ok_or_else(|| {
-            let values = Vec::from_iter(options.iter().map(|(_, fact)| value(fact, facts))).join(", and ");
-            (key.clone(), format!("exactly one option must be true {when}, but {values}"))
-        })
+        if let [only] = Vec::from_iter((0..options.len()).filter(|place| options[*place].1.ask(facts).1))[..] {
+            return Ok(only);
+        }
+        let values = Vec::from_iter(options.iter().map(|(_, fact)| value(fact, facts))).join(", and ");
+        Err((key.clone(), format!("exactly one option must be true {when}, but {values}")))
     }
 }
 

@@ -5,10 +5,9 @@
 
 use crate::event_lines::Text;
 use crate::evidence::Evidence;
-use crate::view::EventRef;
-use raftbox_abi::Note;
+use crate::view;
 use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Input, Micros, NodeId};
-use raftbox_observe::Observed;
+use raftbox_observe::{EventRef, Observed};
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -134,13 +133,13 @@ pub fn write<'a>(
     let (mut trace, mut text) = (Trace::default(), Text::new(describe));
     let (mut machines, mut sent, mut end) = (BTreeSet::new(), BTreeMap::new(), 0);
     for (index, (at, event)) in (0..).zip(events) {
-        let note =
-            if let Event::Effect(Effect::Note { kind, body, .. }) = event { Note::decode(kind, body) } else { None };
+        let note = view::note(&event);
         let observed = Observed { index, at, event: &event, note: note.as_ref() };
         let line = text.line(&observed);
         trace.follow_spans(&observed);
         let Some((pid, track)) = place(&event) else { continue };
-        (_, end) = (machines.insert(pid), at);
+        machines.insert(pid);
+        end = at;
         let is_on_link = matches!(track, Track::Messages)
             || matches!(event.input(), Some(Input::Link { .. } | Input::Request { .. }));
         let name = if is_on_link {
@@ -151,6 +150,7 @@ pub fn write<'a>(
         // Each thread needs a number of its own.
         let tid = u64::from(pid) * 1_000 + track as u64;
         let mut slice = json!({ "ph": "X", "dur": 0, "name": name.trim_end(), "pid": pid, "tid": tid, "ts": at, "args": { "event": index } });
+        // Perfetto draws an arrow between two slices with the same `bind_id`.
         match event {
             Event::Effect(Effect::Sent { message, .. }) => {
                 sent.insert(message, index);
@@ -165,12 +165,12 @@ pub fn write<'a>(
         }
         trace.add(&slice);
     }
-    for asked in &evidence.operations {
-        let Some(details) = evidence.details(asked.began.event) else { continue };
+    for op in &evidence.operations {
+        let Some(details) = evidence.details(op.began.event) else { continue };
         let args = json!({ "result": details.line.text, "server": details.server, "reply": details.reply });
-        let client = evidence.traffic.client(asked.began.event).unwrap_or(1);
-        let (name, until) = (&evidence.name(asked), asked.ended.map_or(end, |ended| ended.at));
-        trace.span(&Span { node: client, category: "operation", name, from: asked.began, until, args });
+        let client = evidence.traffic.client(op.began.event).unwrap_or(1);
+        let (name, until) = (&evidence.name(op), op.ended.map_or(end, |ended| ended.at));
+        trace.span(&Span { node: client, category: "operation", name, from: op.began, until, args });
     }
     for pid in machines {
         trace.close(pid, &|_| true, end);

@@ -223,6 +223,14 @@ pub(super) fn node_names<'a>(ids: impl IntoIterator<Item = &'a NodeId>) -> Strin
     names(ids.into_iter().map(|id| Endpoint::Node(*id)))
 }
 
+/// The same, but a range if there are three or more in a row: `S1 to S5`.
+pub(super) fn node_range(nodes: &[NodeId]) -> String {
+    match nodes {
+        [first, _, .., last] if (last - first + 1) as usize == nodes.len() => format!("S{first} to S{last}"),
+        _ => node_names(nodes),
+    }
+}
+
 /// How a clock jumped, and how fast it runs.
 #[must_use]
 pub fn clock(jump: i64, ppm: i32) -> String {

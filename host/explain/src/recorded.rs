@@ -1,14 +1,16 @@
-//! Runs of Raft nodes that raftbox has only watched, as in the lab of a course. They cannot run again, so their events also have the result.
+//! Runs that raftbox has only watched, as in the lab of a course.
+//!
+//! Such a run cannot be repeated or judged again from its file. So its last event is a note with the result and the account.
 
 use crate::failure::{FailureAccount, LabHints, Line};
-use crate::view::EventRef;
 use raftbox_abi::note::OWN_KINDS;
 use raftbox_check::Breach;
 use raftbox_event::{Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_observe::EventRef;
 use raftbox_scenario::plan::Header;
 use serde::{Deserialize, Serialize};
 
-/// The guest in the header of such a run. Its messages are their own words.
+/// The guest in the header of such a run. The bytes of its messages are already their descriptions.
 pub const GUEST: &str = "recorded";
 /// The kind of the note with the hash and the label of a command.
 pub const COMMAND: u32 = OWN_KINDS | 0x7262_0001;

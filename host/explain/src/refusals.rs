@@ -19,7 +19,9 @@ pub(super) enum Family {
     Leadership,
 }
 
-/// The family of a refusal. The story mentions a refusal of each number once for each node, and none without a number.
+/// Returns the family of a refusal, and a number for its reason.
+///
+/// Between two elections, the story mentions each reason once for each rejected node. It only counts refusals without a number.
 pub(super) const fn family(refusal: &Refusal) -> (Family, Option<u8>) {
     match refusal {
         Refusal::VoteStaleTerm { .. } => (Family::Vote, Some(0)),

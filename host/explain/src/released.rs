@@ -1,4 +1,4 @@
-//! The released signatures that raftbox itself no longer uses. Each converts its arguments, and calls the open function.
+//! The released signatures that raftbox itself no longer uses. Each converts its arguments, and calls the current function.
 
 pub mod account;
 pub mod failures;

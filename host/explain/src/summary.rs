@@ -68,10 +68,9 @@ impl Summary {
     }
 
     fn take_entries(&mut self) {
-        for entry in self.timeline.take() {
-            if self.keeps_entries {
-                self.entries.push((self.event, entry));
-            }
+        let entries = self.timeline.take();
+        if self.keeps_entries {
+            self.entries.extend(entries.into_iter().map(|entry| (self.event, entry)));
         }
     }
 }

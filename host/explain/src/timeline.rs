@@ -8,7 +8,7 @@
 //!
 //! | file | concept |
 //! |---|---|
-//! | `sentence` | a sentence with its topic and its machine |
+//! | `sentence` | a sentence with its topic and its machine, and the sentences so far |
 //! | `elections` | vote requests, new leaders, leaders that step down, entries that a leader overwrites |
 //! | `faults` | crashes and what they leave on the disk, pauses, clocks, partitions |
 //! | `disks` | disks that do not answer |
@@ -28,12 +28,11 @@ mod programs;
 mod sentence;
 mod violations;
 
-use crate::phrases::node_names;
+use crate::phrases::node_range;
 use crate::signs::Tone;
 use crate::turning;
-use crate::view::EventRef;
-use clients::Clients;
 pub use clients::Tally;
+use clients::{Clients, highest_commit};
 use disks::Disks;
 use elections::Elections;
 pub use elections::dropped;
@@ -46,57 +45,10 @@ use raftbox_event::{Cause, Event, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_scenario::Scenario;
+pub use sentence::Entry;
+use sentence::Story;
 pub(crate) use sentence::{Details, Sentence, Topic};
 pub use violations::with_violations;
-
-/// A sentence of the story.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Entry {
-    /// The number of its event, or of the first one if it has several.
-    pub event: u64,
-    /// The time of that event.
-    pub at: Micros,
-    /// A mark, as in [`event::text`](crate::event_lines).
-    pub mark: char,
-    /// What the sentence means to the reader.
-    pub tone: Tone,
-    /// The sentence.
-    pub text: String,
-}
-
-/// The sentences so far, and the current event.
-#[derive(Clone, Debug, Default)]
-struct Story {
-    event: u64,
-    at: Micros,
-    sentences: Vec<Sentence>,
-}
-
-impl Story {
-    fn now(&self) -> EventRef {
-        EventRef { event: self.event, at: self.at }
-    }
-
-    /// Adds a sentence about the current event, and returns it for its topic and its details.
-    fn tell(&mut self, mark: char, tone: Tone, text: impl Into<String>) -> &mut Sentence {
-        self.tell_of(self.now(), mark, tone, text)
-    }
-
-    /// The same for an earlier event.
-    fn tell_of(&mut self, moment: EventRef, mark: char, tone: Tone, text: impl Into<String>) -> &mut Sentence {
-        self.sentences.push_mut(Entry { event: moment.event, at: moment.at, mark, tone, text: text.into() }.into())
-    }
-}
-
-/// Nodes as a list or a range: `S1, S2 and S4`, or `S1 to S5`.
-fn nodes_of(nodes: &[NodeId]) -> String {
-    match nodes {
-        [first, .., last] if nodes.len() > 2 && last - first + 1 == u32::try_from(nodes.len()).unwrap_or(0) => {
-            format!("S{first} to S{last}")
-        }
-        _ => node_names(nodes),
-    }
-}
 
 /// The story of a run.
 #[derive(Clone, Debug)]
@@ -110,11 +62,11 @@ pub struct Timeline {
     programs: Programs,
     members: Members,
     story: Story,
-    /// When all faults end.
+    /// The end of the fault window, and whether the story has said that it ended.
     heals: Micros,
     healed: bool,
-    /// Whether some nodes can stay unhealed then. Programs never do.
-    core: bool,
+    /// Whether only a majority is healed then. In a cluster of programs, all nodes are.
+    heals_a_majority: bool,
 }
 
 impl Timeline {
@@ -134,11 +86,11 @@ impl Timeline {
             story: Story::default(),
             heals: scenario.duration.0,
             healed: false,
-            core: scenario.heals_a_majority(),
+            heals_a_majority: scenario.heals_a_majority(),
         }
     }
 
-    /// Takes the next event into account.
+    /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
         let cause = match observed.event {
             Event::Cause(cause) => Some(cause),
@@ -147,27 +99,28 @@ impl Timeline {
         if let Some(cause) = cause {
             self.faults.flush(Some(cause), observed.at, &mut self.story);
         }
-        self.clients.pass(observed.at, &self.nodes, &mut self.story);
-        self.disks.pass(observed.at, &mut self.story);
+        self.clients.advance(observed.at, &self.nodes, &mut self.story);
+        self.disks.advance(observed.at, &mut self.story);
         (self.story.event, self.story.at) = (observed.index, observed.at);
         if !self.healed && observed.at >= self.heals && !matches!(cause, Some(Cause::Synced { .. }) | None) {
             self.healed = true;
-            let healed = if self.core { "at least a majority" } else { "everything" };
+            let healed = if self.heals_a_majority { "at least a majority" } else { "everything" };
             let text = format!("the fault window ends: {healed} is healed; clients finish their operations");
-            self.story.tell('·', Tone::Plain, text);
+            self.story.add('·', Tone::Plain, text);
         }
         let first = self.story.sentences.len();
-        // The files must know a fault's sync when it is told, and a restart comes before the first line of its program.
+        // The files see an effect first, so that a restart precedes the first line of its program. They see a cause last, so that
+        // they still know the file of a sync that fails.
         if cause.is_none() {
             self.faults.follow_files(observed, &mut self.story);
         }
         self.log_lines.observe(observed.event, &mut self.story);
         self.programs.observe(observed.event, &mut self.story);
-        let turn = turning::of(observed, |node| self.nodes.get(node));
+        let turning_point = turning::of(observed, |node| self.nodes.get(node));
         self.elections.observe(observed, &self.nodes, &mut self.story);
-        if let Some((node, point)) = &turn {
-            self.elections.turn(*node, point, &self.nodes, &mut self.story);
-            self.faults.turn(*node, point, &self.nodes, &mut self.story);
+        if let Some((node, point)) = &turning_point {
+            self.elections.add_turning_point(*node, point, &self.nodes, &mut self.story);
+            self.faults.add_turning_point(*node, point, &self.nodes, &mut self.story);
         }
         self.faults.observe(observed, &self.nodes, &mut self.story);
         if cause.is_some() {
@@ -195,16 +148,16 @@ impl Timeline {
         self.faults.flush(None, self.story.at, &mut self.story);
         self.clients.finish();
         if let Some(refusals) = self.elections.refusals() {
-            self.story.tell('·', Tone::Faint, refusals);
+            self.story.add('·', Tone::Faint, refusals);
         }
-        let commit = self.nodes.iter().map(|(_, node)| node.commit).max().unwrap_or(0);
+        let commit = highest_commit(&self.nodes);
         if commit > 0 {
-            self.tell_applied(commit);
+            self.add_applied(commit);
         }
     }
 
     /// Adds a sentence about the nodes that have applied the last committed entry, and the others.
-    fn tell_applied(&mut self, commit: u64) {
+    fn add_applied(&mut self, commit: u64) {
         let those = |is: &dyn Fn(&Node) -> bool| {
             let nodes = self.nodes.iter().filter(|(_, node)| is(node));
             nodes.map(|(id, _)| id).collect::<Vec<NodeId>>()
@@ -217,17 +170,16 @@ impl Timeline {
             format!("the last committed entry is {commit}")
         } else {
             let have = if same.len() == 1 { "has" } else { "have" };
-            format!("{} {have} applied all committed entries, up to {commit}", nodes_of(&same))
+            format!("{} {have} applied all committed entries, up to {commit}", node_range(&same))
         };
-        if !behind.is_empty() {
-            text += &format!("; {} {} behind", nodes_of(&behind), if behind.len() == 1 { "is" } else { "are" });
-        }
-        if !down.is_empty() {
-            text += &format!("; {} {} down", nodes_of(&down), if down.len() == 1 { "is" } else { "are" });
+        for (nodes, state) in [(behind, "behind"), (down, "down")] {
+            if !nodes.is_empty() {
+                text += &format!("; {} {} {state}", node_range(&nodes), if nodes.len() == 1 { "is" } else { "are" });
+            }
         }
         let (mark, tone) =
             if same.len() == self.nodes.iter().count() { ('✓', Tone::Good) } else { ('·', Tone::Plain) };
-        self.story.tell(mark, tone, text);
+        self.story.add(mark, tone, text);
     }
 
     /// Returns and removes the sentences since the last call.

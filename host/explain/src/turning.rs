@@ -1,7 +1,7 @@
 //! The turning points of a run: the events after which a node has another state or role.
 //!
-//! This file alone decides which events those are. The [story](crate::timeline) tells them to users, and the
-//! [markers](crate::view::marker) and the [film](crate::view::film) tell them to learners.
+//! This file alone decides which events those are. The [story](crate::timeline), the [markers](crate::view::marker) and the
+//! [film](crate::view::film) each put them into their own words.
 
 use crate::phrases::becomes;
 use raftbox_abi::note::{Body, Refusal, Role};
@@ -42,7 +42,7 @@ pub(crate) enum Point<'a> {
         term: u64,
         leader: NodeId,
     },
-    /// Another node does.
+    /// A node that does not lead becomes a follower or a learner.
     Follows {
         term: u64,
         leader: NodeId,

@@ -1,6 +1,7 @@
 //! The requests in a figure: the last operation of each client, its answer, and the fate of a write.
 
-use super::{Request, Scene, Token};
+use super::model::{Request, Token};
+use super::scene::Scene;
 use crate::phrases::node_names;
 use crate::view::client::{Operation, Outcome};
 use crate::view::label;
@@ -55,7 +56,7 @@ impl<'a> Scene<'a> {
     }
 
     /// Whether it is a local read that has returned no old value. Scenarios open the session of a client with such a first request.
-    fn is_greeting(&self, operation: &Operation) -> bool {
+    fn only_opens_session(&self, operation: &Operation) -> bool {
         let answered = operation.outcome(self.events.saturating_sub(1)).map(|(moment, _)| moment.event);
         matches!(self.command(operation), Some(Command::Read(ReadMode::Local, _)))
             && answered.is_some_and(|event| !self.is_stale(operation, event))
@@ -66,9 +67,10 @@ impl<'a> Scene<'a> {
         let (entries, log) = (&self.recording.tables().entries, self.log(id));
         let is_it = |index: u64| {
             // A server knows only the last term of a leader's snapshot.
-            let term = Some(log.term(index))
-                .filter(|term| *term > 0)
-                .or_else(|| entries.newest(index, log.term(log.first() - 1)));
+            let term = match log.term(index) {
+                0 => entries.newest(index, log.term(log.first() - 1)),
+                term => Some(term),
+            };
             let request = term.and_then(|term| self.request_at(id, index, term));
             request.is_some_and(|request| (request.client, request.number) == (operation.client, operation.number))
                 && !self.is_unsaved(id, index)
@@ -80,12 +82,12 @@ impl<'a> Scene<'a> {
 
     /// Whether a read has returned a value that a completed write had replaced before the read began.
     fn is_stale(&self, read: &Operation, answered: u64) -> bool {
-        let (Some(Command::Get(key) | Command::Read(_, key)), Some((_, Event::Effect(Effect::Received { body, .. })))) =
-            (self.command(read), self.recording.event(answered))
-        else {
+        let Some(Command::Get(key) | Command::Read(_, key)) = self.command(read) else { return false };
+        let Some((_, Event::Effect(Effect::Received { body, .. }))) = self.recording.event(answered) else {
             return false;
         };
         let Some(Reply::Ok(client::Outcome::Value(value))) = Reply::decode(body) else { return false };
+        // The writes of this key, each with its value if that is known.
         let puts = self.operations().flat_map(|(_, all)| all).filter_map(|one| match self.command(one)? {
             Command::Put(own, value) if own == key => Some((one, Some(value))),
             Command::Delete(own)
@@ -102,9 +104,28 @@ impl<'a> Scene<'a> {
         let is_done = |one: &Operation, event| matches!(one.outcome(event), Some((_, Outcome::Done(_))));
         let newest =
             puts.iter().filter(|(one, _)| is_done(one, read.asked.event)).map(|(one, _)| one.asked.event).max();
+        let Some(newest) = newest else { return false };
         // Each write that can have made the value was done before the newest one began.
-        newest
-            .is_some_and(|newest| puts.iter().all(|(one, own)| own.is_some() && *own != value || is_done(one, newest)))
+        let mut sources = puts.iter().filter(|(_, own)| own.is_none() || *own == value);
+        sources.all(|(one, _)| is_done(one, newest))
+    }
+
+    /// Says how many servers have a write.
+    fn copies(&self, write: &Operation, is_acknowledged: bool) -> Token {
+        let copies = self.view.shown().filter(|(id, _)| self.has_write(*id, write)).count();
+        if copies == 0 {
+            return if is_acknowledged {
+                Token::Bad("lost: on no server".into())
+            } else {
+                Token::Text("stored nowhere".into())
+            };
+        }
+        let members = self.view.newest_members();
+        let is_member = |id| {
+            members.is_none_or(|all| [&all.voters, &all.outgoing, &all.learners].iter().any(|ids| ids.contains(&id)))
+        };
+        let servers = self.view.shown().filter(|(id, _)| is_member(*id) || self.has_write(*id, write)).count();
+        Token::Text(format!("on {copies} of {servers} servers"))
     }
 
     fn request(&self, operation: &Operation, name: &str) -> Option<Request> {
@@ -129,22 +150,7 @@ impl<'a> Scene<'a> {
                 done.filter(|event| self.is_stale(operation, *event)).map(|_| Token::Bad("an old value".into()))
             }
             Command::Members { .. } | Command::Transfer(_) | Command::Compact => None,
-            _ => {
-                let copies = self.view.shown().filter(|(id, _)| self.has_write(*id, operation)).count();
-                let members = self.view.newest_members();
-                let is_member = |id| {
-                    members.is_none_or(|all| {
-                        [&all.voters, &all.outgoing, &all.learners].iter().any(|ids| ids.contains(&id))
-                    })
-                };
-                let servers =
-                    self.view.shown().filter(|(id, _)| is_member(*id) || self.has_write(*id, operation)).count();
-                Some(match (copies, done) {
-                    (0, Some(_)) => Token::Bad("lost: on no server".into()),
-                    (0, None) => Token::Text("stored nowhere".into()),
-                    _ => Token::Text(format!("on {copies} of {servers} servers")),
-                })
-            }
+            _ => Some(self.copies(operation, done.is_some())),
         };
         Some(Request {
             name: name.into(),
@@ -155,13 +161,19 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Returns the last request of each client of the subject. The last write of a client stays beside its later read.
+/// Returns the last request of each client that the figure shows. The last write of a client stays beside its later read.
 pub(super) fn of(now: &Scene<'_>, before: &Scene<'_>, has_reader: bool) -> Vec<Request> {
     let mut shown = Vec::new();
-    for (_, all) in now.operations().filter(|(id, _)| now.subject.all_clients || now.subject.clients.contains(id)) {
+    for (_, all) in now.operations().filter(|(id, _)| now.parts.all_clients || now.parts.clients.contains(id)) {
         let mut all = all.peekable();
-        let Some(last) = all.next().filter(|last| all.peek().is_some() || !now.is_greeting(last)) else { continue };
-        shown.extend(all.find(|one| now.is_read(last) && !now.is_read(one)).into_iter().chain([last]));
+        let Some(last) = all.next() else { continue };
+        if all.peek().is_none() && now.only_opens_session(last) {
+            continue;
+        }
+        if now.is_read(last) {
+            shown.extend(all.find(|one| !now.is_read(one)));
+        }
+        shown.push(last);
     }
     shown.shared_sort_by_key(|operation| operation.asked.event);
     let request = |operation: &Operation| {

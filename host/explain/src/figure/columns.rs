@@ -1,6 +1,7 @@
-//! The columns of a figure. Each index has one, but sessions at the start of the logs and the dull parts of long logs are folded.
+//! Chooses the columns of a figure. Each index has one, but sessions at the start of the logs and the unimportant parts of long logs are folded.
 
-use super::{Column, EntryState, Scene};
+use super::model::{Column, EntryState};
+use super::scene::Scene;
 use raftbox_abi::note::EntryKind;
 use raftbox_event::NodeId;
 use raftbox_observe::nodes::Log;
@@ -15,10 +16,6 @@ const CHOSEN: usize = 6;
 const SEARCHED: u64 = 10_000;
 
 impl Scene<'_> {
-    pub(super) fn log(&self, id: NodeId) -> &Log {
-        &self.node(id).noted.log
-    }
-
     /// Returns the last index of the committed sessions at the start of some servers' logs. Empty entries can stand between them.
     pub(super) fn sessions(&self, ids: &[NodeId]) -> u64 {
         let (entries, mut last) = (&self.recording.tables().entries, 0);
@@ -45,7 +42,7 @@ fn conflict(one: &Log, other: &Log) -> Option<u64> {
     (first..=last).find(|index| one.term(*index) != other.term(*index))
 }
 
-/// Returns the columns for the logs of some servers. `compared` has the indexes that the evidence is about.
+/// Returns the columns for the logs of some servers. `compared` has the indexes that a decision compares.
 pub(super) fn of(
     now: &Scene<'_>,
     before: &Scene<'_>,
@@ -55,8 +52,11 @@ pub(super) fn of(
     let logs = Vec::from_iter(ids.iter().map(|id| now.log(*id)));
     let last = ids.iter().map(|id| now.log(*id).last().max(before.log(*id).last())).max().unwrap_or(0);
     let differs = logs.iter().flat_map(|one| logs.iter().filter_map(|other| conflict(one, other))).min();
-    let marked = now.subject.entry.or(differs.filter(|_| now.subject.has(Detail::Conflict)));
-    let folded = now.subject.from.map_or_else(|| now.sessions(ids), |from| from - 1).min(last);
+    let marked = match now.parts.entry {
+        None if now.parts.has(Detail::Conflict) => differs,
+        named => named,
+    };
+    let folded = now.parts.from.map_or_else(|| now.sessions(ids), |from| from - 1).min(last);
     let mut single = BTreeSet::new();
     if last - folded <= ALL {
         single.extend(folded + 1..=last);
@@ -64,6 +64,7 @@ pub(super) fn of(
         let replaced = ids.iter().filter_map(|id| conflict(now.log(*id), before.log(*id)));
         let ends = logs.iter().map(|log| log.last());
         let snapshots = logs.iter().map(|log| log.first() - 1);
+        // The most important indexes come first.
         let wanted = marked.into_iter().chain(compared).chain([last]).chain(replaced).chain(differs);
         let near = marked.unwrap_or(last);
         for index in wanted.chain(ends).chain(snapshots).chain([near.saturating_sub(1), near.saturating_add(1)]) {
@@ -79,10 +80,14 @@ pub(super) fn of(
 pub(super) fn around(single: &[u64], last: u64, marked: Option<u64>) -> Vec<Column> {
     let (mut columns, mut next) = (Vec::new(), 1);
     for &index in single {
-        columns.extend((next < index).then_some(Column { first: next, last: index - 1, marked: false }));
+        if next < index {
+            columns.push(Column { first: next, last: index - 1, marked: false });
+        }
         columns.push(Column { first: index, last: index, marked: marked == Some(index) });
         next = index.saturating_add(1);
     }
-    columns.extend((next <= last).then_some(Column { first: next, last, marked: false }));
+    if next <= last {
+        columns.push(Column { first: next, last, marked: false });
+    }
     columns
 }

@@ -1,7 +1,10 @@
-//! The content of the entries in a figure. Index and term name an entry, except where a broken node has made two.
+//! Labels the entries in a figure, such as `x=9`, `no-op` or `+S4`.
+//!
+//! Index and term identify an entry. But a broken node can make two entries with the same index and term, and then their hashes decide.
 
 use super::clients::label;
-use super::{Entry, EntryState, Scene};
+use super::model::{Entry, EntryState};
+use super::scene::{Appended, Scene};
 use crate::view::entry::{NOOP, Request};
 use raftbox_abi::client::{self, Operation};
 use raftbox_abi::note::{Body, EntryKind};
@@ -9,15 +12,6 @@ use raftbox_event::NodeId;
 use raftbox_event::sorted::Map;
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_scenario::teaching::Detail;
-
-/// The facts about entries that only a pass over all notes finds.
-#[derive(Default)]
-pub(super) struct Appended {
-    /// The hash of each server's last entry at an index, if servers differ there.
-    hashes: Map<(NodeId, u64), u64>,
-    /// The change that each configuration makes, by the hash of its entry and its index.
-    changes: Map<(u64, u64), String>,
-}
 
 impl Appended {
     fn of(scene: &Scene<'_>) -> Self {
@@ -50,7 +44,7 @@ impl Appended {
 
 /// Returns the label of a configuration after another one.
 fn change(old: Members, new: Members) -> String {
-    let only = |nodes: NodeSet| nodes.iter().next().filter(|_| nodes.len() == 1);
+    let only = |nodes: NodeSet| if nodes.len() == 1 { nodes.iter().next() } else { None };
     match (only(new.voters - old.voters), only(old.all() - new.all()), only(new.learners - old.learners)) {
         _ if !new.outgoing.is_empty() => "old+new".into(),
         _ if !old.outgoing.is_empty() => "new".into(),
@@ -84,12 +78,12 @@ impl<'a> Scene<'a> {
     /// Returns a server's entry as one that is only stored.
     pub(super) fn entry(&self, id: NodeId, index: u64, term: u64) -> Entry {
         let (entries, request) = (&self.recording.tables().entries, self.request_at(id, index, term));
-        let has_sessions = self.subject.has(Detail::Sessions);
-        let label = match request
-            .and_then(|request| Some((request.number, client::Request::decode(&request.body)?.operation)))
-        {
-            _ if self.subject.has(Detail::Terms) => String::new(),
-            Some((_, Operation::Register)) if has_sessions || self.subject.entry == Some(index) => "session".into(),
+        let has_sessions = self.parts.has(Detail::Sessions);
+        let command =
+            request.and_then(|request| Some((request.number, client::Request::decode(&request.body)?.operation)));
+        let label = match command {
+            _ if self.parts.has(Detail::Terms) => String::new(),
+            Some((_, Operation::Register)) if has_sessions || self.parts.entry == Some(index) => "session".into(),
             Some((_, Operation::Register)) if self.is_settled(index, term) => return Entry::folded(term),
             Some((_, Operation::Register)) => String::new(),
             Some((number, command)) if has_sessions => format!("{} #{number}", label(&command)),
@@ -101,12 +95,5 @@ impl<'a> Scene<'a> {
             None => entries.label(index, term).replace(NOOP, "no-op").replace('?', ""),
         };
         Entry { term, label, state: EntryState::Stored }
-    }
-}
-
-impl Entry {
-    /// Returns the grey block that ends with an entry of this term.
-    pub(super) fn folded(term: u64) -> Self {
-        Self { term, label: String::new(), state: EntryState::Folded }
     }
 }

@@ -1,6 +1,6 @@
 //! The messages between servers as a figure knows them: with their fates and replies up to its moment.
 
-use super::Scene;
+use super::scene::Scene;
 use crate::view::message::{Message, Shape, What};
 use raftbox_abi::Note;
 use raftbox_abi::note::rpc::Rpc;
@@ -9,7 +9,7 @@ use raftbox_event::{Cause, Effect, Endpoint, Event, Moot, NodeId};
 use std::ops::Range;
 
 /// The most messages that are searched for a reply or an election.
-pub(super) const SEARCHED: usize = 5000;
+const SEARCHED: usize = 5000;
 
 /// A message between two servers.
 #[derive(Clone, Copy)]
@@ -27,6 +27,11 @@ impl Exchange<'_> {
         self.message.number("term").unwrap_or(0)
     }
 
+    /// Whether it is an AppendEntries, with or without entries.
+    pub(super) fn is_append(&self) -> bool {
+        matches!(self.message.shape(), Shape::Heartbeat | Shape::Append(_))
+    }
+
     /// Returns the index and the term in a field.
     pub(super) fn position(&self, name: &str) -> Option<(u64, u64)> {
         let (index, term) = self.message.fields().find(|(field, _)| *field == name)?.1.split_once('@')?;
@@ -40,9 +45,12 @@ pub(crate) fn begins_step(event: &Event<'_>) -> bool {
 }
 
 impl<'a> Scene<'a> {
-    pub(super) fn exchange(&self, message: &'a Message) -> Option<Exchange<'a>> {
+    /// Returns a message with its fate so far, if both of its ends are servers.
+    fn exchange(&self, message: &'a Message) -> Option<Exchange<'a>> {
         let (Endpoint::Node(from), Endpoint::Node(to)) = (message.name.from, message.name.to) else { return None };
-        self.view.node(from).and(self.view.node(to))?;
+        if self.view.node(from).is_none() || self.view.node(to).is_none() {
+            return None;
+        }
         let mut fates = message.fates.iter().filter(|fate| fate.moment.event < self.events);
         let arrived =
             fates.clone().rfind(|fate| matches!(fate.what, What::Arrives { .. })).map(|fate| fate.moment.event);
@@ -51,9 +59,14 @@ impl<'a> Scene<'a> {
     }
 
     /// Returns the messages that have been sent, in order.
-    pub(super) fn sent(&self) -> &'a [Message] {
+    fn sent(&self) -> &'a [Message] {
         let all = self.recording.tables().messages.all();
         &all[..all.partition_point(|message| message.sent.event < self.events)]
+    }
+
+    /// Returns the last messages between servers, the newest first.
+    pub(super) fn last_sent(&self) -> impl Iterator<Item = Exchange<'a>> {
+        self.sent().iter().rev().take(SEARCHED).filter_map(|message| self.exchange(message))
     }
 
     /// Returns the messages that leave, arrive or get lost from an event on, once for each of these events.
@@ -91,8 +104,8 @@ impl<'a> Scene<'a> {
     pub(super) fn notes(&self, events: Range<u64>) -> impl Iterator<Item = (NodeId, Body)> {
         let events = self.recording.iter(events.start).take_while(move |(moment, _)| moment.event < events.end);
         events.filter_map(|(_, event)| match event {
-            Event::Effect(Effect::Note { node, kind, body }) => {
-                self.view.node(node).and(Note::decode(kind, body)).map(|note| (node, note.body))
+            Event::Effect(Effect::Note { node, kind, body }) if self.view.node(node).is_some() => {
+                Some((node, Note::decode(kind, body)?.body))
             }
             _ => None,
         })

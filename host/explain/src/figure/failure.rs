@@ -1,6 +1,8 @@
 //! The figures of a failure: one for each line of its account.
 
-use super::{Figure, Flag, Moment, Token, begins_step, objections};
+use super::exchange::begins_step;
+use super::judge::objections;
+use super::model::{Figure, Flag, Moment, Token};
 use crate::failure::{FailureAccount, Line};
 use crate::view::{Recording, View, lane};
 use raftbox_check::Breach;
@@ -35,12 +37,17 @@ fn actor(recording: &Recording, line: &Line) -> Option<Endpoint> {
 }
 
 /// Returns the parts of the figure that an account needs.
-fn subject(recording: &Recording, account: &FailureAccount) -> FigureParts {
+fn parts(recording: &Recording, account: &FailureAccount) -> FigureParts {
     let has_changed = |view: View| view.nodes().any(|(_, node)| node.members.as_ref().is_some_and(|all| all.index > 0));
-    let changes = account.chain.iter().any(|line| has_changed(recording.view(line.event)));
+    let changes_members = account.chain.iter().any(|line| has_changed(recording.view(line.event)));
+    let mut details = vec![Detail::Conflict];
     // A lab notes no disks.
-    let details =
-        [Some(Detail::Conflict), account.lab.is_none().then_some(Detail::Disks), changes.then_some(Detail::Members)];
+    if account.lab.is_none() {
+        details.push(Detail::Disks);
+    }
+    if changes_members {
+        details.push(Detail::Members);
+    }
     let mut clients = Vec::new();
     for line in account.chain.iter().rev() {
         if let Some(Endpoint::Client(client)) = actor(recording, line)
@@ -51,30 +58,26 @@ fn subject(recording: &Recording, account: &FailureAccount) -> FigureParts {
     }
     clients.truncate(CLIENTS);
     let entry = account.breach.entry.filter(|index| *index > 0);
-    FigureParts { entry, clients, details: details.into_iter().flatten().collect(), ..FigureParts::default() }
+    FigureParts { entry, clients, details, ..FigureParts::default() }
 }
 
 /// Returns a line of an account with the state after its turn.
-fn of_line(
-    recording: &Recording,
-    breaches: &[Breach],
-    subject: &FigureParts,
-    line: &Line,
-    rule: &str,
-) -> LineWithFigure {
+fn of_line(recording: &Recording, breaches: &[Breach], parts: &FigureParts, line: &Line, rule: &str) -> LineWithFigure {
     let events = step_start(recording, line.event)..recording.step_end(line.event);
     let moment = Moment { before: events.start, at: line.at, events };
-    let mut figure = Figure::new(recording, breaches, &moment, subject, false);
+    let mut figure = Figure::new(recording, breaches, &moment, parts, false);
     // Without a decision, the message of the turn is its reason.
     if figure.arrows.is_empty()
         && figure.counted.is_empty()
         && let Some((_, Event::Cause(Cause::Deliver { message, .. }))) = recording.event(moment.before)
         && let (Endpoint::Node(from), Endpoint::Node(to)) = (message.from, message.to)
     {
-        let subject = FigureParts { decision: Some(Decision::Message(from, to)), ..subject.clone() };
-        figure = Figure::new(recording, breaches, &moment, &subject, false);
+        let parts = FigureParts { decision: Some(Decision::Message(from, to)), ..parts.clone() };
+        figure = Figure::new(recording, breaches, &moment, &parts, false);
     }
-    if let Some(Endpoint::Node(id)) = actor(recording, line).filter(|_| line.is_wrong()) {
+    if line.is_wrong()
+        && let Some(Endpoint::Node(id)) = actor(recording, line)
+    {
         let own = figure.rows.iter_mut().filter(|row| (row.ids.0..=row.ids.1).contains(&id));
         for row in own {
             row.flag = Some(Flag::Wrong);
@@ -93,15 +96,15 @@ fn of_line(
     LineWithFigure { line: line.clone(), figure }
 }
 
-/// Returns a beat for each step of an account.
+/// Returns each line of an account with its figure.
 #[must_use]
 pub fn of_failure(recording: &Recording, account: &FailureAccount) -> Vec<LineWithFigure> {
-    let subject = subject(recording, account);
+    let parts = parts(recording, account);
     let mut breaches = vec![account.breach.clone()];
     // Labs and servers have their own sources of notes, so only their account knows the judge's result.
     if account.lab.is_none() && recording.tables().programs.is_none() {
         let end = account.steps().map(|line| recording.step_end(line.event)).max();
         breaches.extend(objections(recording, end.unwrap_or(0)));
     }
-    account.steps().map(|line| of_line(recording, &breaches, &subject, line, &account.property)).collect()
+    account.steps().map(|line| of_line(recording, &breaches, &parts, line, &account.property)).collect()
 }

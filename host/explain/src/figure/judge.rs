@@ -1,7 +1,7 @@
-//! The judge's view of the decisions in a figure. A decision that breaks a rule never gets a tick.
+//! Finds the steps of a run that break a rule of Raft, so that a figure never shows such a decision as correct.
 
-use super::Scene;
 use super::exchange::Exchange;
+use super::scene::Scene;
 use crate::view::Recording;
 use raftbox_abi::note::Body;
 use raftbox_check::Breach;

@@ -1,6 +1,7 @@
 //! The rows of a figure: the state of each server and of the network, with the changes since an earlier state.
 
-use super::{Column, Entry, EntryState, Marked, Row, Scene, Snapshot, Token};
+use super::model::{Column, Entry, EntryState, Marked, NO_VOTE, Row, Snapshot, Token};
+use super::scene::Scene;
 use crate::view::band::Fault;
 use crate::view::message::Message;
 use crate::view::node::{Node, Vote};
@@ -12,7 +13,8 @@ use raftbox_observe::nodes::State;
 use raftbox_scenario::teaching::Detail;
 
 /// The most keys of a server that a row shows, and the most letters of a value.
-const DATA: (usize, usize) = (2, 12);
+const KEYS_MAX: usize = 2;
+const VALUE_MAX: usize = 12;
 /// The most replaced entries that a row shows one by one.
 const REPLACED: usize = 2;
 /// A clock that is wrong by fewer parts per million is not worth a note.
@@ -27,23 +29,6 @@ fn span(micros: Micros) -> String {
 }
 
 impl Scene<'_> {
-    pub(super) fn node(&self, id: NodeId) -> &Node {
-        self.view.node(id).expect("a figure has only the servers of its run")
-    }
-
-    pub(super) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
-        self.view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to))
-    }
-
-    pub(super) fn is_wiped(&self, id: NodeId) -> bool {
-        self.recording.tables().bands.is_wiped(id, self.events.saturating_sub(1))
-    }
-
-    /// Whether the figure shows that an entry of a server is not on its disk.
-    pub(super) fn is_unsaved(&self, id: NodeId, index: u64) -> bool {
-        index > self.node(id).noted.durable && self.subject.has(Detail::Disks)
-    }
-
     fn cell(&self, id: NodeId, Column { first, last, .. }: Column) -> Option<Entry> {
         let noted = &self.node(id).noted;
         let index = last.min(noted.log.last());
@@ -51,7 +36,7 @@ impl Scene<'_> {
             return None;
         }
         let term = noted.log.term(index);
-        let is_skipped = self.subject.from.is_some_and(|from| index < from);
+        let is_skipped = self.parts.from.is_some_and(|from| index < from);
         let mut entry = self.entry(id, index, term);
         if first < last || is_skipped {
             let state =
@@ -78,7 +63,7 @@ impl Scene<'_> {
 
     /// Whether a row shows the term and the vote on a server's disk, because the server is down.
     fn shows_disk(&self, id: NodeId) -> bool {
-        !self.view.is_up(id) && self.subject.has(Detail::Disks) && !self.has_facts()
+        !self.view.is_up(id) && self.parts.has(Detail::Disks) && !self.has_facts()
     }
 
     fn role(&self, id: NodeId) -> &'static str {
@@ -107,25 +92,31 @@ impl Scene<'_> {
         sent.iter().rfind(is_grant).map(|message| message.name.to.program())
     }
 
+    /// Returns the vote of a server. If the figure shows disks, a vote that is only in memory is in brackets.
     fn vote(&self, id: NodeId) -> String {
         let node = self.node(id);
-        if let Some(programs) = self.recording.tables().programs.as_ref().filter(|_| self.has_facts()) {
-            return programs
-                .vote(id, self.events.saturating_sub(1))
-                .map_or_else(|| "–".into(), |vote| format!("S{vote}"));
+        let name = |vote: Option<NodeId>| vote.map_or_else(|| NO_VOTE.into(), |vote| format!("S{vote}"));
+        if self.has_facts()
+            && let Some(programs) = &self.recording.tables().programs
+        {
+            return name(programs.vote(id, self.events.saturating_sub(1)));
+        }
+        if self.is_wiped(id) {
+            return name(None);
+        }
+        let (_, on_disk) = node.noted.hard;
+        if self.shows_disk(id) && on_disk != 0 {
+            return name(Some(on_disk));
         }
         let in_memory = match node.vote() {
-            _ if self.is_wiped(id) => None,
-            _ if self.shows_disk(id) && node.noted.hard.1 != 0 => return format!("S{}", node.noted.hard.1),
-            Vote::Durable(voted) => return format!("S{voted}"),
+            Vote::Durable(voted) => return name(Some(voted)),
             Vote::Pending => Some(id),
-            Vote::None if self.is_live => None,
-            Vote::None => self.granted(id).filter(|_| node.noted.state.is_up()),
+            Vote::None if self.is_live || !node.noted.state.is_up() => None,
+            Vote::None => self.granted(id),
         };
         match in_memory {
-            Some(voted) if self.subject.has(Detail::Disks) => format!("(S{voted})"),
-            Some(voted) => format!("S{voted}"),
-            None => "–".into(),
+            Some(voted) if self.parts.has(Detail::Disks) => format!("(S{voted})"),
+            _ => name(in_memory),
         }
     }
 
@@ -133,7 +124,7 @@ impl Scene<'_> {
     fn timeout(&self, id: NodeId) -> Option<(Micros, Micros)> {
         let node = self.node(id);
         let waits = matches!(node.noted.role, Some(Role::Follower | Role::Candidate | Role::PreCandidate));
-        node.alarm.filter(|_| waits)?.left(self.at)
+        if waits { node.alarm?.left(self.at) } else { None }
     }
 
     fn detail(&self, id: NodeId, detail: Detail) -> Option<Vec<Token>> {
@@ -148,8 +139,12 @@ impl Scene<'_> {
                 ]
             }
             Detail::Data => {
-                let short = |bytes| String::from_iter(printable(&String::from_utf8_lossy(bytes)).chars().take(DATA.1));
-                let values = node.machine.values().filter(|_| node.noted.state.is_up())?.take(DATA.0);
+                let short =
+                    |bytes| String::from_iter(printable(&String::from_utf8_lossy(bytes)).chars().take(VALUE_MAX));
+                if !node.noted.state.is_up() {
+                    return None;
+                }
+                let values = node.machine.values()?.take(KEYS_MAX);
                 let pairs = Vec::from_iter(values.map(|(key, value)| format!("{} is {}", short(key), short(value))));
                 vec![Token::Text(if pairs.is_empty() { "no data".into() } else { pairs.join(", ") })]
             }
@@ -172,8 +167,11 @@ impl Scene<'_> {
     }
 
     fn faults(&self, id: NodeId) -> Vec<Token> {
+        if !self.view.is_up(id) {
+            return Vec::new();
+        }
         let bands = self.recording.tables().bands.at(self.events.saturating_sub(1));
-        let words = bands.filter(|_| self.view.is_up(id)).filter_map(|band| match band.fault {
+        let words = bands.filter_map(|band| match band.fault {
             Fault::Stalled(node) if node == id => Some("disk hangs"),
             Fault::Lies(node) if node == id => Some("disk lies"),
             Fault::Clock(node, ppm) if node == id && ppm.abs() >= CLOCK_PPM => {
@@ -187,7 +185,7 @@ impl Scene<'_> {
     /// Whether all links between the servers up to one and the later ones are cut.
     fn is_split_below(&self, id: NodeId, ids: &[NodeId]) -> bool {
         let (above, below) = ids.split_at(ids.partition_point(|one| *one <= id));
-        let is_apart = |one: &NodeId| below.iter().all(|other| self.is_cut(*one, *other) && self.is_cut(*other, *one));
+        let is_apart = |one: &NodeId| below.iter().all(|other| self.are_apart(*one, *other));
         !below.is_empty() && above.iter().all(is_apart)
     }
 
@@ -195,28 +193,33 @@ impl Scene<'_> {
     fn cuts(&self, id: NodeId, ids: &[NodeId]) -> Option<Token> {
         let is_drawn = |to: NodeId| (id.min(to)..id.max(to)).any(|above| self.is_split_below(above, ids));
         let missed = Vec::from_iter(ids.iter().filter(|to| **to != id && self.is_cut(id, **to) && !is_drawn(**to)));
-        let is_alone = |one: NodeId| ids.iter().all(|to| *to == one || self.is_cut(one, *to) && self.is_cut(*to, one));
+        let is_alone = |one: NodeId| ids.iter().all(|to| *to == one || self.are_apart(one, *to));
         if missed.is_empty() || !self.view.is_up(id) {
             return None;
+        }
+        if is_alone(id) {
+            return Some(Token::Fault("cut off".into()));
         }
         let names = |all: Vec<&NodeId>| Vec::from_iter(all.iter().map(|id| format!("S{id}"))).join(", ");
         let side = |one: NodeId| Vec::from_iter(ids.iter().filter(move |to| **to == one || !self.is_cut(one, **to)));
         let is_partition = ids.iter().all(|one| side(*one).into_iter().all(|mate| side(*mate) == side(*one)));
-        // The largest side of a partition says nothing, and neither do those that only miss a server that is cut off.
-        let words = match ids.iter().rev().map(|one| side(*one)).max_by_key(Vec::len) {
-            _ if is_alone(id) => "cut off".into(),
-            Some(largest) if is_partition && largest.contains(&&id) => return None,
-            _ if is_partition => {
-                format!("reaches only {}", names(side(id).into_iter().filter(|to| **to != id).collect()))
+        if !is_partition {
+            // A server that is cut off says so itself.
+            if missed.iter().all(|to| is_alone(**to)) {
+                return None;
             }
-            _ if missed.iter().all(|to| is_alone(**to)) => return None,
-            _ => format!("can’t reach {}", names(missed)),
-        };
-        Some(Token::Fault(words))
+            return Some(Token::Fault(format!("can’t reach {}", names(missed))));
+        }
+        // The smaller sides of a partition describe it. Of equal sides, the first counts as the largest.
+        let largest = ids.iter().rev().map(|one| side(*one)).max_by_key(Vec::len)?;
+        if largest.contains(&&id) {
+            return None;
+        }
+        Some(Token::Fault(format!("reaches only {}", names(side(id).into_iter().filter(|to| **to != id).collect()))))
     }
 
     fn row(&self, id: NodeId, ids: &[NodeId], columns: &[Column]) -> Row {
-        let details = self.subject.details.iter().filter_map(|detail| self.detail(id, *detail));
+        let details = self.parts.details.iter().filter_map(|detail| self.detail(id, *detail));
         let faults = self.faults(id).into_iter().chain(self.cuts(id, ids));
         Row {
             details: details.chain(faults.map(|fault| vec![fault])).map(Marked::from).collect(),
@@ -249,18 +252,12 @@ impl Scene<'_> {
     }
 }
 
-impl<T: PartialEq> Marked<T> {
-    pub(super) fn compare(&mut self, before: &Self) {
-        self.new = self.is != before.is;
-    }
-}
-
 /// Marks the changes of a row. A deleted entry stays in its column, or moves to the note if another one has its place.
 fn mark(row: &mut Row, before: Row, columns: &[Column]) {
     row.role.compare(&before.role);
     row.term.compare(&before.term);
     row.vote.compare(&before.vote);
-    row.vote.new |= row.term.new && row.vote.is != "–";
+    row.vote.new |= row.term.new && row.vote.is != NO_VOTE;
     row.snapshot.compare(&before.snapshot);
     row.split.compare(&before.split);
     for detail in &mut row.details {

@@ -1,18 +1,10 @@
 //! The names of messages and of their arguments, as in figures 2 and 13 of the Raft paper.
 
 use super::exchange::Exchange;
+use super::model::RpcLabel;
 use crate::view::message::Shape;
-use serde::Serialize;
-use std::fmt;
 
-/// The label of some arrows.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct RpcLabel {
-    /// The name of the call.
-    pub name: &'static str,
-    /// The arguments that all of them share, each with its value. The most important ones come first.
-    pub arguments: Vec<String>,
-}
+use std::fmt;
 
 impl RpcLabel {
     /// Returns the label of a message, if the paper or the thesis has a name for it.

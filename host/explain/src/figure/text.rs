@@ -1,11 +1,11 @@
 //! A figure as text: a table for the terminal, and sentences for a screen reader.
 
-use super::{Column, Entry, EntryState, Figure, Flag, Marked, Request, Row, Snapshot, Token};
+use super::model::{Column, Entry, EntryState, Figure, Flag, Marked, NO_VOTE, Request, Row, Snapshot, Token};
 use crate::phrases::node_names;
 use std::fmt;
 
 impl Figure {
-    /// The meaning of the signs in the table.
+    /// The meaning of the symbols in the table.
     pub const LEGEND: &str = "An entry shows its term: (2) is stored, [2] known to be committed, {2} not on disk yet, ~2~ just deleted. \
                               ·1· stands for entries that do not matter here. * marks a change.";
 
@@ -22,26 +22,28 @@ impl Figure {
             format!("{}: {}, {}{}.", request.name, request.asks.is, request.answer.is.words(), String::from_iter(fate))
         }));
         for row in &self.rows {
-            let vote = if row.vote.is == "–" { "no vote".into() } else { format!("voted for {}", row.vote.is) };
+            let vote = if row.vote.is == NO_VOTE { "no vote".into() } else { format!("voted for {}", row.vote.is) };
             let mut parts = vec![format!("{}: {}, term {}, {vote}", row.name(), row.role.is, row.term.is)];
             parts.extend(row.snapshot.is.map(|snapshot| snapshot.to_string()));
-            for (column, entry) in
-                self.columns.iter().zip(&row.cells).filter_map(|(column, cell)| Some((column, cell.is.as_ref()?)))
-            {
-                parts.push(match entry.state {
-                    _ if column.first < column.last => {
-                        format!("entries {} to {}", column.first, column.last)
-                    }
-                    _ => format!("entry {} {}", column.first, entry.words()),
+            for (Column { first, last, .. }, cell) in self.columns.iter().zip(&row.cells) {
+                let Some(entry) = &cell.is else { continue };
+                parts.push(if first < last {
+                    format!("entries {first} to {last}")
+                } else {
+                    format!("entry {first} {}", entry.words())
                 });
             }
             parts.extend(row.details.iter().map(|detail| words(&detail.is)));
             parts.extend(self.senders(row).map(|senders| format!("message from {senders}")));
-            parts.extend((!row.note.is_empty()).then(|| words(&row.note)));
+            if !row.note.is_empty() {
+                parts.push(words(&row.note));
+            }
             all.push(format!("{}.{}", parts.join("; "), if row.split.is { " The network is split here." } else { "" }));
         }
         all.extend(self.rpc.as_ref().map(|rpc| format!("The message is {rpc}.")));
-        all.extend(self.healed.then(|| "The network has healed.".to_owned()));
+        if self.healed {
+            all.push("The network has healed.".into());
+        }
         all.join(" ")
     }
 
@@ -55,11 +57,10 @@ impl Figure {
             None => String::new(),
         }));
         let snapshot = row.snapshot.is.map(|snapshot| Marked { is: snapshot, new: row.snapshot.new }.to_string());
-        let details = row.details.iter().map(|detail| Marked { is: signs(&detail.is), new: detail.new }.to_string());
-        let note = Vec::from_iter(
-            self.senders(row).map(|senders| format!("← {senders}:")).into_iter().chain([signs(&row.note)]),
-        );
-        cells.push(Vec::from_iter(snapshot.into_iter().chain(details).chain([note.join(" ")])).join("  "));
+        let details = row.details.iter().map(|detail| Marked { is: symbols(&detail.is), new: detail.new }.to_string());
+        let senders = self.senders(row).map(|senders| format!("← {senders}: "));
+        let note = senders.unwrap_or_default() + &symbols(&row.note);
+        cells.push(Vec::from_iter(snapshot.into_iter().chain(details).chain([note])).join("  "));
         cells
     }
 }
@@ -103,7 +104,7 @@ fn words(tokens: &[Token]) -> String {
     Vec::from_iter(tokens.iter().map(Token::words)).join(" ").trim().into()
 }
 
-fn signs(tokens: &[Token]) -> String {
+fn symbols(tokens: &[Token]) -> String {
     Vec::from_iter(tokens.iter().map(Token::to_string)).join(" ").trim().into()
 }
 

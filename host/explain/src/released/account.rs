@@ -76,7 +76,7 @@ impl Recording {
         self.mark_violations(&Ruling::from_released(verdicts));
     }
 
-    /// Adds what an account of this run tells: its story, its history, and a marker for each violated property.
+    /// Adds the account of this run: its story, its history, and a marker for each violated property.
     pub fn add_account(&mut self, account: &Account) {
         let is_own = |(own, other): (&Entry, &Entry)| (own.event, &own.text) == (other.event, &other.text);
         // The sentences of an account have no data, so the film shows a foreign story as it is.

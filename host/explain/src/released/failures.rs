@@ -16,7 +16,7 @@ pub fn first(failures: &[Broken]) -> Option<&Broken> {
     failures.iter().find(|one| one.event.is_some() && ![EXPECTATION, "determinism"].contains(&one.property.as_str()))
 }
 
-/// The story of a finished run, with a sentence for each violated property. `told` has the other sentences, each with
+/// The story of a finished run, with a sentence for each violated property. `entries` has the other sentences, each with
 /// the number of the event that completed it. `end` is the number and the time of the last event.
 ///
 /// A sentence stands at the time of its violation. There is one exception: only the whole run shows some violations. If
@@ -24,12 +24,12 @@ pub fn first(failures: &[Broken]) -> Option<&Broken> {
 /// command can print the story during the run.
 #[must_use]
 pub fn with_violations(
-    told: Vec<(u64, Entry)>,
+    entries: Vec<(u64, Entry)>,
     checkers: &Checkers,
     verdicts: &[(&'static str, Verdict)],
     end: (u64, Micros),
 ) -> Vec<Entry> {
-    timeline::with_violations(told, checkers, &Ruling::from_released(verdicts), EventRef { event: end.0, at: end.1 })
+    timeline::with_violations(entries, checkers, &Ruling::from_released(verdicts), EventRef { event: end.0, at: end.1 })
 }
 
 impl Evidence {

@@ -1,12 +1,13 @@
 //! The clients in the story: acknowledged operations, long waits, and the last reads.
 
-use super::{EventRef, Story, seconds};
+use super::sentence::Story;
 use crate::signs::Tone;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
+use raftbox_event::units::seconds;
 use raftbox_event::{Cause, ClientId, Effect, Event, Input, Micros};
-use raftbox_observe::Observed;
 use raftbox_observe::nodes::Nodes;
+use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::Scenario;
 
 /// The time without any answer that is worth a sentence.
@@ -28,30 +29,41 @@ pub struct Tally {
 
 /// The operation that a client waits for.
 #[derive(Clone, Copy, Debug)]
-struct Asked {
+struct OpenOperation {
     operation: u64,
     since: Micros,
     attempts: u64,
     refused: u64,
+    /// Whether it belongs in the [`Tally`].
     counts: bool,
 }
 
 #[derive(Clone, Debug)]
 pub(super) struct Clients {
+    /// The client that reads all keys at the end, and their number.
     auditor: ClientId,
     keys: u64,
+    /// The end of the fault window, and the time between two progress lines up to then.
     heals: Micros,
     every: Micros,
     /// When the next progress line is due.
     due: Micros,
-    asked: Map<ClientId, Asked>,
+    open: Map<ClientId, OpenOperation>,
     tally: Tally,
     /// The tally at the last progress line.
-    told: Tally,
+    reported: Tally,
+    /// The number of timeouts and the longest wait since that line.
     timeouts: u64,
     longest: Micros,
+    /// The time of the last answer.
     answered: Option<Micros>,
+    /// The number of keys that the auditor has read.
     read: u64,
+}
+
+/// Returns the highest commit index of any node.
+pub(super) fn highest_commit(nodes: &Nodes) -> u64 {
+    nodes.iter().map(|(_, node)| node.commit).max().unwrap_or(0)
 }
 
 impl Clients {
@@ -63,9 +75,9 @@ impl Clients {
             heals: scenario.duration.0,
             every,
             due: every,
-            asked: Map::default(),
+            open: Map::default(),
             tally: Tally::default(),
-            told: Tally::default(),
+            reported: Tally::default(),
             timeouts: 0,
             longest: 0,
             answered: None,
@@ -78,16 +90,16 @@ impl Clients {
     }
 
     /// Time passes until `at`. Adds the progress lines that are due.
-    pub(super) fn pass(&mut self, at: Micros, nodes: &Nodes, story: &mut Story) {
+    pub(super) fn advance(&mut self, at: Micros, nodes: &Nodes, story: &mut Story) {
         while self.due <= at && self.due <= self.heals {
-            let waits = |asked: &Asked| asked.since + STALL <= self.due;
-            if self.tally.acknowledged == self.told.acknowledged && !self.asked.values().any(waits) {
+            let waits = |open: &OpenOperation| open.since + STALL <= self.due;
+            if self.tally.acknowledged == self.reported.acknowledged && !self.open.values().any(waits) {
                 // No client waits, or only since a moment ago.
                 self.due += self.every;
                 continue;
             }
-            let commit = nodes.iter().map(|(_, node)| node.commit).max().unwrap_or(0);
-            let done = self.tally.acknowledged - self.told.acknowledged;
+            let commit = highest_commit(nodes);
+            let done = self.tally.acknowledged - self.reported.acknowledged;
             let mut text = match done {
                 0 => "no operation acknowledged".to_owned(),
                 1 => "1 operation acknowledged".to_owned(),
@@ -106,8 +118,8 @@ impl Clients {
                 count => text += &format!("; {count} timeouts"),
             }
             let (mark, tone) = if done > 0 { ('✓', Tone::Faint) } else { ('✗', Tone::Bad) };
-            story.tell_of(EventRef { at: self.due, ..story.now() }, mark, tone, text);
-            (self.told, self.timeouts, self.longest) = (self.tally, 0, 0);
+            story.add_at(EventRef { at: self.due, ..story.now() }, mark, tone, text);
+            (self.reported, self.timeouts, self.longest) = (self.tally, 0, 0);
             self.due += self.every;
         }
     }
@@ -115,24 +127,24 @@ impl Clients {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story) {
         match observed.event {
             Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
-                self.asks(client, operation, body, observed.at);
+                self.request(client, operation, body, observed.at);
             }
             Event::Cause(Cause::ClientTimeout { .. }) => self.timeouts += 1,
             Event::Effect(Effect::Received { client, operation, body }) => {
-                self.answers(*client, *operation, body, observed.at, story);
+                self.reply(*client, *operation, body, observed.at, story);
             }
             _ => {}
         }
     }
 
-    fn asks(&mut self, client: ClientId, operation: u64, body: &[u8], at: Micros) {
-        match self.asked.get_mut(&client) {
-            Some(asked) if asked.operation == operation => asked.attempts += 1,
+    fn request(&mut self, client: ClientId, operation: u64, body: &[u8], at: Micros) {
+        match self.open.get_mut(&client) {
+            Some(open) if open.operation == operation => open.attempts += 1,
             _ => {
                 let registers = Request::decode(body).is_some_and(|request| request.operation == Operation::Register);
                 let counts = !registers && client != self.auditor;
-                let asked = Asked { operation, since: at, attempts: 1, refused: 0, counts };
-                if let Some(open) = self.asked.insert(client, asked) {
+                let open = OpenOperation { operation, since: at, attempts: 1, refused: 0, counts };
+                if let Some(open) = self.open.insert(client, open) {
                     self.close(open);
                 }
             }
@@ -140,39 +152,42 @@ impl Clients {
     }
 
     /// An operation ends without an acknowledgement.
-    fn close(&mut self, asked: Asked) {
-        if asked.counts && asked.refused >= asked.attempts {
+    fn close(&mut self, open: OpenOperation) {
+        if open.counts && open.refused >= open.attempts {
             self.tally.failed += 1;
-        } else if asked.counts {
+        } else if open.counts {
             self.tally.unknown += 1;
         }
     }
 
-    fn answers(&mut self, client: ClientId, packed: u64, body: &[u8], at: Micros, story: &mut Story) {
-        let Some(asked) = self.asked.get_mut(&client) else { return };
-        if Attempt::unpack(packed).operation != asked.operation {
+    fn reply(&mut self, client: ClientId, packed: u64, body: &[u8], at: Micros, story: &mut Story) {
+        let Some(open) = self.open.get_mut(&client) else { return };
+        if Attempt::unpack(packed).operation != open.operation {
             return;
         }
         let outcome = match Reply::decode(body) {
             Some(Reply::Ok(outcome)) => outcome,
-            Some(Reply::Redirect(_) | Reply::Refused(_)) => return asked.refused += 1,
+            Some(Reply::Redirect(_) | Reply::Refused(_)) => {
+                open.refused += 1;
+                return;
+            }
             _ => return,
         };
-        let waited = at.saturating_sub(asked.since);
-        if asked.counts {
+        let waited = at.saturating_sub(open.since);
+        if open.counts {
             self.tally.acknowledged += 1;
         }
         // A time without requests is no time without answers.
-        let first = self.asked.values().map(|asked| asked.since).min().unwrap_or(at);
-        self.asked.remove(&client);
+        let first = self.open.values().map(|open| open.since).min().unwrap_or(at);
+        self.open.remove(&client);
         self.longest = self.longest.max(waited);
         let silent = at.saturating_sub(self.answered.unwrap_or(0).max(first));
         match self.answered.replace(at) {
             None => {
-                story.tell('✓', Tone::Good, format!("C{client} gets the first answer, after {}", seconds(waited)));
+                story.add('✓', Tone::Good, format!("C{client} gets the first answer, after {}", seconds(waited)));
             }
             Some(_) if silent >= STALL && waited >= STALL => {
-                story.tell('✓', Tone::Good, format!("clients get answers again, after {} without", seconds(silent)));
+                story.add('✓', Tone::Good, format!("clients get answers again, after {} without", seconds(silent)));
             }
             Some(_) => {}
         }
@@ -180,14 +195,14 @@ impl Clients {
             self.read += 1;
             if self.read == self.keys {
                 let text = format!("C{client} has read all {} keys for the checks", self.keys);
-                story.tell('✓', Tone::Good, text);
+                story.add('✓', Tone::Good, text);
             }
         }
     }
 
     /// The run is over, so the outcome of open operations is unknown.
     pub(super) fn finish(&mut self) {
-        for open in std::mem::take(&mut self.asked).into_values() {
+        for open in std::mem::take(&mut self.open).into_values() {
             self.close(open);
         }
     }

@@ -1,10 +1,11 @@
 //! Stalled disks in the story: a sync takes much longer than the scenario says.
 
-use super::{EventRef, Story, seconds};
+use super::sentence::Story;
 use crate::signs::Tone;
 use raftbox_event::sorted::Map;
+use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};
-use raftbox_observe::Observed;
+use raftbox_observe::{EventRef, Observed};
 
 /// The extra time that a sync may take before its disk counts as stalled.
 const PATIENCE: Micros = 100_000;
@@ -32,15 +33,15 @@ impl Disks {
     }
 
     /// Time passes until `at`. Adds a sentence for each disk that has stalled by then.
-    pub(super) fn pass(&mut self, at: Micros, story: &mut Story) {
+    pub(super) fn advance(&mut self, at: Micros, story: &mut Story) {
         for (node, syncs) in self.nodes.iter_mut() {
             let Some(since) = syncs.open.values().next().copied() else { continue };
-            let told = since.saturating_add(self.slow);
-            if told <= at && syncs.stalled.is_none() && !syncs.paused {
+            let noticed = since.saturating_add(self.slow);
+            if noticed <= at && syncs.stalled.is_none() && !syncs.paused {
                 syncs.stalled = Some(since);
                 let text = format!("{}'s disk stalls", Endpoint::of_node(*node));
                 let details = format!(": it has not answered a sync for {}", seconds(self.slow));
-                story.tell_of(EventRef { at: told, ..story.now() }, '✗', Tone::Bad, text).append(&details);
+                story.add_at(EventRef { at: noticed, ..story.now() }, '✗', Tone::Bad, text).append(&details);
             }
         }
     }
@@ -55,12 +56,8 @@ impl Disks {
                 if syncs.open.remove(sync).is_some()
                     && let Some(since) = syncs.stalled.take()
                 {
-                    let text = format!(
-                        "{}'s disk answers again, after {}",
-                        Endpoint::of_node(*node),
-                        seconds(observed.at - since)
-                    );
-                    story.tell('✓', Tone::Good, text);
+                    let (name, took) = (Endpoint::of_node(*node), seconds(observed.at - since));
+                    story.add('✓', Tone::Good, format!("{name}'s disk answers again, after {took}"));
                 }
             }
             Event::Cause(Cause::Pause { node }) => self.nodes.or_default(*node).paused = true,

@@ -4,16 +4,17 @@
 //! A vote counts when a message arrives at the candidate that the voter sent after its vote was durable. A node hears
 //! its leader when a message arrives intact that the other node sent as leader.
 
-use super::{EventRef, Story, Topic, seconds};
+use super::sentence::{Story, Topic};
 use crate::phrases::{installs, members, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
 use crate::signs::Tone;
 use crate::turning::Point;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::{Map, Set};
+use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId};
-use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, Nodes};
+use raftbox_observe::{EventRef, Observed};
 use std::collections::VecDeque;
 
 /// A durable vote for another node.
@@ -58,32 +59,33 @@ pub(super) struct Elections {
     /// The time when a node last heard a leader: (receiver, leader).
     heard: Map<(NodeId, NodeId), Micros>,
     /// For a link, the last tenures of its sender.
-    led: Map<(NodeId, NodeId), VecDeque<Tenure>>,
+    tenures: Map<(NodeId, NodeId), VecDeque<Tenure>>,
     /// The snapshots that nodes installed in this turn.
     installed: Vec<Installed>,
     /// The receiver and the sender of the message in this turn.
-    hears: Option<(NodeId, NodeId)>,
+    delivery: Option<(NodeId, NodeId)>,
     /// The number of the next message on a link.
     next: Map<(NodeId, NodeId), u64>,
     votes: Map<NodeId, Vote>,
     campaigns: Map<NodeId, Campaign>,
     /// The number of pre-votes of a node since it lost its leader.
-    asked: Map<NodeId, u32>,
+    pre_votes: Map<NodeId, u32>,
     /// The rejections in the story since the last election: the rejected node, and the kind.
-    told: Set<(NodeId, u8)>,
+    mentioned: Set<(NodeId, u8)>,
     /// Whether the story has a sentence about a snapshot, and the leases that it mentions.
     snapshot: bool,
     leases: Set<(NodeId, u64)>,
-    /// The numbers of rejected votes, appends and requests.
-    refused: [u64; 3],
+    denied_votes: u64,
+    rejected_appends: u64,
+    rejected_requests: u64,
 }
 
 impl Elections {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
         if let Event::Cause(cause) = observed.event {
-            self.hears = None;
+            self.delivery = None;
             if !matches!(cause, Cause::Decide { .. }) {
-                self.tell_installed(story);
+                self.add_installed(story);
             }
         }
         match observed.event {
@@ -115,22 +117,23 @@ impl Elections {
 
     /// A node sends a message. `term` is the term that it leads, or 0.
     fn leaves(&mut self, from: NodeId, to: NodeId, n: u64, term: u64) {
-        let led = self.led.or_default((from, to));
-        if led.back().is_none_or(|last| last.term != term) {
-            led.push_back(Tenure { first: n, term });
-            if led.len() > CHANGES {
-                led.pop_front();
+        let tenures = self.tenures.or_default((from, to));
+        if tenures.back().is_none_or(|last| last.term != term) {
+            tenures.push_back(Tenure { first: n, term });
+            if tenures.len() > CHANGES {
+                tenures.pop_front();
             }
         }
     }
 
     /// A message arrives intact at a node in this term.
     fn arrives(&mut self, from: NodeId, to: NodeId, n: u64, term: u64, at: Micros) {
-        let led = self.led.get(&(from, to)).and_then(|led| led.iter().rev().find(|tenure| tenure.first <= n));
-        if led.is_some_and(|led| led.term > 0 && led.term >= term) {
+        let sent_as =
+            self.tenures.get(&(from, to)).and_then(|tenures| tenures.iter().rev().find(|tenure| tenure.first <= n));
+        if sent_as.is_some_and(|tenure| tenure.term > 0 && tenure.term >= term) {
             self.heard.insert((to, from), at);
         }
-        self.hears = Some((to, from));
+        self.delivery = Some((to, from));
         if let (Some(vote), Some(campaign)) = (self.votes.get(&from), self.campaigns.get_mut(&to))
             && vote.candidate == to
             && vote.term == campaign.term
@@ -152,30 +155,31 @@ impl Elections {
                 self.votes.insert(node, Vote { term, candidate: vote, from });
             }
             // The story mentions only the first snapshot.
-            Body::Snapshot { index, term, .. } if !std::mem::replace(&mut self.snapshot, true) => {
+            Body::Snapshot { index, term, .. } if !self.snapshot => {
+                self.snapshot = true;
                 let text = format!("S{node} takes the first snapshot, which replaces its log up to {index}@{term}");
-                story.tell('·', Tone::Plain, text).about(node, Topic::State);
+                story.add('·', Tone::Plain, text).about(node, Topic::State);
             }
             Body::Lease { until } if until > 0 && self.leases.insert((node, before.term)) => {
                 let text = format!("S{node} has a lease as leader of term {}: it answers reads by itself", before.term);
-                tell_leadership(story, node, before.term, text);
+                add_leadership(story, node, before.term, text);
             }
             _ => {}
         }
     }
 
-    /// Tells a turning point of a node.
-    pub(super) fn turn(&mut self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
+    /// Adds the sentence for a turning point of a node.
+    pub(super) fn add_turning_point(&mut self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
         let Some(before) = nodes.get(node) else { return };
         match *point {
             Point::Boots { .. } | Point::Stops(_) => {
                 self.campaigns.remove(&node);
-                self.asked.remove(&node);
+                self.pre_votes.remove(&node);
                 // A node that stops in the turn in which it installs a snapshot loses it.
                 self.installed.retain(|installed| installed.node != node);
             }
-            Point::Asks { term, is_pre_vote } => self.asks(node, term, is_pre_vote, before, story),
-            Point::Stands { term } => self.stands(node, term, story.at),
+            Point::Asks { term, is_pre_vote } => self.add_attempt(node, term, is_pre_vote, before, story),
+            Point::Stands { term } => self.begin_campaign(node, term, story.at),
             Point::Leads { term } => {
                 let campaign = self.campaigns.remove(&node).unwrap_or_default();
                 let mut text = point.clause(format_args!("S{node}"));
@@ -183,9 +187,9 @@ impl Elections {
                     text += &format!(", elected by {}", node_names(campaign.votes.iter()));
                     text += &format!(" in {}", seconds(story.at - campaign.since));
                 }
-                tell_leadership(story, node, term, text);
-                self.asked.clear();
-                self.told.clear();
+                add_leadership(story, node, term, text);
+                self.pre_votes.clear();
+                self.mentioned.clear();
             }
             Point::StepsDown { role, term, leader } => {
                 let text = match (before.term == term, role, leader) {
@@ -194,22 +198,21 @@ impl Elections {
                     (true, _, 0) => return,
                     _ => steps_down(node, before.term, &format!("discovers term {term}"), leader),
                 };
-                tell_leadership(story, node, term, text);
+                add_leadership(story, node, term, text);
             }
             Point::Follows { term, leader } => {
-                let asked = if leader == 0 { None } else { self.asked.remove(&node) };
+                let failed = if leader == 0 { None } else { self.pre_votes.remove(&node) };
                 if before.role == Some(Role::Candidate) {
-                    self.lost(node, story);
-                } else if let Some(asked @ 2..) = asked {
-                    let text = format!("S{node} follows S{leader} in term {term}, after {asked} failed pre-votes");
-                    tell_leadership(story, node, term, text);
+                    self.add_defeat(node, story);
+                } else if let Some(failed @ 2..) = failed {
+                    let text = format!("S{node} follows S{leader} in term {term}, after {failed} failed pre-votes");
+                    add_leadership(story, node, term, text);
                 }
             }
-            Point::Refuses { peer, refusal } => self.refuses(node, peer, refusal, nodes, story),
+            Point::Refuses { peer, refusal } => self.add_refusal(node, peer, refusal, nodes, story),
             Point::Drops { first, .. } => {
-                story
-                    .tell('✗', Tone::Term(before.term), dropped(node, first, before).unwrap_or_default())
-                    .about(node, Topic::State);
+                let text = dropped(node, first, before).unwrap_or_default();
+                story.add('✗', Tone::Term(before.term), text).about(node, Topic::State);
             }
             Point::Installs { index, term } => {
                 self.installed.push(Installed { node, index, term, moment: story.now() });
@@ -217,45 +220,45 @@ impl Elections {
             Point::Members { index, voters, outgoing, learners } => {
                 let now = members(voters, outgoing, learners);
                 let text = format!("S{node} changes the members in entry {index}: {now}");
-                story.tell('◆', Tone::Term(before.term), text).about(node, Topic::Leadership { term: None });
+                story.add('◆', Tone::Term(before.term), text).about(node, Topic::Leadership { term: None });
             }
             Point::Pauses | Point::Resumes | Point::Signal(_) => {}
         }
     }
 
     /// A node starts an attempt to lead a term.
-    fn asks(&mut self, node: NodeId, term: u64, is_pre_vote: bool, before: &Node, story: &mut Story) {
+    fn add_attempt(&mut self, node: NodeId, term: u64, is_pre_vote: bool, before: &Node, story: &mut Story) {
         if before.role == Some(Role::Candidate) {
-            self.lost(node, story);
+            self.add_defeat(node, story);
         }
         // The story does not repeat a candidate whose pre-vote it has.
-        if !self.asked.contains_key(&node) && before.role != Some(Role::PreCandidate) {
+        if !self.pre_votes.contains_key(&node) && before.role != Some(Role::PreCandidate) {
             let how = if is_pre_vote { "starts a pre-vote for" } else { "asks for votes in" };
             // A campaign right after a message of the leader is a leadership transfer (thesis, 3.10).
             let why = match before.leader {
-                leader if leader != 0 && self.hears == Some((node, leader)) => {
+                leader if leader != 0 && self.delivery == Some((node, leader)) => {
                     format!("gets a leadership transfer from S{leader}")
                 }
                 leader => self.why(node, leader, story.at),
             };
-            tell_leadership(story, node, term, format!("S{node} {why} and {how} term {term}"));
+            add_leadership(story, node, term, format!("S{node} {why} and {how} term {term}"));
         }
         if is_pre_vote {
-            *self.asked.or_default(node) += 1;
+            *self.pre_votes.or_default(node) += 1;
         } else {
-            self.stands(node, term, story.at);
+            self.begin_campaign(node, term, story.at);
         }
     }
 
-    fn stands(&mut self, node: NodeId, term: u64, since: Micros) {
+    fn begin_campaign(&mut self, node: NodeId, term: u64, since: Micros) {
         self.campaigns.insert(node, Campaign { term, since, votes: Set::default() });
     }
 
     /// The turn is over, so its snapshots are installed.
-    fn tell_installed(&mut self, story: &mut Story) {
+    fn add_installed(&mut self, story: &mut Story) {
         for Installed { node, index, term, moment } in std::mem::take(&mut self.installed) {
             let text = format!("S{node} {}", installs(index, term));
-            story.tell_of(moment, '▲', Tone::Term(term), text);
+            story.add_at(moment, '▲', Tone::Term(term), text);
         }
     }
 
@@ -269,56 +272,51 @@ impl Elections {
     }
 
     /// A candidate lost its election.
-    fn lost(&mut self, node: NodeId, story: &mut Story) {
+    fn add_defeat(&mut self, node: NodeId, story: &mut Story) {
         if let Some(Campaign { term, votes, .. }) = self.campaigns.remove(&node) {
             let text = format!("S{node} is not elected in term {term}, with votes from {}", node_names(votes.iter()));
-            story.tell('✗', Tone::Term(term), text).about(node, Topic::State);
+            story.add('✗', Tone::Term(term), text).about(node, Topic::State);
         }
     }
 
-    fn refuses(&mut self, node: NodeId, peer: NodeId, why: &Refusal, nodes: &Nodes, story: &mut Story) {
+    fn add_refusal(&mut self, node: NodeId, peer: NodeId, why: &Refusal, nodes: &Nodes, story: &mut Story) {
         let (family, kind) = family(why);
-        let counted = match family {
-            Family::Vote => 0,
-            Family::Append => 1,
-            Family::Request => 2,
+        let role = nodes.get(peer).and_then(|peer| peer.role);
+        // A peer that has changed its role since has sent a late duplicate, which is not worth a sentence.
+        let (count, is_current) = match family {
+            Family::Vote => (&mut self.denied_votes, matches!(role, Some(Role::PreCandidate | Role::Candidate))),
+            Family::Append => (&mut self.rejected_appends, role == Some(Role::Leader)),
+            Family::Request => (&mut self.rejected_requests, true),
             // The reason why a leader steps down always has a sentence.
             Family::Leadership => {
-                story.tell('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
+                story.add('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
                 return;
             }
         };
-        self.refused[counted] += 1;
-        // The answer to a late duplicate is not worth a sentence.
-        let role = nodes.get(peer).and_then(|peer| peer.role);
-        let current = match family {
-            Family::Vote => matches!(role, Some(Role::PreCandidate | Role::Candidate)),
-            Family::Append => role == Some(Role::Leader),
-            Family::Request | Family::Leadership => true,
-        };
-        if let Some(kind) = kind
-            && current
-            && self.told.insert((peer, kind))
+        *count += 1;
+        if is_current
+            && let Some(kind) = kind
+            && self.mentioned.insert((peer, kind))
         {
-            story.tell('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
+            story.add('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
         }
     }
 
-    /// The total numbers of rejections.
+    /// Returns a sentence with the total numbers of rejections, if there were any.
     pub(super) fn refusals(&self) -> Option<String> {
-        let [votes, appends, requests] = self.refused;
-        (self.refused != [0; 3]).then(|| {
-            format!(
-                "in all, nodes denied {votes} votes or pre-votes, and rejected {appends} appends and {requests} \
-                 requests"
-            )
-        })
+        let Self { denied_votes: votes, rejected_appends: appends, rejected_requests: requests, .. } = *self;
+        if votes + appends + requests == 0 {
+            return None;
+        }
+        Some(format!(
+            "in all, nodes denied {votes} votes or pre-votes, and rejected {appends} appends and {requests} requests"
+        ))
     }
 }
 
 /// Adds a sentence about the leadership of a term.
-fn tell_leadership(story: &mut Story, node: NodeId, term: u64, text: String) {
-    story.tell('◆', Tone::Term(term), text).about(node, Topic::Leadership { term: Some(term) });
+fn add_leadership(story: &mut Story, node: NodeId, term: u64, text: String) {
+    story.add('◆', Tone::Term(term), text).about(node, Topic::Leadership { term: Some(term) });
 }
 
 /// The entries that a node deletes from `from` on, as a sentence; `None` if it has none there.

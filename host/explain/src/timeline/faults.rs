@@ -1,21 +1,22 @@
 //! Faults in the story: crashes and what they leave on the disk, pauses, clocks and links.
 //!
-//! Events of one kind at one time become one sentence, which is added when another cause comes.
+//! Boots, clock changes or link changes at the same time become one sentence, such as "the network splits: S1 | S2 S3".
+//! [`Faults::flush`] adds it when another cause arrives.
 
-use super::{Details, EventRef, Sentence, Story, Topic, nodes_of};
-use crate::phrases::{clock, names, node_names, printable};
+use super::sentence::{Details, Sentence, Story, Topic};
+use crate::phrases::{clock, names, node_names, node_range, printable};
 use crate::signs::Tone;
 use crate::turning::{Point, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, FileName, Micros, NodeId, place_of};
-use raftbox_observe::Observed;
 use raftbox_observe::builds::Builds;
 use raftbox_observe::files::Files;
 use raftbox_observe::links::{Cuts, Link};
 use raftbox_observe::nodes::Nodes;
 use raftbox_observe::unsynced::{self, Fate, Unsynced};
+use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::Scenario;
 
 /// A change of a clock.
@@ -76,10 +77,11 @@ struct Booting {
     fate: Option<Fate>,
     /// The last index before.
     last: u64,
-    cuts: bool,
+    /// Whether the node has truncated a file during its recovery.
+    has_truncated: bool,
 }
 
-/// A disk that is found full again within this time is not told again.
+/// A disk that is found full again within this time gets no second sentence.
 const AGAIN: Micros = 1_000_000;
 
 #[derive(Clone, Debug, Default)]
@@ -91,7 +93,7 @@ pub(super) struct Faults {
     builds: Builds,
     last: Map<NodeId, Last>,
     booting: Map<NodeId, Booting>,
-    /// When each node last found its disk full. Programs go on and try again, which is not told each time.
+    /// When each node last found its disk full. Programs retry, and the story does not repeat that.
     full: Map<NodeId, Micros>,
     /// Nodes that booted with an empty disk.
     fresh: Vec<NodeId>,
@@ -127,63 +129,55 @@ impl Faults {
         self.disk(node).map(Unsynced::words).unwrap_or_default() + &files
     }
 
-    /// Follows the files of programs, and tells a restart as soon as its losses are known.
+    /// Follows the files of programs, and adds a restart as soon as its losses are known.
     pub(super) fn follow_files(&mut self, observed: &Observed<'_>, story: &mut Story) {
         if let Some(restart) = self.files.as_mut().and_then(|files| files.observe(observed)) {
             let (event, at) = restart.event;
-            story
-                .tell_of(
-                    EventRef { event, at },
-                    '▲',
-                    Tone::Good,
-                    Point::RESTARTS.clause(Endpoint::of_node(restart.node)),
-                )
-                .about(restart.node, Topic::Restarts { has_loss: !restart.losses.is_empty() })
-                .append(&printable(&restart.words()));
+            let text = Point::RESTARTS.clause(Endpoint::of_node(restart.node));
+            let sentence = story.add_at(EventRef { event, at }, '▲', Tone::Good, text);
+            sentence.about(restart.node, Topic::Restarts { has_loss: !restart.losses.is_empty() });
+            sentence.append(&printable(&restart.words()));
         }
     }
 
-    /// Tells a turning point of a node. A halt and a trap are told with the details of their events.
-    pub(super) fn turn(&self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
+    /// Adds the sentence for a turning point of a node. Halts and traps need the details of their events, so `effect` adds them.
+    pub(super) fn add_turning_point(&self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
         let who = Endpoint::of_node(node);
         let named = &format!("{who}{}", leading(node, nodes));
         match *point {
             Point::Stops(stop @ (Stop::Crash | Stop::CrashInTurn)) => {
-                let last = self.last.get(&node).filter(|_| stop == Stop::CrashInTurn);
-                let after = last.map_or_else(String::new, |last| format!(", right after it {}", last.words()));
-                let sentence = story.tell('✗', Tone::Bad, point.clause(named) + &after);
+                let after = match self.last.get(&node) {
+                    Some(last) if stop == Stop::CrashInTurn => format!(", right after it {}", last.words()),
+                    _ => String::new(),
+                };
+                let sentence = story.add('✗', Tone::Bad, point.clause(named) + &after);
                 sentence.about(node, Topic::Stops(stop)).append(&format!("; {}", self.unsynced(node)));
                 // The readers of a headline need not know turns.
                 sentence.headline = Some(Point::Stops(Stop::Crash).clause(named) + &after);
             }
             Point::Pauses => {
-                let sentence = story.tell('‖', Tone::Bad, point.clause(named));
+                let sentence = story.add('‖', Tone::Bad, point.clause(named));
                 sentence.about(node, Topic::Pauses).append(": it does nothing, and keeps its memory");
             }
             Point::Resumes => {
-                story.tell('▲', Tone::Good, point.clause(who)).about(node, Topic::Resumes);
+                story.add('▲', Tone::Good, point.clause(who)).about(node, Topic::Resumes);
             }
             Point::Signal(signal) => {
-                story.tell('✗', Tone::Bad, point.clause(who)).about(node, Topic::Signal(signal));
+                story.add('✗', Tone::Bad, point.clause(who)).about(node, Topic::Signal(signal));
             }
             _ => {}
         }
     }
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
-        self.tell(observed, nodes, story);
-        unsynced::follow(&mut self.disks, |disk| disk, observed.event);
-    }
-
-    fn tell(&mut self, observed: &Observed<'_>, nodes: &Nodes, story: &mut Story) {
         match observed.event {
             Event::Cause(cause) => self.cause(cause, nodes, story),
-            Event::Effect(effect) => {
-                if let Some(node) = observed.event.node() {
-                    self.effect(node, effect, observed, story);
-                }
+            Event::Effect(effect) if let Some(node) = observed.event.node() => {
+                self.effect(node, effect, observed, story);
             }
+            Event::Effect(_) => {}
         }
+        unsynced::follow(&mut self.disks, |disk| disk, observed.event);
     }
 
     fn cause(&mut self, cause: &Cause, nodes: &Nodes, story: &mut Story) {
@@ -192,7 +186,7 @@ impl Faults {
             Cause::Boot { node, survivors } if nodes.get(*node).is_some_and(|node| !node.state.is_up()) => {
                 let fate = self.disk(*node).map(|disk| disk.fate(survivors));
                 let last = nodes.get(*node).map_or(0, |node| node.log.last());
-                self.booting.insert(*node, Booting { moment: story.now(), fate, last, cuts: false });
+                self.booting.insert(*node, Booting { moment: story.now(), fate, last, has_truncated: false });
             }
             Cause::Synced { node, status, boot, sync } if *status != 0 => {
                 if let Some(disk) = self.disk(*node).filter(|disk| disk.awaits(*boot, *sync)) {
@@ -201,7 +195,7 @@ impl Faults {
                         Some(file) => format!("{who}'s sync of {} fails", printable(&file)),
                         None => format!("{who}'s sync {sync} fails, with status {status}"),
                     };
-                    story.tell('✗', Tone::Bad, text).about(*node, Topic::Disk).append(&disk.failing());
+                    story.add('✗', Tone::Bad, text).about(*node, Topic::Disk).append(&disk.failing());
                 }
             }
             // The world ignores what would replace the disk of a running node.
@@ -212,17 +206,21 @@ impl Faults {
                 let name =
                     |file| self.files.as_ref().map_or_else(|| FileName::numbered(file), |all| all.name(*node, file));
                 let text = format!("{}'s disk {}", Endpoint::of_node(*node), printable(&fault.action(&name)));
-                story.tell(mark, tone, text).about(*node, Topic::Disk).append(fault.consequence());
+                story.add(mark, tone, text).about(*node, Topic::Disk).append(fault.consequence());
             }
-            Cause::Decide { node, decision: Decision::Failed { status: status::FULL }, .. }
-                if self.full.insert(*node, story.at).is_some_and(|last| story.at - last < AGAIN) => {}
             Cause::Decide {
                 node,
                 decision: decision @ (Decision::Failed { .. } | Decision::Misdirected { .. }),
                 ..
             } => {
+                if matches!(decision, Decision::Failed { status: status::FULL }) {
+                    let last = self.full.insert(*node, story.at);
+                    if last.is_some_and(|last| story.at - last < AGAIN) {
+                        return;
+                    }
+                }
                 let text = format!("{} {}", Endpoint::of_node(*node), decision.words());
-                story.tell('✗', Tone::Bad, text).about(*node, Topic::Disk);
+                story.add('✗', Tone::Bad, text).about(*node, Topic::Disk);
             }
             &Cause::Clock { node, jump, ppm } => self.clocks.push(ClockChange { moment: story.now(), node, jump, ppm }),
             Cause::Link { from, to, up } => {
@@ -243,20 +241,20 @@ impl Faults {
         match effect {
             Effect::Truncate { .. } => {
                 if let Some(booting) = self.booting.get_mut(&node) {
-                    booting.cuts = true;
+                    booting.has_truncated = true;
                 }
             }
             Effect::Halted { reason, code, .. } => {
                 self.booting.remove(&node);
                 let text = format!("{}{} halts", Endpoint::of_node(node), self.build(node));
                 let details = format!(": {} (code {code})", printable(&String::from_utf8_lossy(reason)));
-                story.tell('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Halt)).append(&details);
+                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Halt)).append(&details);
             }
             Effect::Trapped { .. } => {
                 self.booting.remove(&node);
                 let text = format!("{}{} traps and is down", Endpoint::of_node(node), self.build(node));
                 let details = ": its guest panicked or broke a rule";
-                story.tell('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).append(details);
+                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).append(details);
             }
             Effect::Note { .. } => {
                 if let Some(Body::Recovered { term, vote, snapshot, last, .. }) = observed.note.map(|note| &note.body) {
@@ -285,7 +283,7 @@ impl Faults {
         if let Some(left) = left {
             text += &format!("; {left}");
         }
-        if booting.cuts {
+        if booting.has_truncated {
             text += "; it truncates a torn write";
         }
         match booting.last.saturating_sub(last) {
@@ -294,7 +292,7 @@ impl Faults {
             _ => text += &format!("; entries {} to {} are lost", last.saturating_add(1), booting.last),
         }
         let has_loss = booting.last > last || booting.fate.is_some_and(|fate| fate.lost > 0);
-        story.tell_of(booting.moment, '▲', Tone::Good, text).about(node, Topic::Restarts { has_loss });
+        story.add_at(booting.moment, '▲', Tone::Good, text).about(node, Topic::Restarts { has_loss });
     }
 
     /// Adds the combined sentences, unless `next` may belong to them.
@@ -307,19 +305,19 @@ impl Faults {
             let mut fresh = std::mem::take(&mut self.fresh);
             fresh.sort_unstable();
             let does = if fresh.len() == 1 { "boots with an empty disk" } else { "boot with empty disks" };
-            story.tell('▲', Tone::Good, format!("{} {does}", nodes_of(&fresh)));
+            story.add('▲', Tone::Good, format!("{} {does}", node_range(&fresh)));
         }
         if let Some(&ClockChange { moment, node, .. }) = self.clocks.first() {
-            story.tell_of(moment, '·', Tone::Bad, clocks(&self.clocks)).about(node, Topic::Clock);
+            story.add_at(moment, '·', Tone::Bad, clocks(&self.clocks)).about(node, Topic::Clock);
             self.clocks.clear();
         }
         if let Some(changes) = self.links.take() {
-            self.tell_links(&changes, story).topic = Topic::Network { is_whole: self.cuts.is_empty() };
+            self.add_links(&changes, story).topic = Topic::Network { is_whole: self.cuts.is_empty() };
         }
     }
 
     /// Adds the sentence about some changes of links.
-    fn tell_links<'a>(
+    fn add_links<'a>(
         &self,
         LinkChanges { moment, cut, healed }: &LinkChanges,
         story: &'a mut Story,
@@ -330,11 +328,11 @@ impl Faults {
                 [(from, to)] => format!("{from} reaches {to} again"),
                 _ => "the network heals".into(),
             };
-            return story.tell_of(*moment, mark, tone, text).append(": all links work");
+            return story.add_at(*moment, mark, tone, text).append(": all links work");
         }
         if let (Some(words), Some(sides)) = (self.cuts.sides(), self.cuts.groups()) {
             let how = if cut.is_empty() { "some links heal, the network stays split" } else { "the network splits" };
-            let sentence = story.tell_of(*moment, mark, tone, how).append(&format!(": {words}"));
+            let sentence = story.add_at(*moment, mark, tone, how).append(&format!(": {words}"));
             sentence.details = Details::Sides(sides);
             return sentence;
         }
@@ -354,9 +352,9 @@ impl Faults {
         let cuts = does(cut, "is cut", "are cut");
         let heals = does(healed, "heals", "heal");
         match (cut.is_empty(), healed.is_empty()) {
-            (true, _) => story.tell_of(*moment, mark, tone, heals),
-            (false, true) => story.tell_of(*moment, mark, tone, cuts),
-            (false, false) => story.tell_of(*moment, mark, tone, cuts).append(&format!("; {heals}")),
+            (true, _) => story.add_at(*moment, mark, tone, heals),
+            (false, true) => story.add_at(*moment, mark, tone, cuts),
+            (false, false) => story.add_at(*moment, mark, tone, cuts).append(&format!("; {heals}")),
         }
     }
 }
@@ -391,7 +389,7 @@ mod tests {
     #[test]
     fn a_clean_partition_names_its_sides_and_other_cuts_their_links() {
         let changes = LinkChanges { cut: vec![(Endpoint::Node(1), Endpoint::Node(2))], ..LinkChanges::default() };
-        let sides = |links: &[(u32, u32)]| cut(links).tell_links(&changes, &mut Story::default()).entry.text.clone();
+        let sides = |links: &[(u32, u32)]| cut(links).add_links(&changes, &mut Story::default()).entry.text.clone();
         assert_eq!(sides(&[(1, 2), (2, 1), (1, 3), (3, 1)]), "the network splits: S1 | S2 S3");
         assert_eq!(sides(&[(1, 2)]), "link S1→S2 is cut");
     }

@@ -2,11 +2,12 @@
 //!
 //! A node can log thousands of lines, so the story has a limited number, and counts the others.
 
-use super::{EventRef, Story};
+use super::sentence::Story;
 use crate::phrases::log_line;
 use crate::signs::Tone;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Effect, Endpoint, Event, NodeId, one_line};
+use raftbox_observe::EventRef;
 use std::collections::VecDeque;
 
 /// The most errors in the story. Each text counts once, because a node often repeats it.
@@ -18,7 +19,7 @@ const ENDS_MAX: usize = 5;
 
 /// A logged line as a sentence.
 #[derive(Clone, Debug)]
-struct Line {
+struct LoggedLine {
     /// The event before the line.
     after: EventRef,
     level: u32,
@@ -29,7 +30,7 @@ struct Line {
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogLines {
     /// The last lines of each node since it started, without errors.
-    last: Map<NodeId, VecDeque<Line>>,
+    last: Map<NodeId, VecDeque<LoggedLine>>,
     errors: Set<String>,
     /// Whether the last event was a trap. Then the lines after it are its reason.
     is_trap: bool,
@@ -38,9 +39,9 @@ pub(super) struct LogLines {
     hidden: u64,
 }
 
-fn tell(story: &mut Story, Line { after, level, text }: &Line) {
+fn add_line(story: &mut Story, LoggedLine { after, level, text }: &LoggedLine) {
     let (mark, tone) = if *level == 1 { ('!', Tone::Bad) } else { ('·', Tone::Faint) };
-    story.tell_of(*after, mark, tone, text.clone());
+    story.add_at(*after, mark, tone, text.clone());
 }
 
 impl LogLines {
@@ -52,7 +53,7 @@ impl LogLines {
         if !last.is_empty() && self.ends < ENDS_MAX {
             self.ends += 1;
             self.hidden -= last.len() as u64;
-            last.iter().for_each(|line| tell(story, line));
+            last.iter().for_each(|line| add_line(story, line));
         }
     }
 
@@ -63,9 +64,9 @@ impl LogLines {
         } else {
             log_line(node, level, text)
         };
-        let line = Line { after: story.now(), level, text: sentence };
+        let line = LoggedLine { after: story.now(), level, text: sentence };
         if level == 1 && self.errors.len() < ERRORS_MAX && self.errors.insert(line.text.clone()) {
-            return tell(story, &line);
+            return add_line(story, &line);
         }
         self.hidden += 1;
         if level > 1 {

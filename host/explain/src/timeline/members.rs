@@ -1,6 +1,6 @@
 //! The operator of programs in the story: changes of the members, new servers, and the version that each server starts with.
 
-use super::{Entry, Sentence, Story, Topic};
+use super::sentence::{Entry, Sentence, Story, Topic};
 use crate::signs::Tone;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Change, Event, NodeId, Operation, printable};
@@ -20,8 +20,8 @@ pub(super) struct Members {
     boots: Map<NodeId, u32>,
     /// The machines whose new server has not started yet.
     fresh: NodeSet,
-    /// Whether new servers ask for their place by themselves.
-    have_to_ask: bool,
+    /// Whether new servers join without a request of the operator.
+    join_by_themselves: bool,
     /// The current change until its first refusal, the number of its refusals, and the last one.
     change: Option<(NodeId, Change)>,
     refusals: u32,
@@ -35,12 +35,12 @@ impl Members {
         }
         let versions = Some(scenario.version_names()).filter(|names| !names.is_empty());
         let versions = versions.map(|names| (Box::new(scenario.clone()), names));
-        let have_to_ask = scenario.operator.as_ref().is_some_and(Operator::joins_by_itself);
+        let join_by_themselves = scenario.operator.as_ref().is_some_and(Operator::joins_by_itself);
         let (group, machine) = (scenario.main_group(), scenario.operator_machine());
-        Self { group, machine, versions, have_to_ask, ..Self::default() }
+        Self { group, machine, versions, join_by_themselves, ..Self::default() }
     }
 
-    /// Processes an event. It also edits the sentences that others have made of it, from the place `first` on.
+    /// Processes an event. It also edits the sentences from the place `first` on, which the other parts of the story made of this event.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story, first: usize) {
         if let Event::Cause(Cause::Boot { node, .. }) = observed.event {
             *self.boots.or_default(*node) += 1;
@@ -49,12 +49,14 @@ impl Members {
         story.sentences.extend(new.into_iter().filter_map(|sentence| self.edit(sentence, observed.event.node())));
         if let Some((node, operation)) = Operation::of(observed.event) {
             self.roster.apply(observed.at, node, operation);
-            self.tell(node, operation, story);
+            self.add_operation(node, operation, story);
         }
     }
 
-    /// Leaves out the operator's own machine, and the crash and the wipe of a machine that it has shut down.
+    /// Drops a sentence about the operator's own machine, or about the crash and the wipe of a machine that it has shut down.
+    /// Adds the version to the start of a server.
     fn edit(&mut self, mut sentence: Sentence, of_event: Option<NodeId>) -> Option<Sentence> {
+        // A printed line has no node of its own, so its event decides.
         if self.machine.is_some() && sentence.node.or(of_event) == self.machine {
             return None;
         }
@@ -64,6 +66,7 @@ impl Members {
             Topic::Starts | Topic::Restarts { .. } => {}
             _ => return Some(sentence),
         }
+        // A new server on an old machine starts, and does not restart.
         if self.fresh.has(node) {
             self.fresh = self.fresh - NodeSet::only(node);
             sentence = Entry { text: format!("S{node} starts"), ..sentence.entry }.into();
@@ -82,61 +85,56 @@ impl Members {
         names.get(self.roster.server(node).program.map_or_else(own, usize::from)).map(String::as_str)
     }
 
-    fn tell(&mut self, node: NodeId, operation: Operation<'_>, story: &mut Story) {
-        let (server, mut words) = (self.roster.server(node), printable(&operation.words(node)).into_owned());
-        let (mark, tone, clauses) = match operation {
+    fn add_operation(&mut self, node: NodeId, operation: Operation<'_>, story: &mut Story) {
+        let mut words = printable(&operation.words(node)).into_owned();
+        let (mut tone, mut clauses) = (Tone::Plain, String::new());
+        match operation {
             Operation::Reserves | Operation::Stands(..) if story.at == 0 => {
-                story.tell('·', Tone::Faint, words);
+                story.add('·', Tone::Faint, words);
                 return;
             }
-            Operation::Stands(..) => {
-                words += ", as the logs say";
-                ('◇', Tone::Plain, String::new())
-            }
+            Operation::Stands(..) => words += ", as the logs say",
             Operation::Confirms(_) => {
                 self.change = None;
-                let tries = match self.refusals {
-                    0 => String::new(),
-                    refusals => format!("; that took {} requests", refusals + 1),
-                };
-                ('◇', Tone::Plain, format!(": {}{tries}", self.roster.words(self.group)))
+                clauses = format!(": {}", self.roster.words(self.group));
+                if self.refusals > 0 {
+                    clauses += &format!("; that took {} requests", self.refusals + 1);
+                }
             }
             Operation::Installs { joins_as, .. } => {
                 self.fresh = self.fresh | NodeSet::only(node);
-                ('◇', Tone::Plain, if joins_as.is_none() { "; it has its founding flags" } else { "" }.into())
+                if joins_as.is_none() {
+                    clauses += "; it has its founding flags";
+                }
             }
             Operation::Moves => {
-                ('◇', Tone::Plain, format!(": {}", server.address().map(|part| part.to_string()).join(".")))
+                clauses = format!(": {}", self.roster.server(node).address().map(|part| part.to_string()).join("."));
             }
-            Operation::Upgrades(_) => {
-                words.extend(self.version(node).map(|name| format!(" to {}", printable(name))));
-                ('◇', Tone::Plain, String::new())
-            }
+            Operation::Upgrades(_) => words.extend(self.version(node).map(|name| format!(" to {}", printable(name)))),
             Operation::Requests(change) => {
                 (self.change, self.refusals) = (Some((node, change)), 0);
-                if self.have_to_ask && change == Change::Add {
+                if self.join_by_themselves && change == Change::Add {
                     words = format!("the operator waits for S{node} to join");
                 }
-                ('◇', Tone::Plain, String::new())
             }
-            Operation::GivesUp(_) => ('◇', Tone::Plain, std::mem::take(&mut self.last_refusal)),
-            Operation::ShutsDown => ('◇', Tone::Plain, String::new()),
-            Operation::Answers(accepts, _) => ('◇', if accepts { Tone::Plain } else { Tone::Faint }, String::new()),
-            // The first refusal explains why the request comes again.
+            Operation::GivesUp(_) => clauses = std::mem::take(&mut self.last_refusal),
+            Operation::ShutsDown | Operation::Answers(true, _) => {}
+            Operation::Answers(false, _) => tone = Tone::Faint,
             Operation::Refuses(why) => {
                 self.refusals += 1;
                 self.last_refusal = format!("; last request at S{node}: {}", printable(why));
+                // Only the first refusal gets a sentence. It explains why the request comes again.
                 let Some((of, change)) = self.change.take() else { return };
                 words = format!("S{node} does not confirm the request to {}", change.words(&format!("S{of}")));
-                ('◇', Tone::Faint, format!(": {}", printable(why)))
+                (tone, clauses) = (Tone::Faint, format!(": {}", printable(why)));
             }
             _ => return,
-        };
+        }
         let topic = match operation {
             Operation::ShutsDown => Topic::ShutDown,
             Operation::Moves => Topic::Moves,
             _ => Topic::Members { names_all: matches!(operation, Operation::Confirms(_)) },
         };
-        story.tell(mark, tone, words).about(node, topic).append(&clauses);
+        story.add('◇', tone, words).about(node, topic).append(&clauses);
     }
 }

@@ -1,6 +1,6 @@
 //! Programs in the story: their starts and ends, their output and their connections.
 
-use super::{Story, Topic};
+use super::sentence::{Story, Topic};
 use crate::phrases::{becomes, commits, votes_for};
 use crate::signs::Tone;
 use crate::turning::Point;
@@ -14,12 +14,12 @@ use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
 
-/// A connection that changes in the same way within this time is not told again.
+/// A connection that changes in the same way within this time gets no second sentence.
 const AGAIN: Micros = 1_000_000;
 
 /// The changes of connections that count as the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Change {
+struct ConnectionChange {
     node: NodeId,
     peer: NodeId,
     port: u16,
@@ -40,7 +40,7 @@ pub(super) struct Programs {
     /// The operator's machine, whose connections are no news.
     operator: Option<NodeId>,
     started: Set<NodeId>,
-    told: Map<Change, Repeats>,
+    repeats: Map<ConnectionChange, Repeats>,
     logs: Logs,
     /// The last role that each server has reported.
     roles: Map<NodeId, Option<Role>>,
@@ -59,7 +59,10 @@ impl Programs {
     }
 
     pub(super) fn observe(&mut self, event: &Event<'_>, story: &mut Story) {
-        let Some(node) = event.node().filter(|_| self.is_active) else { return };
+        if !self.is_active {
+            return;
+        }
+        let Some(node) = event.node() else { return };
         let name = Endpoint::of_node(node);
         if let Some(reported) = self.logs.observe(event) {
             let Server { role, leader, .. } = reported.server;
@@ -68,33 +71,40 @@ impl Programs {
             let is_routine = matches!(event, Event::Effect(Effect::Note { .. }))
                 && (reported.meaning == Meaning::Commit
                     || reported.meaning == Meaning::Role(Role::Follower) && stays && leader.is_none());
-            return tell(&Reported { is_new: reported.is_new && !is_routine, ..reported }, story);
+            if reported.is_new && !is_routine {
+                add_report(&reported, story);
+            }
+            return;
         }
         match event {
             // The sentence about a restart comes later, when the losses of its files are known.
             Event::Cause(Cause::Boot { .. }) if self.started.insert(node) => {
-                story.tell('▲', Tone::Good, Point::Boots { again: false }.clause(name)).about(node, Topic::Starts);
+                story.add('▲', Tone::Good, Point::Boots { again: false }.clause(name)).about(node, Topic::Starts);
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
                 if let Some(what) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
-                    story.tell('✗', Tone::Bad, format!("{name} {what}")).about(node, Topic::State);
+                    story.add('✗', Tone::Bad, format!("{name} {what}")).about(node, Topic::State);
                 } else if !(is_entry(&line)
                     || assertions::start(&line) == Some(0)
                     || self.is_progress(event)
                     || is_sending(node, &line))
                 {
-                    story.tell('·', Tone::Plain, format!("{name}: {}", printable(&line)));
+                    story.add('·', Tone::Plain, format!("{name}: {}", printable(&line)));
                 }
             }
             Event::Effect(Effect::Exited { code: 0, .. }) => {
-                story.tell('·', Tone::Plain, format!("{name} ends")).about(node, Topic::Exits);
+                story.add('·', Tone::Plain, format!("{name} ends")).about(node, Topic::Exits);
             }
             Event::Effect(Effect::Exited { code, .. }) => {
-                story.tell('✗', Tone::Bad, format!("{name} ends with exit code {code}")).about(node, Topic::Exits);
+                story.add('✗', Tone::Bad, format!("{name} ends with exit code {code}")).about(node, Topic::Exits);
             }
             Event::Effect(Effect::Connection { peer, port, change, .. }) if self.operator != Some(*peer) => {
-                self.connection(Change { node, peer: *peer, port: *port, kind: *change as u8 }, *change, story);
+                self.connection(
+                    ConnectionChange { node, peer: *peer, port: *port, kind: *change as u8 },
+                    *change,
+                    story,
+                );
             }
             _ => {}
         }
@@ -105,39 +115,38 @@ impl Programs {
         self.progress.observe(event).is_some_and(|(_, report)| report != Report::Snapshot)
     }
 
-    fn connection(&mut self, key: Change, change: Connection, story: &mut Story) {
-        let Change { node, peer, port, .. } = key;
-        if let Some(Repeats { since, count }) = self.told.get_mut(&key)
+    fn connection(&mut self, key: ConnectionChange, change: Connection, story: &mut Story) {
+        let ConnectionChange { node, peer, port, .. } = key;
+        if let Some(Repeats { since, count }) = self.repeats.get_mut(&key)
             && story.at.saturating_sub(*since) < AGAIN
         {
             *count += 1;
             return;
         }
-        let more = match self.told.insert(key, Repeats { since: story.at, count: 0 }) {
+        let more = match self.repeats.insert(key, Repeats { since: story.at, count: 0 }) {
             Some(Repeats { count: more @ 1.., .. }) => format!(" (and {more} like it, not shown)"),
             _ => String::new(),
         };
         let (mark, tone) = if change == Connection::Made { ('·', Tone::Faint) } else { ('✗', Tone::Bad) };
-        story.tell(mark, tone, format!("{} {}{more}", Endpoint::of_node(node), change.words(peer, port)));
+        story.add(mark, tone, format!("{} {}{more}", Endpoint::of_node(node), change.words(peer, port)));
     }
 }
 
-/// Tells the news in a line of a Raft server.
-fn tell(reported: &Reported, story: &mut Story) {
-    let Reported { node, meaning, server: Server { role, term, leader, vote, commit }, is_new, .. } = *reported;
+/// Adds the new state that a line of a Raft server reports.
+fn add_report(reported: &Reported, story: &mut Story) {
+    let Reported { node, meaning, server: Server { role, term, leader, vote, commit }, .. } = *reported;
     let name = Endpoint::of_node(node);
     let in_term = if term == 0 { String::new() } else { format!(" in term {term}") };
     let text = match (meaning, role, leader, vote) {
-        _ if !is_new => return,
         (Meaning::Commit, ..) | (_, None, ..) => commits(commit),
         (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => votes_for(vote, term),
         (_, Some(Role::Leader), ..) => {
             let topic = Topic::Leadership { term: (term > 0).then_some(term) };
-            story.tell('◆', Tone::Term(term.max(1)), Point::Leads { term }.clause(name)).about(node, topic);
+            story.add('◆', Tone::Term(term.max(1)), Point::Leads { term }.clause(name)).about(node, topic);
             return;
         }
         (_, _, Some(leader), _) => format!("follows S{leader}{in_term}"),
         (_, Some(role), ..) => becomes(role, term),
     };
-    story.tell('·', Tone::Plain, format!("{name} {text}")).about(node, Topic::State);
+    story.add('·', Tone::Plain, format!("{name} {text}")).about(node, Topic::State);
 }

@@ -1,9 +1,25 @@
 //! A sentence of the story with its data. Accounts of failures and the film read the data, and never the words.
 
-use super::Entry;
+use crate::signs::Tone;
 use crate::turning::Stop;
-use raftbox_event::{Endpoint, NodeId, Signal};
+use raftbox_event::{Endpoint, Micros, NodeId, Signal};
+use raftbox_observe::EventRef;
 use std::collections::BTreeSet;
+
+/// A sentence of the story.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Entry {
+    /// The number of its event, or of the first one if it has several.
+    pub event: u64,
+    /// The time of that event.
+    pub at: Micros,
+    /// A mark, as in [`event_lines`](crate::event_lines).
+    pub mark: char,
+    /// What the sentence means to the reader.
+    pub tone: Tone,
+    /// The sentence.
+    pub text: String,
+}
 
 /// The topic of a sentence.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -55,7 +71,7 @@ pub(crate) enum Details {
     Sides(Vec<BTreeSet<Endpoint>>),
 }
 
-/// A sentence of the story.
+/// An [`Entry`] with the data behind its words.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Sentence {
     pub(crate) entry: Entry,
@@ -103,5 +119,35 @@ impl Sentence {
             self.entry.text += clauses;
         }
         self
+    }
+}
+
+/// The sentences so far, and the current event.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Story {
+    pub(super) event: u64,
+    pub(super) at: Micros,
+    pub(super) sentences: Vec<Sentence>,
+}
+
+impl Story {
+    pub(super) fn now(&self) -> EventRef {
+        EventRef { event: self.event, at: self.at }
+    }
+
+    /// Adds a sentence about the current event, and returns it so that the caller can add a topic and details.
+    pub(super) fn add(&mut self, mark: char, tone: Tone, text: impl Into<String>) -> &mut Sentence {
+        self.add_at(self.now(), mark, tone, text)
+    }
+
+    /// The same for an earlier event.
+    pub(super) fn add_at(
+        &mut self,
+        moment: EventRef,
+        mark: char,
+        tone: Tone,
+        text: impl Into<String>,
+    ) -> &mut Sentence {
+        self.sentences.push_mut(Entry { event: moment.event, at: moment.at, mark, tone, text: text.into() }.into())
     }
 }

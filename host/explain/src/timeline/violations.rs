@@ -1,11 +1,12 @@
 //! Adds the violations of a run to its story.
 
-use super::{Entry, seconds};
+use super::sentence::Entry;
 use crate::signs::Tone;
 use raftbox_check::{Breach, Checkers, Ruling};
+use raftbox_event::units::seconds;
 use raftbox_observe::EventRef;
 
-/// The story of a finished run, with a sentence for each violated property. `told` has the other sentences, each with
+/// The story of a finished run, with a sentence for each violated property. `entries` has the other sentences, each with
 /// the number of the event that completed it. `end` is the number and the time of the last event.
 ///
 /// A sentence stands at the time of its violation. There is one exception: only the whole run shows some violations. If
@@ -13,7 +14,7 @@ use raftbox_observe::EventRef;
 /// command can print the story during the run.
 #[must_use]
 pub fn with_violations(
-    mut told: Vec<(u64, Entry)>,
+    mut entries: Vec<(u64, Entry)>,
     checkers: &Checkers,
     rulings: &[Ruling],
     end: EventRef,
@@ -25,8 +26,8 @@ pub fn with_violations(
         } else {
             (format!("{property} is violated: {breach}"), EventRef { event, at })
         };
-        let place = told.partition_point(|(number, _)| *number <= event);
-        told.insert(place, (event, Entry { event, at, mark: '✗', tone: Tone::Bad, text }));
+        let place = entries.partition_point(|(number, _)| *number <= event);
+        entries.insert(place, (event, Entry { event, at, mark: '✗', tone: Tone::Bad, text }));
     }
-    told.into_iter().map(|(_, entry)| entry).collect()
+    entries.into_iter().map(|(_, entry)| entry).collect()
 }

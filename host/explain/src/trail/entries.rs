@@ -1,6 +1,6 @@
-//! The rules for entries and their commits.
+//! Follows clues about log entries: who created an entry, which nodes stored or lost it, and who committed it.
 
-use super::Follower;
+use super::tracer::Tracer;
 use super::turns::{Action, Turns};
 use crate::phrases::node_names;
 use raftbox_abi::note::Body;
@@ -16,92 +16,101 @@ enum Change {
     Removed,
 }
 
-/// A change, with the term of the entry.
-type Entry<'t> = (&'t Action<'t>, Change, u64);
+/// A change, with its action and the term of the entry.
+#[derive(Clone, Copy)]
+struct Changed<'t> {
+    action: &'t Action<'t>,
+    change: Change,
+    term: u64,
+}
 
 /// Returns the changes of the entry at an index of a node.
-fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<Entry<'t>> {
-    let (mut all, mut held) = (Vec::new(), None::<(u64, bool)>);
+fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<Changed<'t>> {
+    let mut all = Vec::new();
+    // The term of the entry that the log has at this index, and whether that is on disk.
+    let (mut held, mut is_durable) = (None, false);
     for (action, body) in turns.notes(node) {
         let change = match (body, held) {
-            (&Body::Append { index: at, term, .. }, Some(_)) if at <= index && term != action.before.term_there => {
-                Some(Change::Removed)
-            }
-            (&Body::Truncate { from }, Some(_)) if from <= index => Some(Change::Removed),
             (&Body::Install { index: last, .. }, _) if last >= index => Some(Change::Covered),
-            (&Body::Install { .. }, Some(_)) => Some(Change::Removed),
-            (&Body::Recovered { last, .. }, Some((term, _))) if last.0 < index || last.1 < term => {
+            (_, None) => None,
+            // An append of another term at this index or before it overwrites the entry.
+            (&Body::Append { index: at, term, .. }, _) if at <= index && term != action.before.term_there => {
                 Some(Change::Removed)
             }
-            (&Body::Recovered { .. }, Some((_, false))) => Some(Change::Durable),
-            (&(Body::Durable { last } | Body::Snapshot { index: last, .. }), Some((_, false))) if last >= index => {
+            (&Body::Truncate { from }, _) if from <= index => Some(Change::Removed),
+            (&Body::Install { .. }, _) => Some(Change::Removed),
+            (&Body::Recovered { last, .. }, Some(term)) if last.0 < index || last.1 < term => Some(Change::Removed),
+            _ if is_durable => None,
+            (&Body::Recovered { .. }, _) => Some(Change::Durable),
+            (&(Body::Durable { last } | Body::Snapshot { index: last, .. }), _) if last >= index => {
                 Some(Change::Durable)
             }
             _ => None,
         };
         if let Some(change) = change {
-            let term = held.map_or(0, |(term, _)| term);
-            held = (change == Change::Durable).then_some((term, true));
-            all.push((action, change, term));
+            all.push(Changed { action, change, term: held.unwrap_or(0) });
+            is_durable = change == Change::Durable;
+            if !is_durable {
+                held = None;
+            }
         }
-        if let (&Body::Append { index: at, term, .. }, None) = (body, held)
+        if let Body::Append { index: at, term, .. } = *body
             && at == index
+            && held.is_none()
         {
-            held = Some((term, false));
-            all.push((action, Change::Appended, term));
+            held = Some(term);
+            all.push(Changed { action, change: Change::Appended, term });
         }
     }
     all
 }
 
-impl<'t> Follower<'t> {
+impl<'t> Tracer<'t> {
     /// Adds the last of some changes of an entry. The earlier ones show whether it was durable.
-    fn change(&mut self, index: u64, changes: &[Entry<'t>]) {
-        let Some((&(action, change, term), earlier)) = changes.split_last() else { return };
-        let saved = earlier.last().filter(|(_, change, _)| *change == Change::Durable);
-        let step = self.tell(action);
+    fn change(&mut self, index: u64, changes: &[Changed<'t>]) {
+        let Some((&Changed { action, change, term }, earlier)) = changes.split_last() else { return };
+        let step = self.add(action);
         if change == Change::Removed {
-            step.remark(format!(
-                "it loses {index}@{term}{}",
-                if saved.is_some() { ", which was on its disk" } else { "" }
-            ));
+            let was_durable = earlier.last().is_some_and(|one| one.change == Change::Durable);
+            step.remark(format!("it loses {index}@{term}{}", if was_durable { ", which was on its disk" } else { "" }));
         }
     }
 
+    /// Adds the changes of a node's last entry at an index, from its append on.
     pub(super) fn entry(&mut self, node: NodeId, index: u64) {
         let all = history(self.turns, node, index);
-        // The last entry at this index, from its append on.
-        let first = all.iter().rposition(|(_, change, _)| matches!(change, Change::Appended | Change::Covered));
+        let first = all.iter().rposition(|one| matches!(one.change, Change::Appended | Change::Covered));
         for last in first.unwrap_or(0)..all.len() {
             // Its sync matters only if it is lost afterwards.
-            if all[last].1 != Change::Durable || last + 1 < all.len() {
+            if all[last].change != Change::Durable || last + 1 < all.len() {
                 self.change(index, &all[..=last]);
             }
         }
     }
 
+    /// Adds the first append of an entry on any node.
     pub(super) fn origin(&mut self, index: u64, term: u64) {
         let is_it =
             |body: &Body| matches!(*body, Body::Append { index: at, term: of, .. } if (at, of) == (index, term));
         let Some(first) = self.turns.actions.iter().find(|action| action.note().is_some_and(is_it)) else { return };
-        self.tell(first);
+        self.add(first);
         if first.before.role.is_some() && !first.before.leads() && self.turns.sender(first.turn).is_none() {
-            self.tell(first).remark("it does not lead".into());
+            self.add(first).remark("it does not lead".into());
         }
     }
 
+    /// Adds the origin of an entry, and its last change on each node.
     pub(super) fn copies(&mut self, index: u64, term: u64) {
         self.origin(index, term);
         let (mut never, mut unsynced) = (Vec::new(), Vec::new());
         for (node, _) in self.turns.nodes.iter() {
             let mut all = history(self.turns, node, index);
-            all.retain(|(_, change, of)| *of == term || *change == Change::Covered);
-            match all.as_slice() {
+            all.retain(|one| one.term == term || one.change == Change::Covered);
+            match Vec::from_iter(all.iter().map(|one| one.change))[..] {
                 [] => never.push(node),
-                [.., (_, Change::Appended, _)] => unsynced.push(node),
-                [.., (_, Change::Durable, _), (_, Change::Removed, _)] => {
-                    self.change(index, &all[..all.len() - 1]);
-                }
+                [.., Change::Appended] => unsynced.push(node),
+                // A durable copy is lost, so its sync gets a line too.
+                [.., Change::Durable, Change::Removed] => self.change(index, &all[..all.len() - 1]),
                 _ => {}
             }
             self.change(index, &all);
@@ -120,7 +129,7 @@ impl<'t> Follower<'t> {
         never: &[NodeId],
         unsynced: &[NodeId],
     ) {
-        let step = self.tell(commit);
+        let step = self.add(commit);
         for (nodes, verb) in [(never, "never appended"), (unsynced, "had not synced")] {
             if !nodes.is_empty() {
                 step.remark(format!("{} {verb} {index}@{term}", node_names(nodes)));
@@ -129,20 +138,22 @@ impl<'t> Follower<'t> {
         match self.turns.sender(commit.turn) {
             Some(send) if never.contains(&send.node) => {
                 let (last, of) = send.before.last;
-                self.tell_in(self.turns.decider(send.turn, commit.node), send);
-                self.tell(commit).remark(format!("the log of S{} ended with {last}@{of}", send.node));
+                self.add_to(self.turns.deciding_turn(send.turn, commit.node), send);
+                self.add(commit).remark(format!("the log of S{} ended with {last}@{of}", send.node));
             }
-            Some(send) if unsynced.contains(&send.node) => _ = self.tell(send),
+            Some(send) if unsynced.contains(&send.node) => _ = self.add(send),
             _ => {}
         }
     }
 
+    /// Adds the step in which the commit index of a node first reached an index.
     pub(super) fn commit(&mut self, node: NodeId, index: u64) {
         let reaches = |body: &Body| matches!(body, Body::Commit { index: last } if *last >= index);
         let first = self.turns.notes(node).find(|(action, body)| reaches(body) && action.before.commit < index);
         let Some((action, &Body::Commit { index: last })) = first else { return };
         let (before, there) = (action.before, action.before.term_there);
-        let step = self.tell(action);
+        let step = self.add(action);
+        // A leader must not commit an entry of an earlier term by counting its copies (paper, 5.4.2).
         if before.leads() && (1..before.term).contains(&there) {
             step.remark(format!("it leads term {}, and entry {last} is of term {there}", before.term));
         }

@@ -1,13 +1,14 @@
-//! The last state of a node that makes no progress.
+//! Follows the clue that a node makes no progress: its last message, its state in the end, and what it waits for.
 
-use super::Follower;
+use super::tracer::Tracer;
 use super::turns::{Act, Action};
 use crate::timeline::seconds;
 use raftbox_abi::note::Role;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::nodes::{Node, State};
 
-impl<'t> Follower<'t> {
+impl<'t> Tracer<'t> {
+    /// Adds the last message of a node to `peer`, or to any node if that is 0. Without one, adds its last turn.
     pub(super) fn progress(&mut self, node: NodeId, peer: NodeId) {
         let turns = self.turns;
         let Some(state) = turns.nodes.get(node) else { return };
@@ -23,23 +24,23 @@ impl<'t> Follower<'t> {
         let step = match turns.actions.iter().rfind(is_to_peer) {
             // A message that has waited for a sync belongs to the turn that has written.
             Some(send @ &Action { act: Act::Send(to, _), .. }) if !send.before.leads() => {
-                self.tell_in(turns.decider(send.turn, to.program()), send)
+                self.add_to(turns.deciding_turn(send.turn, to.program()), send)
             }
-            Some(send) => self.tell(send),
-            None => self.turn(last),
+            Some(send) => self.add(send),
+            None => self.add_turn(last),
         };
         step.remark(format!("in the end it is {}", last_state(state)));
-        match (sync, state.role) {
-            _ if state.state != State::Up => {}
-            (Some(since), _) => step.remark(format!("it waits for a sync that began at {}", seconds(since))),
-            (_, Some(Role::Leader)) if state.commit < state.log.last() => {
-                step.remark(format!("it waits to commit entry {}", state.commit + 1));
-            }
-            _ => {}
+        if state.state != State::Up {
+            return;
+        }
+        if let Some(since) = sync {
+            step.remark(format!("it waits for a sync that began at {}", seconds(since)));
+        } else if state.role == Some(Role::Leader) && state.commit < state.log.last() {
+            step.remark(format!("it waits to commit entry {}", state.commit + 1));
         }
     }
 
-    /// Adds the first of the equal halts with which the last lives of a node have ended.
+    /// Adds the last halt of a node. If the node halts in the same way after each start, adds the first of these halts.
     fn first_halt(&mut self, node: NodeId) {
         let turns = self.turns;
         let is_stop = |action: &&Action<'_>| action.node == node && matches!(action.act, Act::Halt(..) | Act::Trap);
@@ -57,7 +58,7 @@ impl<'t> Follower<'t> {
         let is_named = |node| self.breach.machines().any(|machine| machine == Endpoint::Node(node));
         let up = turns.nodes.iter().filter(|(id, other)| is_named(*id) && other.state.is_up()).count();
         let is_needed = is_named(node) && (!self.breach.clues.is_empty() || 2 * up <= turns.nodes.iter().count());
-        let step = if is_needed { self.show(first) } else { self.tell(first) };
+        let step = if is_needed { self.add_violation(first) } else { self.add(first) };
         step.remark(match later {
             0 => "it stays down".into(),
             1 => "its next start ends in the same way".into(),
@@ -68,11 +69,11 @@ impl<'t> Follower<'t> {
 
 fn last_state(node: &Node) -> String {
     let Node { state, term, leader, commit, ref log, .. } = *node;
-    let role = match node.role.filter(|_| state == State::Up) {
-        None => return state.word().into(),
-        Some(role @ (Role::Follower | Role::Learner)) if leader != 0 => format!("{} of S{leader}", role.word()),
-        Some(role @ (Role::Follower | Role::Learner)) => format!("{} without a leader", role.word()),
-        Some(role) => role.word().into(),
+    let (State::Up, Some(role)) = (state, node.role) else { return state.word().into() };
+    let role = match role {
+        Role::Follower | Role::Learner if leader != 0 => format!("{} of S{leader}", role.word()),
+        Role::Follower | Role::Learner => format!("{} without a leader", role.word()),
+        _ => role.word().into(),
     };
     format!("{role} in term {term}, with a log up to {}@{} and commit index {commit}", log.last(), log.term(log.last()))
 }

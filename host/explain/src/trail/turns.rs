@@ -1,8 +1,10 @@
-//! The turns of guests: what began each, and what the node did in it.
+//! Records the turns of guests up to a violation, for the rules that search them.
+//!
+//! A *turn* is one call of a guest. It has one input, such as a message or an alarm, and some actions, such as a note or a send.
 
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, Role};
-use raftbox_check::{Breach, Clue};
+use raftbox_check::{Breach, BreachKind, Clue};
 use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
@@ -42,9 +44,9 @@ pub(super) enum Act<'a> {
     Trap,
 }
 
-/// The state of a node by its notes.
+/// The state of a node just before an action, as its notes report it.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Standing {
+pub(super) struct StateBefore {
     pub(super) role: Option<Role>,
     pub(super) term: u64,
     /// The index and the term of its last entry.
@@ -54,7 +56,7 @@ pub(super) struct Standing {
     pub(super) term_there: u64,
 }
 
-impl Standing {
+impl StateBefore {
     fn new(node: &Node, index: u64) -> Self {
         let Node { role, term, commit, ref log, .. } = *node;
         Self { role, term, last: (log.last(), log.term(log.last())), commit, term_there: log.term(index) }
@@ -65,7 +67,7 @@ impl Standing {
     }
 }
 
-impl fmt::Display for Standing {
+impl fmt::Display for StateBefore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Self { term, last: (last, of), commit, .. } = self;
         write!(f, "it is in term {term}, its log ends with {last}@{of}, and its commit index is {commit}")
@@ -80,7 +82,7 @@ pub(super) struct Action<'a> {
     pub(super) turn: usize,
     pub(super) moment: EventRef,
     pub(super) act: Act<'a>,
-    pub(super) before: Standing,
+    pub(super) before: StateBefore,
 }
 
 impl Action<'_> {
@@ -116,7 +118,7 @@ impl<'a> Turns<'a> {
             }
             _ => None,
         };
-        let clues = super::clues(servers, breach);
+        let clues = clues(servers, breach);
         Self {
             all: Vec::new(),
             actions: Vec::new(),
@@ -130,7 +132,7 @@ impl<'a> Turns<'a> {
         }
     }
 
-    /// Takes the next event into account. `event` is that of `observed`, whose bytes stay.
+    /// Records the next event. `event` is that of `observed`, with a lifetime that lets the turns borrow its bytes.
     pub(crate) fn observe(&mut self, observed: &Observed<'_>, event: &Event<'a>) {
         if observed.index > self.end {
             return;
@@ -143,6 +145,7 @@ impl<'a> Turns<'a> {
                 self.is_open = turn.is_some();
                 self.all.extend(turn.map(|(node, input)| Turn { node, began, input, wrote: None }));
             }
+            // The world has ignored the cause, so it began no turn.
             Event::Effect(Effect::Moot { .. }) if self.is_open => {
                 self.is_open = false;
                 self.all.pop();
@@ -182,10 +185,12 @@ impl<'a> Turns<'a> {
     fn effect(&mut self, observed: &Observed<'_>, effect: Effect<'a>) {
         let (place, turn) = (self.actions.len(), self.all.len() - 1);
         let Turn { node, ref mut wrote, .. } = self.all[turn];
-        *wrote = matches!(effect, Effect::Write { .. } | Effect::Truncate { .. }).then_some(observed.index).or(*wrote);
+        if matches!(effect, Effect::Write { .. } | Effect::Truncate { .. }) {
+            *wrote = Some(observed.index);
+        }
         let body = observed.note.map(|note| &note.body);
         let Some(state) = self.nodes.get(node) else { return };
-        let before = Standing::new(state, body.and_then(index_of).unwrap_or(state.commit));
+        let before = StateBefore::new(state, body.and_then(index_of).unwrap_or(state.commit));
         let act = match effect {
             Effect::Sent { message, bytes, .. } => {
                 self.messages.insert(message, Input::Message { send: place });
@@ -198,7 +203,10 @@ impl<'a> Turns<'a> {
             Effect::Write { file, offset: 0, .. } | Effect::Truncate { file, len: 0, .. } => Act::Rewrite(file),
             Effect::Halted { code, reason, .. } => Act::Halt(code, reason),
             Effect::Trapped { .. } => Act::Trap,
-            Effect::Note { .. } if let Some(body) = body.filter(|body| self.needs(body, before, observed.index)) => {
+            Effect::Note { .. }
+                if let Some(body) = body
+                    && self.needs(body, before, observed.index) =>
+            {
                 Act::Note(Box::new(body.clone()))
             }
             Effect::Note { kind, body, .. }
@@ -213,7 +221,7 @@ impl<'a> Turns<'a> {
     }
 
     /// Whether a note can be part of the account. Most appends and applications are about other entries.
-    fn needs(&self, body: &Body, before: Standing, event: u64) -> bool {
+    fn needs(&self, body: &Body, before: StateBefore, event: u64) -> bool {
         match body {
             _ if event == self.end => true,
             Body::Append { index, .. } => self.indexes.contains(index) || *index <= before.last.0,
@@ -249,22 +257,48 @@ impl<'a> Turns<'a> {
         own.filter_map(|earlier| self.sender(earlier)).any(|other| other.node == send.node && other.turn > send.turn)
     }
 
-    /// Returns the turn that has decided what a turn does after a sync: the last one that wrote before the sync began. It prefers a
-    /// turn with a message from `peer`.
-    pub(super) fn decider(&self, turn: usize, peer: NodeId) -> usize {
+    /// Returns the turn that made the decision behind a turn's actions.
+    ///
+    /// A node that grants a vote writes it in one turn, and replies in the turn at the end of the sync. For such a later turn, this
+    /// returns one whose write the sync covers. For any other turn, it returns that turn.
+    pub(super) fn deciding_turn(&self, turn: usize, peer: NodeId) -> usize {
         let Turn { node, input: Input::Synced(Some(sync)), .. } = self.all[turn] else { return turn };
-        let asked = self.actions[sync].turn;
+        let sync_turn = self.actions[sync].turn;
         // The sync before it has covered the earlier writes.
         let before = self.actions[..sync].iter().rfind(|action| action.node == node && action.act == Act::Sync);
-        let own = (before.map_or(0, |sync| sync.turn + 1)..=asked).rev().filter(|turn| self.all[*turn].node == node);
+        let own =
+            (before.map_or(0, |sync| sync.turn + 1)..=sync_turn).rev().filter(|turn| self.all[*turn].node == node);
         let mut writers = own.filter(|turn| self.all[*turn].wrote.is_some());
-        let from_peer = writers.clone().find(|turn| self.sender(*turn).is_some_and(|send| send.node == peer));
-        from_peer.or_else(|| writers.next()).unwrap_or(asked)
+        // One sync can cover several writes. A reply to `peer` belongs to the turn with its request.
+        if let Some(from_peer) = writers.clone().find(|turn| self.sender(*turn).is_some_and(|send| send.node == peer)) {
+            return from_peer;
+        }
+        writers.next().unwrap_or(sync_turn)
     }
 
     /// Returns the turn in which a node last started before a turn.
     pub(super) fn boot(&self, node: NodeId, before: usize) -> Option<usize> {
         self.all[..before].iter().rposition(|turn| turn.node == node && matches!(turn.input, Input::Boot))
+    }
+}
+
+/// Returns the clues of a violation. If its checker has left none, guesses some from its entry or its term.
+fn clues(servers: NodeId, breach: &Breach) -> Vec<Clue> {
+    if !breach.clues.is_empty() {
+        return breach.clues.clone();
+    }
+    let last_states = (1..=servers).map(|node| Clue::Progress(node, 0)).collect();
+    if breach.kind == BreachKind::Standstill {
+        return last_states;
+    }
+    let node = |machine| if let Endpoint::Node(node) = machine { Some(node) } else { None };
+    let named = breach.machines().filter_map(node).filter(|node| (1..=servers).contains(node));
+    match (breach.entry, breach.term) {
+        (Some(index), _) => named.map(|node| Clue::Entry(node, index)).collect(),
+        (None, Some(term)) => named.flat_map(|node| [Clue::Vote(node), Clue::Election(node, term)]).collect(),
+        // The culprit's last turn is enough.
+        (None, None) if breach.culprit.is_some() => Vec::new(),
+        (None, None) => last_states,
     }
 }
 

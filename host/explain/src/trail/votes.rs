@@ -1,7 +1,7 @@
-//! The rules for votes, elections, leases and members.
+//! Follows clues about votes, elections, leases and changes of the members.
 
-use super::Follower;
-use super::turns::{Action, Standing};
+use super::tracer::Tracer;
+use super::turns::{Action, StateBefore};
 use crate::phrases::node_names;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::NodeId;
@@ -9,7 +9,7 @@ use raftbox_event::NodeId;
 /// The most messages to a candidate that an account has.
 const MESSAGES_MAX: usize = 3;
 
-impl<'t> Follower<'t> {
+impl<'t> Tracer<'t> {
     /// Returns the last note in which a node takes a role in a term.
     fn role(&self, node: NodeId, role: Role, term: u64) -> Option<&'t Action<'t>> {
         let is_it = |body: &Body| matches!(*body, Body::Role { role: is, term: of, .. } if (is, of) == (role, term));
@@ -22,48 +22,45 @@ impl<'t> Follower<'t> {
         let elected = self.role(candidate, Role::Leader, term).map_or(u64::MAX, |elected| elected.moment.event);
         let vote =
             |(node, _)| self.turns.notes(node).find(|(_, body)| **body == Body::HardState { term, vote: candidate });
-        self.turns
-            .nodes
-            .iter()
-            .filter_map(vote)
-            .map(|(vote, _)| vote)
-            .filter(|vote| vote.moment.event < elected)
-            .collect()
+        let votes = self.turns.nodes.iter().filter_map(vote).map(|(action, _)| action);
+        votes.filter(|vote| vote.moment.event < elected).collect()
     }
 
+    /// Adds the last change of a node's term or vote. If the node has forgotten one, also adds the steps that saved and lost it.
     pub(super) fn vote(&mut self, node: NodeId) {
         let mut all = Vec::from_iter(self.turns.notes(node).filter_map(|(action, body)| match *body {
-            Body::HardState { term, vote } | Body::Recovered { term, vote, .. } => Some((action, (term, vote))),
+            Body::HardState { term, vote } | Body::Recovered { term, vote, .. } => Some((action, term, vote)),
             _ => None,
         }));
-        all.dedup_by_key(|(_, state)| *state);
-        let loses =
-            |[(_, (term, vote)), (_, now)]: &[(_, (u64, NodeId)); 2]| now.0 < *term || now.0 == *term && *vote != 0;
-        let Some(&(last, (term, _))) = all.last() else { return };
-        self.tell(last);
-        let Some(&[(saved, before), (action, _)]) =
-            all.array_windows().rfind(|pair| loses(pair) && pair[0].1.0 >= term)
-        else {
-            return;
-        };
-        self.tell(saved);
-        self.tell(action).remark(match before {
-            (term, 0) => format!("it loses term {term}"),
-            (term, vote) => format!("it loses its vote for S{vote} in term {term}"),
-        });
-    }
-
-    pub(super) fn campaign(&mut self, node: NodeId, term: u64) {
-        if let Some(began) = self.role(node, Role::Candidate, term) {
-            let (index, term) = began.before.last;
-            self.tell(began).remark(format!("its log ends with {index}@{term}"));
+        all.dedup_by_key(|(_, term, vote)| (*term, *vote));
+        let Some(&(last, last_term, _)) = all.last() else { return };
+        self.add(last);
+        for &[(saved, term, vote), (next, next_term, _)] in all.array_windows().rev() {
+            let is_lost = next_term < term || next_term == term && vote != 0;
+            // A loss in a term that is over does not explain the last state.
+            if is_lost && term >= last_term {
+                self.add(saved);
+                return self.add(next).remark(match vote {
+                    0 => format!("it loses term {term}"),
+                    _ => format!("it loses its vote for S{vote} in term {term}"),
+                });
+            }
         }
     }
 
+    /// Adds the step in which a node became a candidate.
+    pub(super) fn campaign(&mut self, node: NodeId, term: u64) {
+        if let Some(began) = self.role(node, Role::Candidate, term) {
+            let (index, term) = began.before.last;
+            self.add(began).remark(format!("its log ends with {index}@{term}"));
+        }
+    }
+
+    /// Adds the step in which a node was elected, and each vote that came from a newer log than its own.
     pub(super) fn election(&mut self, node: NodeId, term: u64) {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let (votes, (last, of)) = (self.votes(node, term), elected.before.last);
-        let step = self.tell(elected);
+        let step = self.add(elected);
         if !votes.is_empty() {
             step.remark(format!("{} had saved a vote for it", node_names(votes.iter().map(|vote| &vote.node))));
         }
@@ -72,7 +69,7 @@ impl<'t> Follower<'t> {
             let (own, own_term) = vote.before.last;
             if (own_term, own) > (of, last) {
                 let remark = format!("its log ends with {own}@{own_term}, and that of S{node} with {last}@{of}");
-                self.tell(vote).remark(remark);
+                self.add(vote).remark(remark);
             }
         }
     }
@@ -81,16 +78,16 @@ impl<'t> Follower<'t> {
     pub(super) fn missing_votes(&mut self, node: NodeId, term: u64) {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let Some(began) = self.role(node, Role::Candidate, term) else { return };
-        self.tell(began);
+        self.add(began);
         let (turns, votes) = (self.turns, self.votes(node, term));
         let own = (began.turn + 1..=elected.turn).rev().filter(|turn| turns.all[*turn].node == node);
         let has_voted = |send: &Action<'_>| votes.iter().any(|vote| vote.node == send.node);
         let odd = own.filter_map(|turn| Some((turn, turns.sender(turn)?)));
         for (turn, send) in odd.filter(|(turn, send)| !has_voted(send) || turns.is_repeated(*turn)).take(MESSAGES_MAX) {
-            let step = self.turn(turn);
+            let step = self.add_turn(turn);
             if !has_voted(send) {
                 step.remark(format!("S{} had saved no vote for it", send.node));
-                self.tell_in(turns.decider(send.turn, node), send);
+                self.add_to(turns.deciding_turn(send.turn, node), send);
             }
         }
     }
@@ -104,37 +101,36 @@ impl<'t> Follower<'t> {
         for (own, body) in known.into_iter().rev().take(2) {
             let is_first = |action: &&Action<'_>| action.note() == Some(body) && action.before.leads();
             let Some(first) = turns.actions.iter().find(is_first) else {
-                self.tell(own);
+                self.add(own);
                 continue;
             };
-            let Standing { term, commit, term_there, .. } = first.before;
-            self.tell(first).remark(format!("it leads term {term}, and has committed up to {commit}@{term_there}"));
+            let StateBefore { term, commit, term_there, .. } = first.before;
+            self.add(first).remark(format!("it leads term {term}, and has committed up to {commit}@{term_there}"));
         }
     }
 
+    /// Adds the last lease of a node, and the election of the leader that came while the lease was valid.
     pub(super) fn lease(&mut self, node: NodeId) {
         let turns = self.turns;
         let Some((lease, _)) = turns.notes(node).rfind(|(_, body)| matches!(body, Body::Lease { until: 1.. })) else {
             return;
         };
-        self.tell(lease);
-        let Some(&Body::Role { role: Role::Leader, term, leader: _ }) = turns.actions.last().and_then(Action::note)
-        else {
-            return;
-        };
-        let Some(leader) = turns.actions.last().map(|elected| elected.node) else { return };
+        self.add(lease);
+        let Some(elected) = turns.actions.last() else { return };
+        let Some(&Body::Role { role: Role::Leader, term, .. }) = elected.note() else { return };
+        let leader = elected.node;
         if let Some(began) = self.role(leader, Role::Candidate, term) {
-            self.tell(began);
-            // The holder has handed over.
+            self.add(began);
+            // A campaign that begins with the holder's message is a leadership transfer.
             if let Some(send) = turns.sender(began.turn).filter(|send| send.node == node) {
-                self.tell(send);
+                self.add(send);
             }
         }
         // A voter that restarts can forget whom it has confirmed.
         for vote in self.votes(leader, term) {
-            self.tell(vote);
+            self.add(vote);
             if let Some(boot) = turns.boot(vote.node, vote.turn).filter(|boot| turns.boot(vote.node, *boot).is_some()) {
-                self.turn(boot);
+                self.add_turn(boot);
             }
         }
     }

@@ -1,12 +1,14 @@
-//! A turn as a sentence: its node, its input, its actions, and further facts.
+//! Describes a turn as one line: its node, its input, its actions, and the remarks of the rules.
+//!
+//! An example: `S2 gets "vote term=3" from S1 and votes for S1 in term 3; its log ends with 7@2, and that of S1 with 5@2`.
 
+use super::tracer::TracedTurn;
 use super::turns::{Act, Action, Input, Turn, Turns};
-use super::{Describe, Step};
-use crate::evidence::{Category, Incident};
-use crate::failure::{self, Line};
+use crate::account_line::{ActionKind, Line};
+use crate::incident::{Category, Incident};
 use crate::phrases::{
-    appends, becomes, commits, deletes, exchange, installs, members, names, reply, request, shortened, takes_snapshot,
-    votes_for,
+    Describe, appends, becomes, commits, deletes, exchange, installs, members, names, reply, request, shortened,
+    takes_snapshot, votes_for,
 };
 use crate::timeline::seconds;
 use raftbox_abi::note::Body;
@@ -15,9 +17,10 @@ use raftbox_event::Endpoint;
 /// The most characters of a guest's description of a message.
 const MESSAGE_MAX: usize = 80;
 
+/// Returns the line of a turn. With `is_last`, that turn shows the violation.
 pub(super) fn line(
     turns: &Turns<'_>,
-    step: &Step<'_>,
+    step: &TracedTurn<'_>,
     is_last: bool,
     incidents: &[Incident],
     describe: Describe<'_>,
@@ -26,7 +29,7 @@ pub(super) fn line(
     let Turn { node, began, input, wrote } = turns.all[place];
     let is_restart =
         |incident: &&Incident| incident.entry.event == began.event && incident.category == Category::Restart;
-    let restart = story.iter().find(is_restart);
+    let restart = incidents.iter().find(is_restart);
     let done = Vec::from_iter(step.actions.values().filter_map(|action| action_words(action, describe)));
     let text = match restart {
         Some(restart) if done.is_empty() => restart.entry.text.clone(),
@@ -35,7 +38,8 @@ pub(super) fn line(
     };
     // The picture has the input as an arrow.
     let label = if done.is_empty() { text.clone() } else { format!("S{node} {}", names(&done)) };
-    let last = step.actions.values().rfind(|action| action.turn == place && restart.is_none());
+    // A line stands at the last action of its own turn, but a restart at its start.
+    let last = if restart.is_some() { None } else { step.actions.values().rfind(|action| action.turn == place) };
     let mark = match (input, last.and_then(|action| action.note())) {
         (Input::Boot, _) => '▲',
         (_, Some(Body::Role { .. })) => '◆',

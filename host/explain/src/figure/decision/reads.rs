@@ -1,18 +1,19 @@
-//! The evidence of a read: its index, and the servers that confirm the leader.
+//! Explains a read in a figure: its index, and the servers that confirm the leader.
 
-use super::{DecisionNotes, breaks, tally, text};
+use super::notes::{DecisionNotes, breaks, tally, text};
 use crate::figure::exchange::Exchange;
-use crate::figure::{Scene, Token};
+use crate::figure::model::Token;
+use crate::figure::scene::Scene;
 use crate::view::client::Read;
-use crate::view::message::Shape;
+
 use raftbox_abi::client::Operation as Command;
 use raftbox_abi::note::{ReadMode, Role};
 use raftbox_event::{Cause, Endpoint, Event, NodeId};
 use std::collections::BTreeMap;
 
-/// Adds the last read of the subject's clients, or of all clients.
-pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>) {
-    let is_shown = |id| scene.subject.clients.is_empty() || scene.subject.clients.contains(&id);
+/// Adds the last read of the figure's clients, or of all clients.
+pub(super) fn add(shown: &mut DecisionNotes, scene: &Scene<'_>) {
+    let is_shown = |id| scene.parts.clients.is_empty() || scene.parts.clients.contains(&id);
     let reads = scene
         .operations()
         .filter(|(id, _)| is_shown(*id))
@@ -35,20 +36,20 @@ pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>) {
         ReadMode::Local => vec![text("answers from its own data")],
         ReadMode::Lease => vec![text("has a lease"), Token::Good("answers".into())],
         ReadMode::Index if node.noted.role == Some(Role::Leader) => {
-            confirmations(evidence, scene, server, arrival.event, answer)
+            confirmations(shown, scene, server, arrival.event, answer)
         }
-        ReadMode::Index => of_follower(evidence, scene, server, arrival.event, answer),
+        ReadMode::Index => of_follower(shown, scene, server, arrival.event, answer),
     };
     let breach = answer.and_then(|read| scene.breaches_by(server).find(|breach| breach.event == read.moment.event));
     if let (Some(breach), Some(tick @ Token::Good(_))) = (breach, note.last_mut()) {
         *tick = Token::Bad(format!("answers, {}", breaks(breach)));
     }
-    evidence.notes.insert(server, note);
+    shown.notes.insert(server, note);
 }
 
 /// Adds the answers to the appends that a leader has sent since a read arrived. Returns the leader's note.
 fn confirmations(
-    evidence: &mut DecisionNotes,
+    shown: &mut DecisionNotes,
     scene: &Scene<'_>,
     leader: NodeId,
     arrived: u64,
@@ -56,9 +57,7 @@ fn confirmations(
 ) -> Vec<Token> {
     let (until, noted) = (answer.map_or(scene.events, |read| read.moment.event), &scene.node(leader).noted);
     let is_asked = |one: &Exchange<'_>| {
-        matches!(one.message.shape(), Shape::Heartbeat | Shape::Append(_))
-            && one.from == leader
-            && (arrived..until).contains(&one.message.sent.event)
+        one.is_append() && one.from == leader && (arrived..until).contains(&one.message.sent.event)
     };
     let mut asked = BTreeMap::new();
     for append in scene.exchanges(arrived).filter(is_asked) {
@@ -68,20 +67,19 @@ fn confirmations(
             asked.insert(append.to, (append, confirms));
         }
     }
-    for (append, confirms) in asked.values().filter(|(_, confirms)| *confirms || answer.is_none()) {
-        evidence.receive(
-            append,
-            vec![if *confirms {
-                Token::Good(format!("confirms S{leader}"))
-            } else {
-                text(format!("S{leader} asks “Do I still lead?”"))
-            }],
-        );
+    for (append, confirms) in asked.values() {
+        if *confirms {
+            shown.receive(append, vec![Token::Good(format!("confirms S{leader}"))]);
+        } else if answer.is_none() {
+            shown.receive(append, vec![text(format!("S{leader} asks “Do I still lead?”"))]);
+        }
     }
     let confirmed = asked.iter().filter(|(_, (_, confirms))| *confirms).map(|(id, _)| *id);
     let tally = tally(scene, leader, confirmed.chain([leader]));
     let (index, words) = (answer.map_or(noted.commit, |read| read.index), tally.words("confirm"));
-    evidence.compared.extend(answer.map(|_| (leader, (index, tally.is_quorum()))));
+    if answer.is_some() {
+        shown.compared.insert(leader, (index, tally.is_quorum()));
+    }
     let verdict = match (answer, tally.is_quorum()) {
         (Some(_), true) => Token::Good(format!("{words}: answers")),
         (Some(_), false) => Token::Fault("asks nobody, and answers".into()),
@@ -93,7 +91,7 @@ fn confirmations(
 
 /// Adds the index that a follower has got from its leader since a read arrived. Returns the follower's note.
 fn of_follower(
-    evidence: &mut DecisionNotes,
+    shown: &mut DecisionNotes,
     scene: &Scene<'_>,
     follower: NodeId,
     arrived: u64,
@@ -103,8 +101,8 @@ fn of_follower(
         |one: &Exchange<'_>| one.to == follower && one.message.kind() == "read-index-reply" && one.arrived.is_some();
     let Some(reply) = scene.exchanges(arrived).find(is_reply) else { return vec![text("waits for a readIndex")] };
     let (index, applied) = (reply.message.number("index").unwrap_or(0), scene.node(follower).noted.applied);
-    evidence.receive(&reply, Vec::new());
-    evidence.compared.insert(reply.from, (index, applied >= index));
+    shown.receive(&reply, Vec::new());
+    shown.compared.insert(reply.from, (index, applied >= index));
     let verdict = if answer.is_some() { Token::Good("answers".into()) } else { Token::Bad("waits".into()) };
     vec![text(format!("readIndex {index}, applied {applied}")), verdict]
 }

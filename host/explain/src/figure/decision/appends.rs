@@ -1,8 +1,9 @@
-//! The evidence of replication: the entry that an append compares, and the copies that a leader counts.
+//! Explains replication in a figure: the entry that a follower compares with an append, and the copies that a leader counts.
 
-use super::{DecisionNotes, breaks, is_hopeless, tally, text};
+use super::notes::{DecisionNotes, breaks, is_hopeless, tally, text};
 use crate::figure::exchange::Exchange;
-use crate::figure::{Scene, Token};
+use crate::figure::model::Token;
+use crate::figure::scene::Scene;
 use crate::view::message::Shape;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::NodeId;
@@ -45,36 +46,33 @@ impl Check {
         // A snapshot has only committed entries.
         let own = if previous.0 < follower.log.first() { previous.1 } else { follower.log.term(previous.0) };
         let (matches, is_stale) = (own == previous.1, append.term() < follower.term);
-        let is_rejected = scene.refusal(append).is_some()
-            || (is_stale || !matches)
-                && scene.append_reply(append).is_none_or(|reply| reply.message.grants != Some(true));
+        // A correct follower rejects an append that fails the check, even without a note. A broken one can still reply with success.
+        let is_confirmed = scene.append_reply(append).is_some_and(|reply| reply.message.grants == Some(true));
+        let is_accepted = scene.refusal(append).is_none() && (matches && !is_stale || is_confirmed);
         let (count, commit) = (count(append), append.message.number("commit").unwrap_or(0));
+        let last = previous.0.saturating_add(count);
         let steps_down = append.term() > follower.term && follower.role == Some(Role::Leader);
-        let tells_commit = commit > follower.commit && (count == 0 || commit > previous.0.saturating_add(count));
-        let news = [
-            steps_down.then(|| format!("newer term {},", append.term())),
-            (count == 1 && !is_rejected && follower.log.last() > previous.0.saturating_add(count))
-                .then(|| format!("brings only {};", entries(append))),
-            (tells_commit && !steps_down && !is_rejected).then(|| format!("leaderCommit {commit},")),
-        ];
-        Some(Self {
-            previous,
-            own,
-            matches,
-            is_stale,
-            is_accepted: !is_rejected,
-            news: news.into_iter().flatten().collect(),
-        })
+        let mut news = Vec::new();
+        if steps_down {
+            news.push(format!("newer term {},", append.term()));
+        }
+        if is_accepted && count == 1 && follower.log.last() > last {
+            news.push(format!("brings only {};", entries(append)));
+        }
+        if is_accepted && !steps_down && commit > follower.commit && (count == 0 || commit > last) {
+            news.push(format!("leaderCommit {commit},"));
+        }
+        Some(Self { previous, own, matches, is_stale, is_accepted, news })
     }
 
     fn note(&self, scene: &Scene<'_>, append: &Exchange<'_>) -> Vec<Token> {
         let Self { previous: (index, term), own, matches, is_stale, is_accepted, .. } = *self;
-        let reason = match () {
-            () if is_stale => format!("term {} is over", append.term()),
-            () if index == 0 => "accepts".into(),
-            () if own == 0 => "no previous entry".into(),
-            () if matches => "previous entry matches".into(),
-            () => format!("previous entry: term {own}, not {term}"),
+        let reason = match (index, own) {
+            _ if is_stale => format!("term {} is over", append.term()),
+            (0, _) => "accepts".into(),
+            (_, 0) => "no previous entry".into(),
+            _ if matches => "previous entry matches".into(),
+            _ => format!("previous entry: term {own}, not {term}"),
         };
         let verdict = match (is_accepted, matches && !is_stale) {
             (true, true) if let Some(breach) = scene.wrong_reply(append, scene.append_reply(append)) => {
@@ -89,28 +87,32 @@ impl Check {
 }
 
 /// Adds one append.
-pub(super) fn add_one(evidence: &mut DecisionNotes, scene: &Scene<'_>, append: &Exchange<'_>) {
+pub(super) fn add_one(shown: &mut DecisionNotes, scene: &Scene<'_>, append: &Exchange<'_>) {
     let check = Check::new(scene, append);
     let on_its_way = || vec![text(format!("{} on the way", entries(append)))];
     let mut note = check.as_ref().map_or_else(on_its_way, |check| check.note(scene, append));
-    if let Some(index) = append.message.number("prev").filter(|_| scene.subject.has(Detail::Next)) {
+    if scene.parts.has(Detail::Next)
+        && let Some(index) = append.message.number("prev")
+    {
         note.insert(0, text(format!("nextIndex {},", index.saturating_add(1))));
     } else if check.is_some() && count(append) == 0 {
         note.insert(0, text("heartbeat,"));
     }
-    evidence.receive(append, note);
+    shown.receive(append, note);
     if let Some(Check { previous: (index @ 1.., _), matches, is_stale: false, .. }) = check {
-        evidence.compared.insert(append.to, (index, matches));
-        let sender = evidence.compared.entry(append.from).or_insert((index, matches));
-        *sender = if matches { *sender } else { (index, false) };
+        shown.compared.insert(append.to, (index, matches));
+        // The sender has one mark for all followers, and a mismatch matters more.
+        if !matches || !shown.compared.contains_key(&append.from) {
+            shown.compared.insert(append.from, (index, matches));
+        }
     }
 }
 
 /// Adds an append to each follower, from an event on: the last one that has entries or fails its check, or else the last heartbeat.
-pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>, since: u64) {
+pub(super) fn add(shown: &mut DecisionNotes, scene: &Scene<'_>, since: u64) {
     let mut chosen = BTreeMap::new();
-    let is_shown = |id| scene.subject.servers.is_empty() || scene.subject.servers.contains(&id);
-    for append in scene.exchanges(since).filter(|one| is_shown(one.to) && !is_hopeless(scene, one)) {
+
+    for append in scene.exchanges(since).filter(|one| scene.shows(one.to) && !is_hopeless(scene, one)) {
         let fails = || Check::new(scene, &append).is_some_and(|check| !check.matches || check.is_stale);
         let matters = match append.message.shape() {
             Shape::Append(_) => true,
@@ -125,18 +127,21 @@ pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>, since: u64) {
     // Heartbeats to the other followers would only distract.
     let any_matters = chosen.values().any(|((matters, _), _)| *matters);
     for (_, append) in chosen.values().filter(|((matters, _), _)| *matters == any_matters) {
-        add_one(evidence, scene, append);
+        add_one(shown, scene, append);
     }
 }
 
-/// Adds the copies of the subject's entry, or of the one that the leader has committed since an event, or of its last one.
-pub(super) fn add_copies(evidence: &mut DecisionNotes, scene: &Scene<'_>, leader: Option<NodeId>, since: u64) {
+/// Adds the copies of the entry that the lesson names, or of the one that the leader has committed since an event, or of its last one.
+pub(super) fn add_copies(shown: &mut DecisionNotes, scene: &Scene<'_>, leader: Option<NodeId>, since: u64) {
     let Some(leader) = leader.or_else(|| scene.view.leader()) else { return };
     let noted = &scene.node(leader).noted;
     let has_committed =
         scene.notes(since..scene.events).any(|(id, body)| id == leader && matches!(body, Body::Commit { .. }));
-    let named = scene.subject.entry.filter(|_| scene.subject.decision.is_some());
-    let index = named.unwrap_or(if has_committed { noted.commit } else { noted.log.last() });
+    let index = match scene.parts.entry {
+        Some(named) if scene.parts.decision.is_some() => named,
+        _ if has_committed => noted.commit,
+        _ => noted.log.last(),
+    };
     let term = noted.log.term(index);
     let has = |id: &NodeId| {
         let own = &scene.node(*id).noted;
@@ -162,7 +167,7 @@ pub(super) fn add_copies(evidence: &mut DecisionNotes, scene: &Scene<'_>, leader
         (false, false) if !tally.is_joint() => Token::Bad(format!("{copies}: no majority")),
         (false, false) => Token::Bad(format!("{copies}: needs both majorities")),
     };
-    evidence.notes.insert(leader, vec![token]);
-    evidence.counted = tally.nodes.iter().collect();
-    evidence.compared.extend(tally.nodes.iter().map(|id| (id, (index, index <= noted.commit))));
+    shown.notes.insert(leader, vec![token]);
+    shown.counted = tally.nodes.iter().collect();
+    shown.compared.extend(tally.nodes.iter().map(|id| (id, (index, index <= noted.commit))));
 }

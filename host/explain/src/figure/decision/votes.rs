@@ -1,9 +1,10 @@
-//! The evidence of an election: the two last entries that each voter compares, and the count of each candidate.
+//! Explains an election in a figure: the two last entries that each voter compares, and the count of each candidate.
 //! The requests and the replies come from the notes of their senders.
 
-use super::{DecisionNotes, breaks, is_hopeless, tally, text};
-use crate::figure::exchange::{Exchange, SEARCHED};
-use crate::figure::{Entry, EntryState, Scene, Token};
+use super::notes::{DecisionNotes, breaks, is_hopeless, tally, text};
+use crate::figure::exchange::Exchange;
+use crate::figure::model::{Entry, EntryState, Token};
+use crate::figure::scene::Scene;
 use crate::view::message::Message;
 use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Refusal, Role};
@@ -50,7 +51,7 @@ impl<'a> Ballot<'a> {
         Self { request, reply, election, last, granted, counts: vote.is_some(), has_arrived }
     }
 
-    /// Returns the reason of the voter, and its answer.
+    /// Returns the reason of the voter, and its answer. With `compares`, it shows even two equal last entries.
     fn note(&self, scene: &Scene<'_>, compares: bool) -> Vec<Token> {
         let Self { request, granted, election: Election { term, is_pre_vote }, last: theirs, .. } = *self;
         let request = &request;
@@ -75,6 +76,7 @@ impl<'a> Ballot<'a> {
             _ if own != theirs || compares && own.0 > 0 => comparison(scene, request, theirs, own),
             _ => vec![text(format!("for S{}", request.from))],
         };
+        // A yes is wrong after another vote in this term, or for an older log (paper, 5.2 and 5.4.1).
         let is_wrong = has_voted && !is_pre_vote || (theirs.1, theirs.0) < (own.1, own.0);
         note.push(match granted {
             true if is_wrong => Token::Fault("but says yes".into()),
@@ -90,7 +92,7 @@ impl<'a> Ballot<'a> {
 
 /// Sets the last entries of a candidate and of a voter side by side. Each is an index and a term.
 fn comparison(scene: &Scene<'_>, request: &Exchange<'_>, theirs: (u64, u64), own: (u64, u64)) -> Vec<Token> {
-    let entry = |id, (index, term)| match scene.subject.from {
+    let entry = |id, (index, term)| match scene.parts.from {
         Some(from) if index < from => Token::Entry(Entry::folded(term)),
         _ => {
             let (entry, noted) = (scene.entry(id, index, term), &scene.node(id).noted);
@@ -115,13 +117,13 @@ fn comparison(scene: &Scene<'_>, request: &Exchange<'_>, theirs: (u64, u64), own
 }
 
 /// Adds the last election, or that of a term. A rival is part of it if its requests have arrived from an event on, or during the election.
-pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>, term: Option<u64>, since: u64) {
-    let sent = scene.sent().iter().rev().take(SEARCHED).filter_map(|message| scene.exchange(message));
+pub(super) fn add(shown: &mut DecisionNotes, scene: &Scene<'_>, term: Option<u64>, since: u64) {
     let (mut ballots, mut newest) = (BTreeMap::new(), None);
-    for request in sent {
+    // The newest request decides which election the figure shows.
+    for request in scene.last_sent() {
         let Some(Rpc::RequestVote { term: of, last, is_pre_vote }) = scene.ballot(request.message) else { continue };
-        let (election, is_wanted) =
-            (Election { term: of, is_pre_vote }, term.is_none_or(|term| term == of && !is_pre_vote));
+        let election = Election { term: of, is_pre_vote };
+        let is_wanted = term.is_none_or(|term| term == of && !is_pre_vote);
         if is_wanted && *newest.get_or_insert(election) == election {
             ballots.entry((request.from, request.to)).or_insert_with(|| Ballot::new(scene, request, election, last));
         }
@@ -135,7 +137,7 @@ pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>, term: Option<
     for (voter, _) in scene.view.shown().filter(|(id, _)| !candidates.contains(id) || candidates.len() == 1) {
         let own = ballots.values().filter(|one| one.request.to == voter && !is_hopeless(scene, &one.request));
         if let Some(ballot) = own.max_by_key(|one| (one.granted, one.request.arrived)) {
-            evidence.receive(&ballot.request, ballot.note(scene, candidates.len() == 1));
+            shown.receive(&ballot.request, ballot.note(scene, candidates.len() == 1));
         }
     }
     for candidate in candidates {
@@ -150,12 +152,15 @@ pub(super) fn add(evidence: &mut DecisionNotes, scene: &Scene<'_>, term: Option<
             one.counts != one.has_arrived
                 || one.granted.is_none() && !one.request.is_lost && !is_hopeless(scene, &one.request)
         });
-        let token = match (has_won && tally.is_quorum(), is_open || tally.is_quorum()) {
-            (true, _) => Token::Good(words),
-            _ if own().any(|one| one.counts && !one.has_arrived) => text(format!("{words}, more on the way")),
-            (_, true) => Token::Text(words),
-            _ => Token::Bad(words),
+        let token = if has_won && tally.is_quorum() {
+            Token::Good(words)
+        } else if own().any(|one| one.counts && !one.has_arrived) {
+            text(format!("{words}, more on the way"))
+        } else if is_open || tally.is_quorum() {
+            Token::Text(words)
+        } else {
+            Token::Bad(words)
         };
-        evidence.notes.insert(candidate, vec![token]);
+        shown.notes.insert(candidate, vec![token]);
     }
 }

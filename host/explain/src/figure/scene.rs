@@ -1,0 +1,78 @@
+//! The state of a run from which a figure is made. The other files of this folder each add the methods for their part.
+
+use crate::view::node::Node;
+use crate::view::{Recording, View};
+use raftbox_check::Breach;
+use raftbox_event::sorted::Map;
+use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_observe::nodes::Log;
+use raftbox_scenario::teaching::{Detail, FigureParts};
+use std::borrow::Cow;
+use std::cell::OnceCell;
+
+/// The facts about entries that only a pass over all notes finds.
+#[derive(Default)]
+pub(super) struct Appended {
+    /// The hash of each server's last entry at an index, if servers differ there.
+    pub(super) hashes: Map<(NodeId, u64), u64>,
+    /// The change that each configuration makes, by the hash of its entry and its index.
+    pub(super) changes: Map<(u64, u64), String>,
+}
+
+/// A state of a run, with the parts that its figure should have.
+pub(super) struct Scene<'a> {
+    pub(super) recording: &'a Recording,
+    pub(super) parts: &'a FigureParts,
+    pub(super) view: Cow<'a, View>,
+    /// The steps of the run that break a rule.
+    pub(super) breaches: &'a [Breach],
+    /// Whether each frame needs a new figure. Then there is no time to search the run for an unsaved vote, or for a change of members.
+    pub(super) is_live: bool,
+    /// The number of events that have happened.
+    pub(super) events: u64,
+    pub(super) at: Micros,
+    pub(super) appended: OnceCell<Appended>,
+}
+
+impl<'a> Scene<'a> {
+    pub(super) fn new(recording: &'a Recording, parts: &'a FigureParts, events: u64, at: Option<Micros>) -> Self {
+        let scene = Self::of_view(recording, parts, Cow::Owned(recording.before(events)));
+        Self { at: at.unwrap_or(scene.at), ..scene }
+    }
+
+    pub(super) fn of_view(recording: &'a Recording, parts: &'a FigureParts, view: Cow<'a, View>) -> Self {
+        let (events, at) = (view.after.map_or(0, |moment| moment.event + 1), view.at());
+        Self { recording, parts, view, breaches: &[], is_live: false, events, at, appended: OnceCell::new() }
+    }
+
+    /// Whether the figure has a row for a server.
+    pub(super) fn shows(&self, id: NodeId) -> bool {
+        self.parts.servers.is_empty() || self.parts.servers.contains(&id)
+    }
+
+    pub(super) fn node(&self, id: NodeId) -> &Node {
+        self.view.node(id).expect("a figure has only the servers of its run")
+    }
+
+    pub(super) fn is_cut(&self, from: NodeId, to: NodeId) -> bool {
+        self.view.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to))
+    }
+
+    pub(super) fn is_wiped(&self, id: NodeId) -> bool {
+        self.recording.tables().bands.is_wiped(id, self.events.saturating_sub(1))
+    }
+
+    /// Whether the figure shows that an entry of a server is not on its disk.
+    pub(super) fn is_unsaved(&self, id: NodeId, index: u64) -> bool {
+        index > self.node(id).noted.durable && self.parts.has(Detail::Disks)
+    }
+
+    pub(super) fn log(&self, id: NodeId) -> &Log {
+        &self.node(id).noted.log
+    }
+
+    /// Whether the link between two servers is cut in both directions.
+    pub(super) fn are_apart(&self, one: NodeId, other: NodeId) -> bool {
+        self.is_cut(one, other) && self.is_cut(other, one)
+    }
+}

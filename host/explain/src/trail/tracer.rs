@@ -1,0 +1,77 @@
+//! The turns that the clues have led to so far. The rules for each kind of clue add their actions here.
+
+use super::turns::{Act, Action, Input, Turns};
+use raftbox_abi::note::Body;
+use raftbox_check::Breach;
+use std::collections::BTreeMap;
+
+/// A turn in the trail.
+#[derive(Debug, Default)]
+pub(super) struct TracedTurn<'t> {
+    /// The place of the turn.
+    pub(super) turn: usize,
+    /// Its actions, by their events. They can have waited for a sync, in a later turn.
+    pub(super) actions: BTreeMap<u64, &'t Action<'t>>,
+    /// Further facts, as clauses.
+    pub(super) remarks: Vec<String>,
+}
+
+impl TracedTurn<'_> {
+    pub(super) fn remark(&mut self, remark: String) {
+        if !self.remarks.contains(&remark) {
+            self.remarks.push(remark);
+        }
+    }
+}
+
+/// The turns that the clues have led to so far.
+pub(super) struct Tracer<'t> {
+    pub(super) turns: &'t Turns<'t>,
+    pub(super) breach: &'t Breach,
+    /// In the order of the clues, which have the most important one first.
+    pub(super) steps: Vec<TracedTurn<'t>>,
+    /// The turn that shows the violation.
+    pub(super) last: Option<usize>,
+}
+
+impl<'t> Tracer<'t> {
+    /// Adds a turn, unless the trail has it.
+    pub(super) fn add_turn(&mut self, turn: usize) -> &mut TracedTurn<'t> {
+        match self.steps.iter().position(|step| step.turn == turn) {
+            Some(place) => &mut self.steps[place],
+            None => self.steps.push_mut(TracedTurn { turn, ..TracedTurn::default() }),
+        }
+    }
+
+    /// Adds the action that shows the violation.
+    pub(super) fn add_violation(&mut self, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
+        let turn = self.add(action).turn;
+        self.last.get_or_insert(turn);
+        // If a node starts with a wrong state, its last rewrite of a file can be the cause. Its first write replaces nothing.
+        let is_rewrite =
+            |one: &&Action<'_>| one.node == action.node && one.turn < turn && matches!(one.act, Act::Rewrite(_));
+        if matches!(self.turns.all[turn].input, Input::Boot)
+            && let Some(rewrite) = self.turns.actions.iter().filter(is_rewrite).skip(1).last()
+        {
+            self.add(rewrite);
+        }
+        self.add_turn(turn)
+    }
+
+    /// Adds an action to the turn that has decided it. Votes and snapshots are noted only after their sync.
+    pub(super) fn add(&mut self, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
+        let turn = match action.note() {
+            Some(Body::HardState { vote, .. }) => self.turns.deciding_turn(action.turn, *vote),
+            Some(Body::Snapshot { .. }) => self.turns.deciding_turn(action.turn, 0),
+            _ => action.turn,
+        };
+        self.add_to(turn, action)
+    }
+
+    /// Adds an action to the line of a certain turn.
+    pub(super) fn add_to(&mut self, turn: usize, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
+        let step = self.add_turn(turn);
+        step.actions.insert(action.moment.event, action);
+        step
+    }
+}
