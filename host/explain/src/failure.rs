@@ -40,7 +40,6 @@ pub use account::{FailureAccount, LabHints};
 #[doc(hidden)]
 pub use {
     crate::account_line::{Lane, Source, WRONG},
-    account::shrink_command,
     picture::{PICTURE_MARK, PICTURE_WIDTH},
     text::REPORT_MARK,
 };

@@ -64,7 +64,7 @@ impl Nodes {
         let scene = Scene { node, at: account.shown_at(), shown: account.chain.iter().map(|line| line.at).collect() };
         let tried =
             on_engines!(self, |start| suspects::try_out(threads, start, header, (&account.breach, &scene), ends));
-        Ok(unless_ended(tried, ends)?.map(|tried| tried.to_string()))
+        Ok(unless_ended(tried, ends)?.map(|tried| tried.words(account.shrink_command())))
     }
 
     /// Adds the order of folders to the faults that a failure needs, if its run passes with sorted listings.

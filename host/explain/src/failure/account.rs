@@ -146,13 +146,6 @@ pub(super) struct Samples {
     pub(super) turns: Vec<(NodeId, [u64; 2])>,
 }
 
-/// Returns the command that shrinks a failure.
-#[doc(hidden)]
-#[must_use]
-pub fn shrink_command(has_programs: bool) -> &'static str {
-    if has_programs { "raftbox cluster --shrink FILE" } else { "raftbox shrink" }
-}
-
 impl FailureAccount {
     /// Returns the account of a violation with some lines, as the watcher of a lab chooses them.
     #[doc(hidden)]
@@ -178,6 +171,13 @@ impl FailureAccount {
             breach,
             ..Self::default()
         }
+    }
+
+    /// Returns the command that shrinks its failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn shrink_command(&self) -> &'static str {
+        if self.has_programs { "raftbox cluster --shrink FILE" } else { "raftbox shrink" }
     }
 
     /// Returns the steps of its picture.

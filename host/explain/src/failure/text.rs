@@ -1,6 +1,6 @@
 //! An account as text: rows for the terminal, and a report in Markdown.
 
-use super::account::{FailureAccount, LabHints, shrink_command};
+use super::account::{FailureAccount, LabHints};
 use crate::account_line::Line;
 use crate::timeline::seconds;
 use std::fmt;
@@ -86,7 +86,7 @@ impl FailureAccount {
                 rows.push(row("lesson", &format!("raftbox lesson {lesson}")));
             }
         } else if self.needed.is_none() {
-            let command = shrink_command(self.has_programs);
+            let command = self.shrink_command();
             rows.push(row("needed", &format!("not tried; `{command}` finds the faults that this failure needs")));
         }
         rows

@@ -10,13 +10,13 @@ use crate::trials::{Runner, on_threads};
 use raftbox_check::Breach;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId, names};
-use raftbox_explain::failure::shrink_command;
+
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Damage, Step, Target, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
-use std::fmt;
+
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -47,15 +47,16 @@ enum Effect {
     Unknown,
 }
 
-/// The faults that were tried, each in words. It prints as the row `needed` of an account.
+/// The faults that were tried, each in words.
 #[derive(Clone, Debug)]
 pub struct Tried {
     faults: Vec<(String, Effect)>,
-    has_programs: bool,
 }
 
-impl fmt::Display for Tried {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+impl Tried {
+    /// Returns the row `needed` of an account. Without a clear result, it recommends the command that shrinks the failure.
+    #[must_use]
+    pub fn words(&self, shrink_command: &str) -> String {
         let those = |wanted| {
             let all = Vec::from_iter(
                 self.faults.iter().rev().filter(|(_, is)| *is == wanted).map(|(words, _)| words.as_str()),
@@ -69,12 +70,12 @@ impl fmt::Display for Tried {
                 } else {
                     "any one"
                 };
-                return write!(f, "{needed} (the failure disappears without {it}, and stays if that comes 1 ms later)");
+                return format!("{needed} (the failure disappears without {it}, and stays if that comes 1 ms later)");
             }
             [None, Some(unknown), _] => format!("even a delay of 1 ms for {unknown} hides the failure"),
             [None, None, harmless] => format!("the failure stays without {}", harmless.unwrap_or_default()),
         };
-        write!(f, "not known: {text}; `{}` tries all faults", shrink_command(self.has_programs))
+        format!("not known: {text}; `{shrink_command}` tries all faults")
     }
 }
 
@@ -166,6 +167,5 @@ pub fn try_out<E: Engine<Turn> + 'static>(
         })
     });
     let tried: Vec<_> = tried.into_iter().collect::<Result<_, _>>()?;
-    Ok((!tried.is_empty() && !is_ended())
-        .then_some(Tried { faults: tried, has_programs: plan.scenario.has_programs() }))
+    Ok((!tried.is_empty() && !is_ended()).then_some(Tried { faults: tried }))
 }
