@@ -29,12 +29,12 @@
 //!
 //! Only a guest knows the format of its messages, so [`Text`] takes a function that describes them.
 
+pub use super::marks::Tone;
 pub use super::phrases::{clock, level, log_line, milliseconds, names, operation, printable, read_mode, reply, role};
 pub use super::refusals::refusal;
-pub use super::signs::Tone;
 
+use super::marks::marking;
 use super::phrases::{attempt, exchange, members, request};
-use super::signs::sign;
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
@@ -58,7 +58,7 @@ pub struct Line {
     pub what: &'static str,
     /// The details.
     pub detail: String,
-    /// What the line means to the reader.
+    /// The hint for its colour.
     pub tone: Tone,
 }
 
@@ -162,7 +162,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
 
     /// The line of the next event.
     pub fn line(&mut self, observed: &Observed<'_>) -> Line {
-        let (mark, what, tone) = sign(observed);
+        let (mark, what, tone) = marking(observed);
         let detail = match observed.event {
             Event::Cause(cause) => self.cause(cause),
             Event::Effect(effect) => self.effect(effect, observed),

@@ -13,9 +13,9 @@
 
 use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
+use crate::marks::Tone;
 use crate::phrases::call;
 use crate::recorded;
-use crate::signs::Tone;
 use crate::timeline::{Entry, Timeline};
 use crate::view::film::narration::Narration;
 use raftbox_check::history::Operation;

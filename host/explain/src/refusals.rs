@@ -6,7 +6,7 @@ use super::phrases::milliseconds;
 use raftbox_abi::note::Refusal;
 use raftbox_event::NodeId;
 
-/// What a refusal is about.
+/// The thing that a node refuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Family {
     /// A vote request, or a pre-vote.

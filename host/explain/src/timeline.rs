@@ -28,8 +28,8 @@ mod programs;
 mod sentence;
 mod violations;
 
+use crate::marks::Tone;
 use crate::phrases::node_range;
-use crate::signs::Tone;
 use crate::turning;
 pub use clients::Tally;
 use clients::{Clients, highest_commit};

@@ -1,7 +1,7 @@
 //! The clients in the story: acknowledged operations, long waits, and the last reads.
 
 use super::sentence::Story;
-use crate::signs::Tone;
+use crate::marks::Tone;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
 use raftbox_event::units::seconds;

@@ -1,7 +1,7 @@
 //! Stalled disks in the story: a sync takes much longer than the scenario says.
 
 use super::sentence::Story;
-use crate::signs::Tone;
+use crate::marks::Tone;
 use raftbox_event::sorted::Map;
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, Micros, NodeId};

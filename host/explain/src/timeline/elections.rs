@@ -5,9 +5,9 @@
 //! its leader when a message arrives intact that the other node sent as leader.
 
 use super::sentence::{Story, Topic};
+use crate::marks::Tone;
 use crate::phrases::{installs, members, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
-use crate::signs::Tone;
 use crate::turning::Point;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::{Map, Set};

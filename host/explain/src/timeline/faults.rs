@@ -4,8 +4,8 @@
 //! [`Faults::flush`] adds it when another cause arrives.
 
 use super::sentence::{Details, Sentence, Story, Topic};
+use crate::marks::Tone;
 use crate::phrases::{clock, names, node_names, node_range, printable};
-use crate::signs::Tone;
 use crate::turning::{Point, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;

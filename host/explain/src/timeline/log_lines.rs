@@ -3,8 +3,8 @@
 //! A node can log thousands of lines, so the story has a limited number, and counts the others.
 
 use super::sentence::Story;
+use crate::marks::Tone;
 use crate::phrases::log_line;
-use crate::signs::Tone;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Effect, Endpoint, Event, NodeId, one_line};
 use raftbox_observe::EventRef;

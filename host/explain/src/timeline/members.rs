@@ -1,7 +1,7 @@
 //! The operator of programs in the story: changes of the members, new servers, and the version that each server starts with.
 
 use super::sentence::{Entry, Sentence, Story, Topic};
-use crate::signs::Tone;
+use crate::marks::Tone;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Change, Event, NodeId, Operation, printable};
 use raftbox_observe::Observed;

@@ -1,8 +1,8 @@
 //! Programs in the story: their starts and ends, their output and their connections.
 
 use super::sentence::{Story, Topic};
+use crate::marks::Tone;
 use crate::phrases::{becomes, commits, votes_for};
-use crate::signs::Tone;
 use crate::turning::Point;
 use raftbox_abi::note::Role;
 use raftbox_check::assertions::{self, Assertion};

@@ -1,6 +1,6 @@
 //! A sentence of the story with its data. Accounts of failures and the film read the data, and never the words.
 
-use crate::signs::Tone;
+use crate::marks::Tone;
 use crate::turning::Stop;
 use raftbox_event::{Endpoint, Micros, NodeId, Signal};
 use raftbox_observe::EventRef;
@@ -15,7 +15,7 @@ pub struct Entry {
     pub at: Micros,
     /// A mark, as in [`event_lines`](crate::event_lines).
     pub mark: char,
-    /// What the sentence means to the reader.
+    /// The hint for its colour.
     pub tone: Tone,
     /// The sentence.
     pub text: String,

@@ -1,7 +1,7 @@
 //! Adds the violations of a run to its story.
 
 use super::sentence::Entry;
-use crate::signs::Tone;
+use crate::marks::Tone;
 use raftbox_check::{Breach, Checkers, Ruling};
 use raftbox_event::units::seconds;
 use raftbox_observe::EventRef;

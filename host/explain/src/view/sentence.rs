@@ -4,10 +4,10 @@
 //! say which writes are lost and what an entry carries.
 
 use super::{Seen, Tables, View};
+use crate::marks::{Tone, marking};
 use crate::phrases::{attempt, clock, members, milliseconds, ordinal, printable, read_mode, reply, request};
 use crate::phrases::{installs, role, steps_down};
 use crate::refusals::refusal;
-use crate::signs::{Tone, sign};
 use crate::timeline::{Entry, dropped, seconds};
 use crate::turning::{Point, Stop};
 use crate::view::milestone::{Reason, What};
@@ -40,7 +40,7 @@ impl Scene<'_> {
             (Event::Cause(cause), None) => self.cause(cause),
             (Event::Effect(effect), _) => self.effect(effect),
         };
-        let (mark, _, tone) = if self.seen.moot.is_some() { ('·', "", Tone::Faint) } else { sign(observed) };
+        let (mark, _, tone) = if self.seen.moot.is_some() { ('·', "", Tone::Faint) } else { marking(observed) };
         Entry { event: observed.index, at: observed.at, mark, tone, text: printable(&text).into_owned() }
     }
 

@@ -1,6 +1,6 @@
 //! Chooses the events that get a mark in a space-time diagram, such as a crash or a new role.
 
-use crate::signs::{Tone, sign};
+use crate::marks::{Tone, marking};
 use crate::view::{EventRef, Seen, View, lane};
 use raftbox_abi::note::Body;
 use raftbox_event::{Connection, Decision, Effect, Endpoint, Event, Input, Micros};
@@ -39,7 +39,7 @@ impl Marks {
     pub(crate) fn observe(&mut self, seen: &Seen<'_>, before: &View) {
         let Some(priority) = priority(seen, before) else { return };
         let Some(lane) = lane(seen.observed.event) else { return };
-        let (mark, word, tone) = sign(&seen.observed);
+        let (mark, word, tone) = marking(&seen.observed);
         let what = match seen.body() {
             Some(Body::Role { role, .. }) => role.word(),
             _ => word,

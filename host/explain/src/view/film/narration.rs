@@ -4,7 +4,7 @@
 //! a part of a judged run, and the main module reads it.
 
 use super::line::{ScriptLine, Weight, upper};
-use crate::signs::Tone;
+use crate::marks::Tone;
 use crate::timeline::{Details, Entry, Sentence, Topic};
 use crate::turning::{Point, Stop};
 use raftbox_event::sorted::SharedSort as _;

@@ -1,4 +1,6 @@
-//! The sign of each event: its mark, its word and its tone. [`event_lines`](super::event_lines) explains the marks.
+//! Gives each event a mark, a word and a tone, such as `✗`, "crashes" and red.
+//!
+//! [`event_lines`](super::event_lines) explains the marks.
 //! The words are values of the JSON output as well, so programs rely on them.
 
 use raftbox_abi::client::Reply;
@@ -6,7 +8,7 @@ use raftbox_abi::note::Body;
 use raftbox_event::{Cause, Connection, Decision, Effect, Event, Input};
 use raftbox_observe::Observed;
 
-/// What a line means to the reader. It is a hint for the colour, and never the only sign.
+/// The meaning of a line, as a hint for its colour. The mark or the words always show it too.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Tone {
     /// Nothing special.
@@ -22,17 +24,17 @@ pub enum Tone {
 }
 
 /// A mark, one or two words for what happens, and the tone.
-pub(super) type Sign = (char, &'static str, Tone);
+pub(super) type Marking = (char, &'static str, Tone);
 
-/// The sign of an event.
-pub(super) fn sign(observed: &Observed<'_>) -> Sign {
+/// Returns the mark, the word and the tone of an event.
+pub(super) fn marking(observed: &Observed<'_>) -> Marking {
     match observed.event {
         Event::Cause(cause) => of_cause(cause),
         Event::Effect(effect) => of_effect(effect, observed.note.map(|note| &note.body)),
     }
 }
 
-fn of_cause(cause: &Cause) -> Sign {
+fn of_cause(cause: &Cause) -> Marking {
     match cause.input() {
         Input::Boot { .. } => ('▲', "boots", Tone::Good),
         Input::Crash { .. } | Input::Decide { decision: Decision::Crash, .. } => ('✗', "crashes", Tone::Bad),
@@ -59,7 +61,7 @@ fn of_cause(cause: &Cause) -> Sign {
     }
 }
 
-fn of_effect(effect: &Effect<'_>, note: Option<&Body>) -> Sign {
+fn of_effect(effect: &Effect<'_>, note: Option<&Body>) -> Marking {
     match effect {
         Effect::Sent { .. } => ('→', "sent", Tone::Plain),
         Effect::Received { body, .. } => match Reply::decode(body) {
@@ -83,7 +85,7 @@ fn of_effect(effect: &Effect<'_>, note: Option<&Body>) -> Sign {
     }
 }
 
-fn of_note(body: &Body) -> Sign {
+fn of_note(body: &Body) -> Marking {
     match *body {
         Body::Recovered { .. } => ('▲', "recovered", Tone::Plain),
         Body::Role { term, .. } => ('◆', "role", Tone::Term(term)),
