@@ -63,7 +63,7 @@ impl Cluster {
         };
         // Go takes time to print the stack, so the line has the time of the last event.
         self.journal.add_line_at(self.journal.last_event(), LineKind::Step, Some(id), &text);
-        // Most panics are indexes that a snapshot has shifted.
+        // A snapshot shifts the indexes of a log, which is a common cause of a panic.
         let evidence = Vec::from_iter(self.server(id).snapshots().map(|snapshot| snapshot.line.clone()));
         let place = Vec::from_iter(calls.iter().take(3).map(|call| &*call.place)).join(" ← ");
         self.fail(PANIC, id, &place.into(), format!("S{id} ends with {message}"), &evidence);
