@@ -28,7 +28,7 @@ pub(super) struct DurableIsSynced {
     disks: bool,
     noted: bool,
     /// From S1 on.
-    nodes: Vec<Disk>,
+    nodes: Vec<ProvenDisk>,
     /// The node whose last sync still covers entries that it notes in this turn.
     open: Option<NodeId>,
     /// The number of the turn, counted in causes.
@@ -37,8 +37,8 @@ pub(super) struct DurableIsSynced {
 
 /// The state of a disk as far as syncs prove it.
 #[derive(Clone, Debug)]
-struct Disk {
-    pending: VecDeque<Sync>,
+struct ProvenDisk {
+    pending: VecDeque<RequestedSync>,
     /// The log that the last successful sync covered.
     log: Id,
     /// The turn in which that sync was requested.
@@ -51,7 +51,7 @@ struct Disk {
     term_noted: u64,
 }
 
-impl Default for Disk {
+impl Default for ProvenDisk {
     fn default() -> Self {
         Self { pending: VecDeque::new(), log: ROOT, requested: 0, fresh: false, used: None, term: 0, term_noted: 0 }
     }
@@ -59,7 +59,7 @@ impl Default for Disk {
 
 /// A sync that was requested.
 #[derive(Clone, Copy, Debug)]
-struct Sync {
+struct RequestedSync {
     number: u64,
     log: Id,
     turn: u64,
@@ -88,7 +88,7 @@ impl DurableIsSynced {
                 self.sees_disks();
                 let Some(log) = model.find(node).map(super::model::Node::end) else { return };
                 let turn = self.turn;
-                self.node(node).pending.push_back(Sync { number: sync, log, turn });
+                self.node(node).pending.push_back(RequestedSync { number: sync, log, turn });
                 self.open = Some(node);
             }
             Event::Effect(_) => {}
@@ -102,10 +102,10 @@ impl DurableIsSynced {
     }
 
     #[inline]
-    fn node(&mut self, node: NodeId) -> &mut Disk {
+    fn node(&mut self, node: NodeId) -> &mut ProvenDisk {
         let place = node as usize - 1;
         if self.nodes.len() <= place {
-            self.nodes.resize_with(place + 1, Disk::default);
+            self.nodes.resize_with(place + 1, ProvenDisk::default);
         }
         &mut self.nodes[place]
     }

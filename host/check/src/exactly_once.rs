@@ -95,7 +95,7 @@ impl fmt::Display for Returned {
 
 /// A command of a client, and what is known of its executions.
 #[derive(Clone, Debug)]
-struct Command {
+struct ClientCommand {
     client: ClientId,
     operation: u64,
     kind: CommandKind,
@@ -111,7 +111,7 @@ struct Command {
 #[derive(Clone, Debug, Default)]
 pub(super) struct ExactlyOnce {
     pub(super) finding: Finding,
-    commands: Vec<Command>,
+    commands: Vec<ClientCommand>,
     /// The place of each command, by the hash of its request, and by its client and operation.
     by_hash: HashTable<(u64, usize)>,
     by_name: Map<ClientId, Map<u64, usize>>,
@@ -136,7 +136,7 @@ impl ExactlyOnce {
         self.highest = index;
         let Some(&(_, place)) = self.by_hash.find(command, |(hash, _)| *hash == command) else { return };
         self.executed = true;
-        let Command { kind, applied, .. } = self.commands[place];
+        let ClientCommand { kind, applied, .. } = self.commands[place];
         let Some((before, first)) = applied else {
             self.commands[place].applied = Some((index, result));
             return;
@@ -211,7 +211,7 @@ impl ExactlyOnce {
         self.by_hash.entry(hash, |(other, _)| *other == hash, |(other, _)| *other).or_insert((hash, place));
         let mut encoded = Vec::with_capacity(56);
         Request { operation: short, ..request }.encode(&mut encoded);
-        self.commands.push(Command { client, operation, kind, request: encoded, applied: None, answered: None });
+        self.commands.push(ClientCommand { client, operation, kind, request: encoded, applied: None, answered: None });
     }
 
     /// A node sends an answer to a client.
@@ -246,7 +246,7 @@ impl ExactlyOnce {
 }
 
 /// "Operation 3 of C1 (increment c0 by 1)".
-impl fmt::Display for Command {
+impl fmt::Display for ClientCommand {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "operation {} of C{}", self.operation, self.client)?;
         match Request::decode(&self.request).map(|request| request.operation) {

@@ -19,7 +19,7 @@ pub(super) const CLAIM: &str = "All nodes apply the same entries with the same r
 
 /// The first application at an index.
 #[derive(Clone, Copy, Debug, Default)]
-struct Applied {
+struct AppliedEntry {
     /// The node; 0 if no node has applied this index.
     node: NodeId,
     term: u64,
@@ -32,7 +32,7 @@ struct Applied {
 pub(super) struct StateMachineSafety {
     pub(super) finding: Finding,
     /// From the first index after the base on.
-    applied: Vec<Applied>,
+    applied: Vec<AppliedEntry>,
     applies: bool,
     commits: bool,
 }
@@ -42,7 +42,7 @@ impl StateMachineSafety {
         match step.transition {
             Transition::Applied { index, term, command, result, before } => {
                 self.applies = true;
-                let applied = Applied { node: step.node, term, command, result };
+                let applied = AppliedEntry { node: step.node, term, command, result };
                 if index != before + 1 {
                     self.out_of_order(step, index, before);
                 } else if self.own(step, model, index, applied) {
@@ -70,7 +70,7 @@ impl StateMachineSafety {
     }
 
     /// Whether the node applies a committed entry of its own log.
-    fn own(&mut self, step: &NodeStep, model: &Model, index: u64, applied: Applied) -> bool {
+    fn own(&mut self, step: &NodeStep, model: &Model, index: u64, applied: AppliedEntry) -> bool {
         let (id, node) = (step.node, model.node(step.node));
         let Some(entry) = node.at(index).map(|entry| *model.tree.entry(entry)) else {
             let last = node.last();
@@ -110,11 +110,11 @@ impl StateMachineSafety {
         true
     }
 
-    fn compare(&mut self, step: &NodeStep, model: &Model, index: u64, applied: Applied) {
+    fn compare(&mut self, step: &NodeStep, model: &Model, index: u64, applied: AppliedEntry) {
         let place = model.tree.place(index).expect("it is in a log");
         if place >= self.applied.len() {
             // A node that starts from a snapshot may apply entries before the others do.
-            self.applied.resize(place + 1, Applied::default());
+            self.applied.resize(place + 1, AppliedEntry::default());
         }
         let first = self.applied[place];
         let nothing = raftbox_abi::hash(b"");

@@ -1,4 +1,4 @@
-//! One Raft group: its servers, their crashes and their network. The files in `cluster` add the steps of Raft to [`Cluster`].
+//! One Raft group: its servers, their crashes and their network. The files in `cluster` add the steps of Raft to [`LabCluster`].
 //!
 //! The watcher sees a step later than it happens, because a goroutine can wait between the two. And it never sees some steps, such as
 //! those of a handler during a crash. So a rule fires only if no order of the steps explains the RPCs.
@@ -40,7 +40,7 @@ pub(crate) use rpcs::{PersistedState, ReportedCall, ReportedHandler};
 
 use crate::clerks::ServerStatus;
 use crate::fields::Meaning;
-use crate::journal::{Journal, LineKind};
+use crate::journal::{LabJournal, LineKind};
 use crate::logs::{LabLogs, Tip};
 use crate::report::{LabRecording, Report, RulesOff};
 use crate::rules::{self, ApplyChecks, Level};
@@ -58,14 +58,14 @@ use votes::LabVotes;
 /// The tester changes links one by one. Changes within this time are one split or one healing.
 const NETWORK_CHANGE: Micros = 5_000;
 
-pub(crate) struct Cluster {
+pub(crate) struct LabCluster {
     servers: Vec<LabServer>,
     logs: LabLogs,
     /// The log that is committed by the rules of Raft, even if no server knows that yet.
     committed: Tip,
     /// The highest index that any server has applied.
     applied: u64,
-    journal: Journal,
+    journal: LabJournal,
     calls: RpcCalls,
     votes: LabVotes,
     numbering: Numbering,
@@ -91,14 +91,14 @@ pub(crate) struct Cluster {
     pub(crate) is_over: bool,
 }
 
-impl Cluster {
+impl LabCluster {
     pub(crate) fn new(servers: NodeId, records: bool) -> Self {
         Self {
             servers: (0..servers).map(|_| LabServer::new()).collect(),
             logs: LabLogs::default(),
             committed: Tip::default(),
             applied: 0,
-            journal: Journal::new(servers, records),
+            journal: LabJournal::new(servers, records),
             calls: RpcCalls::default(),
             votes: LabVotes::default(),
             numbering: Numbering::default(),

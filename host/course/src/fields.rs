@@ -1,7 +1,7 @@
 //! Recognises the fields of RPCs and of the messages on `applyCh`.
 //!
 //! Each student names the fields differently: `PrevLogIndex`, `prev_idx`, `PreIndex`. So a few words in a name decide, and the user
-//! can name a field in `raftbox.toml`. The lab sends each type once, as a [`Shape`], and then only the values of a [`Message`].
+//! can name a field in `raftbox.toml`. The lab sends each type once, as a [`LabShape`], and then only the values of a [`LabMessage`].
 
 use crate::record::RecordReader;
 use std::collections::BTreeMap;
@@ -210,7 +210,7 @@ fn find(fields: &[GoField], pattern: &FieldPattern, names: &Names) -> Option<Fou
 
 /// The type of a message.
 #[derive(Clone, Debug)]
-pub(crate) struct Shape {
+pub(crate) struct LabShape {
     pub(crate) name: String,
     fields: Vec<GoField>,
     /// By meaning. `EntryTerm` and `EntryCommand` have their positions in an element of `Entries`.
@@ -229,7 +229,7 @@ pub(crate) struct SentEntry {
 
 /// The content of a message. A value that is no number or flag arrives as a hash.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Message {
+pub(crate) struct LabMessage {
     /// By meaning.
     values: [Option<i64>; PATTERNS.len()],
     pub(crate) entries: Vec<SentEntry>,
@@ -241,7 +241,7 @@ pub(crate) struct Message {
     pub(crate) lowest_index: Option<i64>,
 }
 
-impl Message {
+impl LabMessage {
     pub(crate) fn get(&self, meaning: Meaning) -> Option<i64> {
         self.values[meaning as usize]
     }
@@ -252,7 +252,7 @@ impl Message {
     }
 }
 
-impl Shape {
+impl LabShape {
     /// Reads the words of `raftboxFields`: for each field a letter for its kind, and its name.
     pub(crate) fn new(name: &str, words: &str, names: &Names) -> Self {
         let fields = GoField::read_all(&mut words.split_whitespace());
@@ -273,8 +273,8 @@ impl Shape {
     }
 
     /// Reads the values of a message: a number for each field. That of a list is its length, and its elements follow.
-    pub(crate) fn read(&self, record: &mut RecordReader<'_>) -> Option<Message> {
-        let mut message = Message { content_hash: self.hash, ..Message::default() };
+    pub(crate) fn read(&self, record: &mut RecordReader<'_>) -> Option<LabMessage> {
+        let mut message = LabMessage { content_hash: self.hash, ..LabMessage::default() };
         for (position, field) in self.fields.iter().enumerate() {
             let value = record.signed()?;
             message.content_hash = xxh3_64_with_seed(&value.to_le_bytes(), message.content_hash);
@@ -320,7 +320,7 @@ mod tests {
     use super::*;
 
     fn named(words: &str, meaning: Meaning, names: &Names) -> Option<String> {
-        let shape = Shape::new("", words, names);
+        let shape = LabShape::new("", words, names);
         shape.found[meaning as usize].map(|found| shape.fields[found.position].name.clone())
     }
 
@@ -345,7 +345,7 @@ mod tests {
     fn a_given_name_can_have_a_value() {
         let mut names = Names::default();
         names.add("success", "Other, Err == 2").unwrap();
-        let shape = Shape::new("", "bSuccess iErr [Log iTerm aCommand ]", &names);
+        let shape = LabShape::new("", "bSuccess iErr [Log iTerm aCommand ]", &names);
         let read = |numbers: &[i64]| {
             shape.read(&mut RecordReader(&Vec::from_iter(numbers.iter().flat_map(|number| number.to_le_bytes()))))
         };

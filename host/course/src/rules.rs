@@ -38,7 +38,7 @@ pub(crate) enum ApplyChecks {
 
 /// A rule, with the text that an account prints for it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Rule {
+pub(crate) struct LabRule {
     pub(crate) name: &'static str,
     pub(crate) needs: Level,
     /// The built-in lesson about it.
@@ -48,8 +48,8 @@ pub(crate) struct Rule {
 
 macro_rules! rules {
     ($($constant:ident $name:literal $needs:ident $lesson:literal $text:literal)+) => {
-        $(pub(crate) const $constant: Rule = Rule { name: $name, needs: Level::$needs, lesson: $lesson, text: $text };)+
-        pub(crate) const ALL: &[Rule] = &[$($constant),+];
+        $(pub(crate) const $constant: LabRule = LabRule { name: $name, needs: Level::$needs, lesson: $lesson, text: $text };)+
+        pub(crate) const ALL: &[LabRule] = &[$($constant),+];
     };
 }
 
@@ -89,7 +89,7 @@ rules! {
 
 /// The name of the rule that a Raft does not panic. Go itself checks it.
 pub const NO_PANIC: &str = "no-panic";
-pub(crate) const PANIC: Rule = Rule {
+pub(crate) const PANIC: LabRule = LabRule {
     name: NO_PANIC,
     needs: Level::Nothing,
     lesson: "",
@@ -97,7 +97,7 @@ pub(crate) const PANIC: Rule = Rule {
 };
 
 /// The rules that the judge applies to the notes, in the order in which one step reports them.
-pub(crate) const OF_JUDGE: [Rule; 10] = [
+pub(crate) const OF_JUDGE: [LabRule; 10] = [
     ELECTION_SAFETY,
     ONE_VOTE,
     HAS_VOTES,
@@ -111,5 +111,5 @@ pub(crate) const OF_JUDGE: [Rule; 10] = [
 ];
 
 /// The rules that a server breaks in the step that shows it. The others see only the result of an earlier step.
-pub(crate) const OF_STEPS: [Rule; 8] =
+pub(crate) const OF_STEPS: [LabRule; 8] =
     [STALE_TERM, ONE_VOTE, HAS_VOTES, SAVES, RESTRICTION, PREVIOUS, MAJORITY, COMMIT_RULE];

@@ -4,8 +4,8 @@
 //! server gets in `Make` show its cluster, and a disabled end is a cut link.
 
 use crate::clerks::{ClerkFields, Clerks};
-use crate::cluster::{Cluster, PersistedState, ReportedCall, ReportedHandler};
-use crate::fields::{Message, Names, Shape};
+use crate::cluster::{LabCluster, PersistedState, ReportedCall, ReportedHandler};
+use crate::fields::{LabMessage, LabShape, Names};
 use crate::logs::Tip;
 use crate::panics::PanicReport;
 use crate::record::{RecordKey, RecordKind, RecordReader, SourcePlace, source_place};
@@ -50,7 +50,7 @@ struct ClientEnd {
 /// The types and places that later records name by a number.
 #[derive(Default)]
 struct Definitions {
-    shapes: BTreeMap<RecordKey, Shape>,
+    shapes: BTreeMap<RecordKey, LabShape>,
     /// Each place has the name of its function before it.
     places: BTreeMap<RecordKey, (String, SourcePlace)>,
 }
@@ -60,7 +60,7 @@ struct Definitions {
 pub struct Watcher {
     options: Options,
     definitions: Definitions,
-    clusters: Vec<Cluster>,
+    clusters: Vec<LabCluster>,
     /// The S1 of each cluster.
     first_servers: Vec<ServerName>,
     /// The cluster and the ID of each server.
@@ -168,7 +168,9 @@ impl Watcher {
         let key = (process, number);
         match kind {
             RecordKind::Shape => {
-                self.definitions.shapes.insert(key, Shape::new(&record.text()?, &record.text()?, &self.options.names));
+                self.definitions
+                    .shapes
+                    .insert(key, LabShape::new(&record.text()?, &record.text()?, &self.options.names));
             }
             RecordKind::Place => {
                 let (line, function, file) = (record.number()?, record.text()?, record.text()?);
@@ -288,7 +290,7 @@ impl Watcher {
 
     fn add_cluster(&mut self, count: NodeId, servers: Vec<ServerName>) -> usize {
         let place = self.clusters.len();
-        self.clusters.push(Cluster::new(count, self.options.records));
+        self.clusters.push(LabCluster::new(count, self.options.records));
         self.first_servers.push(servers[0].clone());
         self.servers.extend(servers.into_iter().zip(1..).map(|(name, id)| (name, (place, id))));
         place
@@ -308,14 +310,7 @@ impl Watcher {
         if kind == RecordKind::Call && cluster.is_over {
             cluster.calls_after_end(now, id);
         }
-        let counts = match kind {
-            // The goroutines of a crashed server go on running, and their calls can still arrive.
-            RecordKind::Call | RecordKind::Return | RecordKind::Refusal | RecordKind::Stuck => !cluster.is_over,
-            // The tester cuts a server off before it copies its state, so a handler can still save something.
-            RecordKind::Handle => cluster.is_latest(id, boot),
-            _ => cluster.is_alive(id, boot),
-        };
-        if !counts {
+        if !step_counts(cluster, kind, id, boot) {
             return None;
         }
         if matches!(kind, RecordKind::Call | RecordKind::Handle) {
@@ -328,7 +323,7 @@ impl Watcher {
             number => self.definitions.places.get(&(process, number)),
         };
         let place = |record: &mut RecordReader<'_>| function(record).map(|(_, place)| place.clone());
-        let message = |record: &mut RecordReader<'_>| -> Option<(&Shape, Message)> {
+        let message = |record: &mut RecordReader<'_>| -> Option<(&LabShape, LabMessage)> {
             let shape = self.definitions.shapes.get(&(process, record.number()?))?;
             Some((shape, shape.read(record)?))
         };
@@ -356,12 +351,8 @@ impl Watcher {
                 let (number, function, lock) = (record.number()?, function(record), place(record));
                 let (method, place) = function.map(|(name, place)| (name.as_str(), place.clone())).unwrap_or_default();
                 let (_, message) = message(record)?;
-                cluster.handle(
-                    id,
-                    ReportedHandler { number, method, place, lock },
-                    &message,
-                    PersistedState::of(saved),
-                );
+                let handler = ReportedHandler { number, method, place, lock };
+                cluster.handle(id, handler, &message, PersistedState::of(saved));
             }
             RecordKind::Reply => {
                 let (number, (shape, message)) = (record.number()?, message(record)?);
@@ -376,6 +367,17 @@ impl Watcher {
         }
         self.has_found |= cluster.finding.is_some();
         Some(())
+    }
+}
+
+/// Whether a step from this boot of a server still belongs to its cluster.
+fn step_counts(cluster: &LabCluster, kind: RecordKind, id: NodeId, boot: u32) -> bool {
+    match kind {
+        // The goroutines of a crashed server go on running, and their calls can still arrive.
+        RecordKind::Call | RecordKind::Return | RecordKind::Refusal | RecordKind::Stuck => !cluster.is_over,
+        // The tester cuts a server off before it copies its state, so a handler can still save something.
+        RecordKind::Handle => cluster.is_latest(id, boot),
+        _ => cluster.is_alive(id, boot),
     }
 }
 

@@ -91,17 +91,7 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
         }
     }
     let [process, client, kind, f, op, key, value, time, index] = fields;
-    let process = match process.or(client) {
-        Some(Form::Number(number)) => Process::Number(
-            number.parse().map_err(|_| format!("expected a process number from 0, but found {number}"))?,
-        ),
-        Some(Form::Text(name)) => named(name),
-        Some(Form::Keyword(name) | Form::Word(name)) => named(name.into()),
-        Some(other) if other != Form::Nil => {
-            return Err(format!("expected the number or name of a process, but found {}", other.shown()));
-        }
-        _ => return Err("this entry has no process".into()),
-    };
+    let process = read_process(process.or(client))?;
     if matches!(&process, Process::Name(name) if is_nemesis(name)) {
         found.left_out.nemesis += 1;
         return Ok(());
@@ -144,6 +134,20 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
         index,
     });
     Ok(())
+}
+
+fn read_process(form: Option<Form<'_>>) -> Result<Process<'_>, String> {
+    Ok(match form {
+        Some(Form::Number(number)) => Process::Number(
+            number.parse().map_err(|_| format!("expected a process number from 0, but found {number}"))?,
+        ),
+        Some(Form::Text(name)) => named(name),
+        Some(Form::Keyword(name) | Form::Word(name)) => named(name.into()),
+        Some(other) if other != Form::Nil => {
+            return Err(format!("expected the number or name of a process, but found {}", other.shown()));
+        }
+        _ => return Err("this entry has no process".into()),
+    })
 }
 
 /// Refuses an unknown field that evidently changes the meaning of its entry. `lacks`: whether the entry has no key, and no value.

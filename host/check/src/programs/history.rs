@@ -28,14 +28,14 @@ pub(super) fn word<'a>(entry: &'a str, name: &str) -> Option<&'a str> {
 
 /// A line of the history.
 #[derive(Clone, Debug)]
-struct Entry {
+struct PrintedEntry {
     moment: EventRef,
     line: String,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct PrintedHistory {
-    entries: Vec<Entry>,
+    entries: Vec<PrintedEntry>,
     /// The first reason why the history cannot be judged.
     mistake: Option<String>,
     /// If reads may be stale: a time in the pause before the final ones.
@@ -44,7 +44,7 @@ pub(super) struct PrintedHistory {
 
 impl PrintedHistory {
     pub(super) fn add(&mut self, moment: EventRef, line: &str) {
-        self.entries.push(Entry { moment, line: line.trim().to_owned() });
+        self.entries.push(PrintedEntry { moment, line: line.trim().to_owned() });
     }
 
     /// The client cannot use the servers, or an entry is unreadable. So the history shows nothing.

@@ -2,9 +2,9 @@
 //!
 //! A snapshot can take the place of some commands, and a Raft need not deliver the empty entries that it has added itself.
 
-use super::Cluster;
+use super::LabCluster;
 use super::server::{LabService, SnapshotStep, WaitingSend};
-use crate::fields::{Meaning, Message, Shape};
+use crate::fields::{LabMessage, LabShape, Meaning};
 use crate::journal::LineKind;
 use crate::logs::Tip;
 use crate::record::SourcePlace;
@@ -13,7 +13,7 @@ use raftbox_abi::note::Body;
 use raftbox_check::Breach;
 use raftbox_event::{NodeId, place_of};
 
-impl Cluster {
+impl LabCluster {
     /// A goroutine begins a send on `applyCh` at a place. Without a place, it has ended one.
     pub(crate) fn send_on_channel(
         &mut self,
@@ -33,7 +33,7 @@ impl Cluster {
     }
 
     /// The service gets a message.
-    pub(crate) fn apply(&mut self, id: NodeId, shape: &Shape, message: &Message) {
+    pub(crate) fn apply(&mut self, id: NodeId, shape: &LabShape, message: &LabMessage) {
         self.require_field(shape, Meaning::CommandIndex, |cluster, why| {
             cluster.lower_apply_checks(ApplyChecks::Nothing, why);
         });
@@ -85,7 +85,7 @@ impl Cluster {
     }
 
     /// Whether the service can use the command with this index next, or the watcher cannot tell.
-    fn is_in_order(&mut self, id: NodeId, shape: &Shape, index: u64) -> bool {
+    fn is_in_order(&mut self, id: NodeId, shape: &LabShape, index: u64) -> bool {
         let service = &self.server(id).service;
         let follows = |last: u64| index > last && !self.has_command_between(last, index - 1);
         if service.awaits_first_command || follows(service.last_index) {
@@ -154,7 +154,7 @@ impl Cluster {
     }
 
     /// The service gets a message without a command: a snapshot, or an empty entry.
-    fn apply_snapshot(&mut self, id: NodeId, shape: &Shape, message: &Message) {
+    fn apply_snapshot(&mut self, id: NodeId, shape: &LabShape, message: &LabMessage) {
         let index = message.unsigned(Meaning::SnapshotIndex);
         self.require_field(shape, Meaning::SnapshotIndex, |cluster, why| {
             cluster.lower_apply_checks(ApplyChecks::Commands, why);

@@ -1,21 +1,21 @@
 //! Turns a violation into an account for the student: the lines that lead to it, the code to look at, and a lesson to read.
 
-use super::Cluster;
+use super::LabCluster;
 use super::server::SnapshotStep;
 use crate::journal::{JournalLine, LineKind};
 use crate::panics::StackFrame;
 use crate::record::SourcePlace;
-use crate::rules::{self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, Level, ONE_VOTE, PANIC, Rule};
+use crate::rules::{self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, LabRule, Level, ONE_VOTE, PANIC};
 use raftbox_check::Breach;
 use raftbox_event::NodeId;
 use raftbox_explain::failure::{FailureAccount, LabHints};
 use raftbox_observe::EventRef;
 
-impl Cluster {
+impl LabCluster {
     /// Reports that the server's present step, at `place`, breaks a rule. `evidence` has the earlier lines that prove it.
     pub(super) fn fail(
         &mut self,
-        rule: Rule,
+        rule: LabRule,
         id: NodeId,
         place: &SourcePlace,
         broken: String,
@@ -28,7 +28,7 @@ impl Cluster {
     /// switches the rules on logs off instead.
     pub(super) fn fail_on_indexes(
         &mut self,
-        rule: Rule,
+        rule: LabRule,
         id: NodeId,
         place: &SourcePlace,
         broken: String,
@@ -70,7 +70,14 @@ impl Cluster {
     }
 
     /// Only the first violation counts, and only if its rule is on.
-    fn report_breach(&mut self, rule: Rule, id: NodeId, place: &SourcePlace, breach: Breach, evidence: &[JournalLine]) {
+    fn report_breach(
+        &mut self,
+        rule: LabRule,
+        id: NodeId,
+        place: &SourcePlace,
+        breach: Breach,
+        evidence: &[JournalLine],
+    ) {
         if self.finding.is_none() && self.checks(&rule) {
             self.finding = Some(self.account(rule, id, place, breach, evidence));
         }
@@ -79,7 +86,7 @@ impl Cluster {
     /// Returns the account of a violation that shows in the server's last line.
     pub(super) fn account(
         &self,
-        rule: Rule,
+        rule: LabRule,
         id: NodeId,
         place: &SourcePlace,
         breach: Breach,
@@ -119,7 +126,13 @@ impl Cluster {
     }
 
     /// Returns the lesson about the probable cause, or else the one about the rule.
-    fn lesson(&self, rule: Rule, id: NodeId, suspect: Option<&JournalLine>, evidence: &[JournalLine]) -> &'static str {
+    fn lesson(
+        &self,
+        rule: LabRule,
+        id: NodeId,
+        suspect: Option<&JournalLine>,
+        evidence: &[JournalLine],
+    ) -> &'static str {
         let server = self.server(id);
         if let Some(suspect) = suspect
             && server.snapshots().flat_map(SnapshotStep::lines).any(|line| line.number == suspect.number)

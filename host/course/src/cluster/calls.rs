@@ -2,9 +2,9 @@
 //!
 //! Each step adds its events to the journal. `elections`, `replication` and `snapshots` judge the content.
 
-use super::Cluster;
+use super::LabCluster;
 use super::rpcs::{PendingCall, PersistedState, ReportedCall, ReportedHandler, RpcKind, RpcRequest, RunningHandler};
-use crate::fields::{Meaning, Message, Shape};
+use crate::fields::{LabMessage, LabShape, Meaning};
 use crate::journal::{JournalLine, LineKind, Proven};
 use crate::logs::Tip;
 use crate::record::RecordKey;
@@ -22,7 +22,7 @@ struct RpcReply {
 }
 
 impl RpcReply {
-    fn read(kind: RpcKind, shape: &Shape, message: &Message) -> Self {
+    fn read(kind: RpcKind, shape: &LabShape, message: &LabMessage) -> Self {
         let flag = |meaning| shape.has(meaning).then(|| message.get(meaning) == Some(1));
         let term = message.get(Meaning::Term).and_then(|term| u64::try_from(term).ok());
         match kind {
@@ -36,13 +36,13 @@ impl RpcReply {
 }
 
 /// Returns the last entry of the snapshot in a request. Some Rafts give its fields the names of a vote request.
-fn last_of_snapshot(message: &Message) -> Option<Tip> {
+fn last_of_snapshot(message: &LabMessage) -> Option<Tip> {
     let number = |usual, other| u64::try_from(message.get(usual).or(message.get(other))?).ok();
     let index = number(Meaning::SnapshotIndex, Meaning::LastLogIndex)?;
     Some(Tip { index, term: number(Meaning::SnapshotTerm, Meaning::LastLogTerm)? })
 }
 
-fn needed_flag(kind: RpcKind, message: &Message) -> Option<Meaning> {
+fn needed_flag(kind: RpcKind, message: &LabMessage) -> Option<Meaning> {
     match kind {
         RpcKind::Vote => Some(Meaning::VoteGranted),
         RpcKind::Append if !message.entries.is_empty() || message.unsigned(Meaning::PrevLogIndex) > 0 => {
@@ -52,7 +52,7 @@ fn needed_flag(kind: RpcKind, message: &Message) -> Option<Meaning> {
     }
 }
 
-impl Cluster {
+impl LabCluster {
     /// Adds the event of a sent message. Only a recording needs its text.
     fn send(&mut self, from: NodeId, message: MessageName, text: impl FnOnce() -> String) {
         let text = if self.journal.steps.is_some() { text() } else { String::new() };
@@ -68,7 +68,7 @@ impl Cluster {
     }
 
     /// A server calls another one.
-    pub(crate) fn call(&mut self, from: NodeId, call: ReportedCall<'_>, shape: &Shape, message: &Message) {
+    pub(crate) fn call(&mut self, from: NodeId, call: ReportedCall<'_>, shape: &LabShape, message: &LabMessage) {
         let (receiver_type, method) = call.method.rsplit_once('.').unwrap_or(("", call.method));
         let kind = RpcKind::of(method, shape, message);
         if kind == RpcKind::Vote {
@@ -152,7 +152,7 @@ impl Cluster {
         &mut self,
         id: NodeId,
         handler: ReportedHandler<'_>,
-        message: &Message,
+        message: &LabMessage,
         saved: PersistedState,
     ) {
         let Some(key) = self.find_call(id, handler.method, message.content_hash) else {
@@ -185,7 +185,14 @@ impl Cluster {
     }
 
     /// A handler returns.
-    pub(crate) fn reply(&mut self, id: NodeId, number: u64, shape: &Shape, message: &Message, saved: PersistedState) {
+    pub(crate) fn reply(
+        &mut self,
+        id: NodeId,
+        number: u64,
+        shape: &LabShape,
+        message: &LabMessage,
+        saved: PersistedState,
+    ) {
         let Some(handler) = self.server_mut(id).handlers.remove(&number) else { return };
         let RpcRequest { kind, from, term, needed_flag, .. } = *handler.request;
         if let Some(flag) = needed_flag {

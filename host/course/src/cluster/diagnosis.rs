@@ -3,7 +3,7 @@
 //! A diagnosis is no verdict: the lab's tester has failed the test already. It states a fact from the time before, such as "S1, the
 //! leader, has sent nothing to S3 for 4.2 s". The counts come from `progress`.
 
-use super::Cluster;
+use super::LabCluster;
 use super::progress::{
     Backtracking, BeforeFaults, KnownCommit, LONG_WAIT, LeaderSilence, LockedCalls, ProgressStats, TESTER_TIMEOUT,
 };
@@ -31,7 +31,7 @@ struct StallReason {
     text: String,
 }
 
-impl Cluster {
+impl LabCluster {
     /// A fault begins, or the tester's cleanup. After a time without faults, this saves the diagnosis of that time.
     pub(super) fn begin_fault(&mut self) {
         let now = self.journal.now;

@@ -2,10 +2,10 @@
 //!
 //! No RPC announces a winner. A server counts as the leader from its first step that only a leader may take.
 
-use super::Cluster;
+use super::LabCluster;
 use super::rpcs::{PersistedState, RpcRequest, RunningHandler};
-use super::votes::{Candidacy, GrantedVote};
-use crate::fields::Message;
+use super::votes::{GrantedVote, LabCandidacy};
+use crate::fields::LabMessage;
 use crate::journal::{JournalLine, LineKind, Proven};
 use crate::logs::{LeaderLog, Tip};
 use crate::record::SourcePlace;
@@ -14,9 +14,9 @@ use raftbox_abi::note::{Body, Role};
 use raftbox_check::{Ballot, Sighting};
 use raftbox_event::NodeId;
 
-impl Cluster {
+impl LabCluster {
     /// A server sends a vote request. Sets the `tip` of that request.
-    pub(super) fn campaign(&mut self, request: &mut RpcRequest, message: &Message) {
+    pub(super) fn campaign(&mut self, request: &mut RpcRequest, message: &LabMessage) {
         let (id, term) = (request.from, request.term);
         request.tip = self.numbering.candidate_log(message, self.server(id).log);
         let boot = self.server(id).boots;
@@ -42,7 +42,7 @@ impl Cluster {
         self.server_mut(id).was_in_term(term, &line);
         let is_possible = self.level == Level::Logs && self.check_candidate_log(request, is_new_term);
         let log = if is_possible { request.tip } else { Tip::default() };
-        self.votes.candidates.insert((term, id), Candidacy { log, boot });
+        self.votes.candidates.insert((term, id), LabCandidacy { log, boot });
     }
 
     /// Checks the log that a vote request names, and returns whether the candidate can have it.

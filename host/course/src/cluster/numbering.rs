@@ -3,7 +3,7 @@
 //! Some students count from 0, and some only in some fields. The first messages show which. For example, a first `AppendEntries` with
 //! `prevLogIndex = -1` and a real entry means that 1 must be added to each `prevLogIndex`.
 
-use crate::fields::{Meaning, Message, SentEntry};
+use crate::fields::{LabMessage, Meaning, SentEntry};
 use crate::logs::Tip;
 
 #[derive(Default)]
@@ -30,7 +30,7 @@ fn tip(index: i64, term: i64) -> Tip {
 
 impl Numbering {
     /// Learns the numbering from an `AppendEntries`.
-    pub(super) fn learn(&mut self, message: &Message) {
+    pub(super) fn learn(&mut self, message: &LabMessage) {
         let first_commit = *self.first_commit.get_or_insert(message.get(Meaning::LeaderCommit).unwrap_or(0));
         // A heartbeat can have any index as a mark, so only entries show the numbers.
         if self.prev_shift.is_none()
@@ -44,7 +44,7 @@ impl Numbering {
     }
 
     /// Returns the previous entry that an `AppendEntries` names, and its entries. A dummy before the first entry is left out.
-    pub(super) fn entries<'a>(&self, message: &'a Message) -> (Tip, &'a [SentEntry]) {
+    pub(super) fn entries<'a>(&self, message: &'a LabMessage) -> (Tip, &'a [SentEntry]) {
         let shift = self.prev_shift.unwrap_or(0);
         let prev = message.get(Meaning::PrevLogIndex).map_or(0, |index| index.saturating_add(shift));
         let dummies = usize::try_from(prev.saturating_neg()).unwrap_or(0);
@@ -52,13 +52,13 @@ impl Numbering {
     }
 
     /// Returns the commit index of an `AppendEntries`.
-    pub(super) fn commit(&self, message: &Message) -> u64 {
+    pub(super) fn commit(&self, message: &LabMessage) -> u64 {
         let Some(commit) = message.get(Meaning::LeaderCommit) else { return 0 };
         commit.saturating_add(self.commit_shift).try_into().unwrap_or(0)
     }
 
     /// Returns the highest index that a successful reply surely acknowledges, for a request that ends at `last`.
-    pub(super) fn acknowledged(&self, reply: &Message, last: u64) -> u64 {
+    pub(super) fn acknowledged(&self, reply: &LabMessage, last: u64) -> u64 {
         let Some(hint) = reply.lowest_index.map(i64::cast_unsigned) else { return last };
         let names_last_entry = hint + self.commit_shift.cast_unsigned() == last;
         // A lower number can be a `matchIndex` or a `nextIndex`, so only the entry before it is certain.
@@ -66,7 +66,7 @@ impl Numbering {
     }
 
     /// Returns the log that a vote request names. The candidate probably has `log`.
-    pub(super) fn candidate_log(&mut self, message: &Message, log: Tip) -> Tip {
+    pub(super) fn candidate_log(&mut self, message: &LabMessage, log: Tip) -> Tip {
         let index = message.get(Meaning::LastLogIndex).unwrap_or(0);
         let term = message.get(Meaning::LastLogTerm).unwrap_or(0);
         let empty = *self.empty_log.get_or_insert(index);

@@ -3,17 +3,17 @@
 //! For example, if no field of a reply looks like `success`, the watcher cannot follow the logs. The report names each rule that is
 //! off, with the reason.
 
-use super::Cluster;
+use super::LabCluster;
 use super::progress::LONG_WAIT;
 use super::rpcs::RpcKind;
-use crate::fields::{Meaning, Message, Names, Shape};
+use crate::fields::{LabMessage, LabShape, Meaning, Names};
 use crate::report::RulesOff;
-use crate::rules::{APPLYING, ApplyChecks, Level, Rule};
+use crate::rules::{APPLYING, ApplyChecks, LabRule, Level};
 use raftbox_event::{Micros, NodeId};
 
-impl Cluster {
+impl LabCluster {
     /// Whether a rule is on.
-    pub(super) fn checks(&self, rule: &Rule) -> bool {
+    pub(super) fn checks(&self, rule: &LabRule) -> bool {
         rule.needs <= self.level && (*rule != APPLYING || self.apply_checks > ApplyChecks::Nothing)
     }
 
@@ -50,7 +50,12 @@ impl Cluster {
     }
 
     /// Calls `switch_off` with the reason, if a message lacks a field.
-    pub(super) fn require_field(&mut self, shape: &Shape, meaning: Meaning, switch_off: impl FnOnce(&mut Self, &str)) {
+    pub(super) fn require_field(
+        &mut self,
+        shape: &LabShape,
+        meaning: Meaning,
+        switch_off: impl FnOnce(&mut Self, &str),
+    ) {
         if shape.has(meaning) {
             return;
         }
@@ -71,19 +76,19 @@ impl Cluster {
     }
 
     /// Switches off the rules above a level, if a message lacks one of these fields.
-    pub(super) fn require_fields(&mut self, shape: &Shape, level: Level, meanings: &[Meaning]) {
+    pub(super) fn require_fields(&mut self, shape: &LabShape, level: Level, meanings: &[Meaning]) {
         for meaning in meanings {
             self.require_field(shape, *meaning, |cluster, why| cluster.lower_level(level, why));
         }
     }
 
     /// Reports that one check is off, if a message lacks its field.
-    pub(super) fn require_for_check(&mut self, shape: &Shape, meaning: Meaning, check: &str) {
+    pub(super) fn require_for_check(&mut self, shape: &LabShape, meaning: Meaning, check: &str) {
         self.require_field(shape, meaning, |cluster, why| cluster.skip_check(check, why));
     }
 
     /// Switches off rules if a request does not look like figure 2.
-    pub(super) fn require_request(&mut self, kind: RpcKind, method: &str, shape: &Shape, message: &Message) {
+    pub(super) fn require_request(&mut self, kind: RpcKind, method: &str, shape: &LabShape, message: &LabMessage) {
         if kind != RpcKind::Other {
             self.require_fields(shape, Level::Nothing, &[Meaning::Term]);
         }

@@ -1,9 +1,9 @@
 //! Follows and checks log replication (section 5.3): a leader gets a command and sends it, a follower accepts or rejects the request,
 //! and a server treats the entry as committed.
 
-use super::Cluster;
+use super::LabCluster;
 use super::rpcs::{PersistedState, RpcKind, RpcRequest, RunningHandler};
-use crate::fields::{Message, SentEntry};
+use crate::fields::{LabMessage, SentEntry};
 use crate::journal::{JournalLine, LineKind, Proven};
 use crate::logs::Tip;
 use crate::record::SourcePlace;
@@ -18,7 +18,7 @@ use std::sync::Arc;
 /// The most characters of a command that the page shows.
 const LABEL_MAX: usize = 24;
 
-impl Cluster {
+impl LabCluster {
     /// Whether a server can ever have had a log: as its leader, from a snapshot, or from a leader's requests.
     pub(super) fn can_have(&self, id: NodeId, log: Tip) -> bool {
         let (server, logs) = (self.server(id), &self.logs);
@@ -54,7 +54,7 @@ impl Cluster {
     }
 
     /// A server sends `AppendEntries`. Sets the `prev`, `tip` and `commit` of that request.
-    pub(super) fn replicate(&mut self, request: &mut RpcRequest, message: &Message) {
+    pub(super) fn replicate(&mut self, request: &mut RpcRequest, message: &LabMessage) {
         let (id, term) = (request.from, request.term);
         self.lead(id, term, &request.place);
         if self.level < Level::Logs || self.finding.is_some() {
@@ -86,7 +86,7 @@ impl Cluster {
     }
 
     /// Reads a request that a server sends after its crash. It counts as a late one, unless it has something new.
-    pub(super) fn read_request_after_crash(&mut self, request: &mut RpcRequest, message: &Message) {
+    pub(super) fn read_request_after_crash(&mut self, request: &mut RpcRequest, message: &LabMessage) {
         if request.kind == RpcKind::Vote {
             request.tip = self.numbering.candidate_log(message, self.server(request.from).log);
             return;
@@ -227,7 +227,7 @@ impl Cluster {
     pub(super) fn acknowledge(
         &mut self,
         handler: &RunningHandler,
-        reply: &Message,
+        reply: &LabMessage,
         saved: PersistedState,
         line: JournalLine,
     ) {

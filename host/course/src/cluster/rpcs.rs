@@ -3,7 +3,7 @@
 //! A handler can run in another process than its call, and a request can arrive twice. So a handler finds its call by the receiver and
 //! by a hash of the content.
 
-use crate::fields::{Meaning, Message, Shape};
+use crate::fields::{LabMessage, LabShape, Meaning};
 use crate::journal::{JournalLine, Proven};
 use crate::logs::Tip;
 use crate::record::{RecordKey, SourcePlace};
@@ -64,7 +64,7 @@ pub(super) enum RpcKind {
 
 impl RpcKind {
     /// Recognises a request by the name of its method, or else by its fields.
-    pub(super) fn of(method: &str, shape: &Shape, message: &Message) -> Self {
+    pub(super) fn of(method: &str, shape: &LabShape, message: &LabMessage) -> Self {
         let method = method.to_lowercase();
         let name_has = |words: &[&str]| words.iter().any(|word| method.contains(word));
         // Some Rafts send their replies as calls of their own.

@@ -2,7 +2,7 @@
 //!
 //! No rule judges these steps. But if a server later lacks an entry, its account names the snapshot as a suspect.
 
-use super::Cluster;
+use super::LabCluster;
 use super::rpcs::{PersistedState, RpcRequest, RunningHandler};
 use super::server::SnapshotStep;
 use crate::journal::{JournalLine, LineKind};
@@ -10,7 +10,7 @@ use crate::record::SourcePlace;
 use crate::rules::Level;
 use raftbox_event::NodeId;
 
-impl Cluster {
+impl LabCluster {
     /// The service calls the Raft's `Snapshot`, whose code is at `place`.
     pub(crate) fn compact(&mut self, id: NodeId, index: u64, place: &SourcePlace) {
         let text = format!("S{id}'s service calls Snapshot for index {index}");

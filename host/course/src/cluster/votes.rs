@@ -12,7 +12,7 @@ pub(super) struct GrantedVote {
 }
 
 /// A server's request for votes in one term.
-pub(super) struct Candidacy {
+pub(super) struct LabCandidacy {
     /// The log that its request names, or the empty log if it cannot have that one.
     pub(super) log: Tip,
     pub(super) boot: u32,
@@ -23,7 +23,7 @@ pub(super) struct LabVotes {
     /// The first vote, by term and voter. A candidate's own vote is added only when it leads.
     pub(super) granted: BTreeMap<(u64, NodeId), GrantedVote>,
     /// By term and candidate.
-    pub(super) candidates: BTreeMap<(u64, NodeId), Candidacy>,
+    pub(super) candidates: BTreeMap<(u64, NodeId), LabCandidacy>,
     /// The line in which each term got its leader.
     pub(super) wins: BTreeMap<u64, JournalLine>,
     /// By term and candidate: the snapshot with which the log of a voter ended, if the candidate lacked a committed entry.

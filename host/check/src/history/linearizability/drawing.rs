@@ -40,14 +40,14 @@ rect{fill:var(--fill);stroke:var(--faint)}.conflict rect{fill:var(--bad-soft);st
 
 /// The role of an operation in the counterexample.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Part {
+enum OperationRole {
     Culprit,
     Conflict,
     Wrote,
     Other,
 }
 
-impl Part {
+impl OperationRole {
     /// The class of the bar, the sign before its text, and its meaning.
     fn marks(self) -> (&'static str, &'static str, &'static str) {
         match self {
@@ -62,7 +62,7 @@ impl Part {
 /// An operation that is drawn, with the pixels where its bar begins and ends.
 struct Bar<'a> {
     operation: &'a Operation,
-    part: Part,
+    part: OperationRole,
     from: usize,
     to: usize,
 }
@@ -87,10 +87,10 @@ pub fn escaped(text: &str) -> String {
 /// The operations in the picture, and the number of operations of this key and time that do not fit.
 fn chosen<'a>(history: &'a History, found: &Counterexample) -> (Vec<Bar<'a>>, usize) {
     let part = |place: &usize| match place {
-        place if *place == found.culprit => Part::Culprit,
-        place if found.conflict.contains(place) => Part::Conflict,
-        place if found.seen.contains(place) => Part::Wrote,
-        _ => Part::Other,
+        place if *place == found.culprit => OperationRole::Culprit,
+        place if found.conflict.contains(place) => OperationRole::Conflict,
+        place if found.seen.contains(place) => OperationRole::Wrote,
+        _ => OperationRole::Other,
     };
     let culprit = &history.operations[found.culprit];
     let end = culprit.answered.as_ref().map_or(u64::MAX, |(answered, _)| *answered);
@@ -103,7 +103,7 @@ fn chosen<'a>(history: &'a History, found: &Counterexample) -> (Vec<Bar<'a>>, us
     };
     let mut places: Vec<usize> = (0..history.operations.len()).filter(is_there).collect();
     // The operations of the counterexample come first, then the last ones.
-    places.sort_by_key(|place| (part(place) == Part::Other, std::cmp::Reverse(*place)));
+    places.sort_by_key(|place| (part(place) == OperationRole::Other, std::cmp::Reverse(*place)));
     let more = places.len().saturating_sub(DRAWN_MAX);
     places.truncate(DRAWN_MAX);
     places.sort_unstable();
@@ -164,8 +164,8 @@ fn picture(history: &History, found: &Counterexample, place: &dyn Fn(u64) -> Str
         0 => String::new(),
         more => format!("{more} more operations of this key are not drawn"),
     };
-    let legend =
-        [Part::Culprit, Part::Conflict, Part::Wrote].map(|part| format!("{}{}", part.marks().1, part.marks().2));
+    let legend = [OperationRole::Culprit, OperationRole::Conflict, OperationRole::Wrote]
+        .map(|part| format!("{}{}", part.marks().1, part.marks().2));
     let legend = legend.join("    ");
     let wide = wide.max(2 * MARGIN + width(&legend)).max(2 * MARGIN + width(&title));
     let high = top + lanes.len() * LANE + LEGEND + if more > 0 { LEGEND / 2 } else { 0 };
