@@ -7,11 +7,11 @@
 //! `replace` always removes the same member. Two replaced nodes could elect a third one that does not know of their
 //! removal, since an empty disk does not remember a vote.
 //!
-//! | a kind that | is also in |
-//! |---|---|
-//! | only programs have, or only guests | [`Faults::OF_PROGRAMS`], or [`FAULTS_OF_GUESTS`](crate::swarm::FAULTS_OF_GUESTS) |
-//! | a program can be spared | `MACHINE_FAULTS` in `program/check.rs`. If it hits several machines, its schedule asks `Scenario::spares` for each |
-//! | Raft need not survive | [`raftbox_check::assumptions`], and `LASTING` in the scheduler's `bursts.rs` if the damage stays |
+//! A kind also has a row in the table of [`FaultKind`]. If Raft need not survive it, [`raftbox_check::assumptions`] names it too.
+
+mod kind;
+
+pub use kind::{FaultKind, FaultTrait};
 
 use super::fact::Fact;
 use super::mistake::{Checked, unknown, wrong};
@@ -21,7 +21,7 @@ use raftbox_event::units::{Size, Span, Spans};
 use serde::{Deserialize, Serialize};
 use std::ops::Not;
 
-/// Makes the table of kinds.
+/// Defines `[faults]`, with a key for each kind.
 macro_rules! faults {
     ($($(#[$about:meta])* $kind:ident: $type:ty,)*) => {
         /// Random faults. Each kind happens once in `every` on average, and lasts for a random time.
@@ -56,29 +56,6 @@ macro_rules! faults {
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub without: Vec<String>,
             $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $kind: Option<$type>,)*
-        }
-
-        impl Faults {
-            /// The names of all kinds.
-            pub const KINDS: &[&str] = &[$(stringify!($kind)),*];
-
-            /// Whether the scenario has a kind, which `without` can switch off.
-            #[must_use]
-            pub fn has(&self, kind: &str) -> bool {
-                false $(|| kind == stringify!($kind) && self.$kind.is_some())*
-            }
-
-            /// The kinds that the scenario has, each with its mean interval.
-            pub fn every(&mut self) -> Vec<(&'static str, &mut Span)> {
-                let mut every = Vec::new();
-                $(every.extend(self.$kind.as_mut().and_then(Recurs::every).map(|every| (stringify!($kind), every)));)*
-                every
-            }
-
-            /// Leaves out a kind.
-            pub fn leave_out(&mut self, kind: &str) {
-                $(if kind == stringify!($kind) { self.$kind = None; })*
-            }
         }
     };
 }
@@ -295,38 +272,34 @@ fn is_two(groups: &u32) -> bool {
 pub(super) const DRIFT_MAX: u32 = 900_000;
 
 impl Faults {
-    /// The kinds that only programs have. Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
-    pub const OF_PROGRAMS: &[&str] = &["kill", "terminate", "blackout", "bridge", "leader", "after", "upgrade", "rare"];
-
     /// Switches a kind off, if the scenario has it.
     ///
     /// # Errors
     /// If there is no such kind. The message has the names of all kinds, or the similar one.
     pub fn switch_off(&mut self, kind: &str) -> Result<(), String> {
-        if !Self::KINDS.contains(&kind) {
-            return Err(unknown("random fault", kind, Self::KINDS));
-        }
+        let Some(known) = FaultKind::named(kind) else { return Err(unknown("random fault", kind, Self::KINDS)) };
         // A cluster gets the kinds of programs only when its pace is known, which can be later.
-        if (self.has(kind) || self.walk || Self::OF_PROGRAMS.contains(&kind))
-            && !self.without.iter().any(|off| off == kind)
-        {
+        if (self.has(known) || self.walk || known.is(FaultTrait::OfPrograms)) && !self.is_off(known) {
             self.without.push(kind.to_owned());
             self.without.shared_sort();
         }
         Ok(())
     }
 
-    /// Whether `crash` is switched off, and with it `rare`.
-    pub(crate) fn forbids_crashes(&self) -> bool {
-        self.without.iter().any(|kind| kind == "crash")
+    /// Whether `without` has a kind.
+    #[must_use]
+    pub fn is_off(&self, kind: FaultKind) -> bool {
+        self.without.iter().any(|off| off == kind.word())
     }
 
-    /// Removes the kinds that are switched off.
+    /// Removes the kinds that are switched off. `crash` takes `rare` with it.
     pub fn leave_out_switched_off(&mut self) {
-        if self.forbids_crashes() {
+        if self.is_off(FaultKind::Crash) {
             self.rare = None;
         }
-        std::mem::take(&mut self.without).iter().for_each(|kind| self.leave_out(kind));
+        for kind in std::mem::take(&mut self.without).iter().filter_map(|word| FaultKind::named(word)) {
+            self.leave_out(kind);
+        }
     }
 
     /// Checks whether the faults are valid for a cluster with `nodes` nodes.
@@ -346,15 +319,21 @@ impl Faults {
             return no("walk", "only Raft guests take large steps; use the profile `chaos`".into());
         }
         // Together they could damage a majority.
-        if let Some((kind, _)) = self.clone().every().into_iter().next().filter(|_| self.walk) {
+        if self.walk
+            && let Some((kind, _)) = self.clone().every().first()
+        {
+            let kind = kind.word();
             return no(kind, format!("a walk draws its own faults; remove `{kind}`, or use the profile `chaos`"));
         }
-        match Self::OF_PROGRAMS.iter().find(|kind| !has_programs && self.has(kind)) {
-            Some(kind @ (&"kill" | &"terminate")) => return no(kind, "only programs get signals; use crash".into()),
-            Some(kind) => return no(kind, format!("only programs have the fault {kind}")),
+        match FaultKind::with(FaultTrait::OfPrograms).find(|kind| !has_programs && self.has(*kind)) {
+            Some(kind @ (FaultKind::Kill | FaultKind::Terminate)) => {
+                return no(kind.word(), "only programs get signals; use crash".into());
+            }
+            Some(kind) => return no(kind.word(), format!("only programs have the fault {}", kind.word())),
             None => {}
         }
         if let Some((kind, every)) = self.clone().every().into_iter().find(|(_, every)| **every < Span(1_000)) {
+            let kind = kind.word();
             return no(kind, format!("every of {kind} is {every}; expected at least 1ms"));
         }
         let is_wrong = |line: &String| line.trim().is_empty() || line.contains(char::is_control);

@@ -18,7 +18,7 @@ pub use start::Restart;
 
 use crate::keyword::keywords;
 use crate::step::{Name, When};
-use crate::{Scenario, Setting, Spelled};
+use crate::{FaultKind, Scenario, Setting, Spelled};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Size, Span};
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
@@ -364,8 +364,8 @@ impl Scenario {
     }
 
     /// Whether a server never has this kind of random fault, because of a program that it runs.
-    pub fn spares(&self, node: NodeId, kind: &str) -> bool {
-        self.has_programs() && self.run_by(node).any(|program| program.without.iter().any(|one| one == kind))
+    pub fn spares(&self, node: NodeId, kind: FaultKind) -> bool {
+        self.has_programs() && self.run_by(node).any(|program| program.without.iter().any(|one| one == kind.word()))
     }
 
     /// Whether a program has `{name}` in its arguments, variables or files.

@@ -4,7 +4,7 @@
 //! A run in which everything happens all the time never gets to what takes a quiet hour. So some kinds are left out, and what
 //! is there is more or less of it, as the seed draws it.
 
-use crate::{Faults, Scenario, Setting};
+use crate::{FaultKind, FaultTrait, Scenario, Setting};
 use raftbox_abi::hash;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Span;
@@ -43,10 +43,9 @@ pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
         swarm(&mut mixed, seed);
     }
     mixed.faults.leave_out_switched_off();
-    FAULTS_OF_GUESTS
-        .into_iter()
-        .filter(|kind| scenario.lacks_fault(kind))
-        .for_each(|kind| mixed.faults.leave_out(kind));
+    for kind in FaultKind::with(FaultTrait::Request).filter(|kind| scenario.lacks_fault(*kind)) {
+        mixed.faults.leave_out(kind);
+    }
     if mixed.faults.members.is_some() && !mixed.has_programs() && !mixed.faults.unsafe_replace {
         // Both at once could leave committed entries without a majority that has them.
         mixed.faults.replace = None;
@@ -94,14 +93,16 @@ fn swarm_operator(mixed: &mut Scenario, seed: u64) -> bool {
     mixed.client.iter_mut().for_each(|client| client.admin.retain(|admin| !happens(&admin.request, left_out)));
     let Some(operator) = mixed.operator.as_mut().filter(|_| is_quiet) else { return false };
     operator.gives_up = operator.gives_up.or(happens("gives_up", GIVES_UP).then_some(true));
-    let stays = |kind: &&str| match *kind {
-        "members" | "replace" | "upgrade" => true,
-        "leader" if operator.gives_up == Some(true) => true,
-        _ => !happens(kind, left_out),
+    let stays = |kind: FaultKind| match kind {
+        FaultKind::Members | FaultKind::Replace | FaultKind::Upgrade => true,
+        FaultKind::Leader if operator.gives_up == Some(true) => true,
+        _ => !happens(kind.word(), left_out),
     };
-    let gone = Vec::from_iter(mixed.faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| !stays(kind)));
+    let gone = Vec::from_iter(mixed.faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| !stays(*kind)));
     gone.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
-    for (_, every) in mixed.faults.every().into_iter().filter(|(kind, _)| matches!(*kind, "members" | "replace")) {
+    for (_, every) in
+        mixed.faults.every().into_iter().filter(|(kind, _)| matches!(*kind, FaultKind::Members | FaultKind::Replace))
+    {
         every.0 = (every.0 / CHANGES_IF_QUIET).next_multiple_of(1_000);
     }
     true
@@ -119,11 +120,13 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
     for (kind, every) in mixed.faults.every() {
         // The numbers of the other draws stay the same without bursts, and without the kinds of programs.
         let mut draw = match kind {
-            "burst" => Draw::new(seed, Concern::Burst, [0; 3]),
-            _ if Faults::OF_PROGRAMS.contains(&kind) => Draw::new(seed, Concern::Swarm, [hash(kind.as_bytes()), 2, 0]),
+            FaultKind::Burst => Draw::new(seed, Concern::Burst, [0; 3]),
+            _ if kind.is(FaultTrait::OfPrograms) => {
+                Draw::new(seed, Concern::Swarm, [hash(kind.word().as_bytes()), 2, 0])
+            }
             _ => next(),
         };
-        if draw.happens(if matches!(kind, "members" | "replace") { members_stay } else { LEFT_OUT }) {
+        if draw.happens(if matches!(kind, FaultKind::Members | FaultKind::Replace) { members_stay } else { LEFT_OUT }) {
             gone.push(kind);
         }
         // From twice as often to a third as often.
@@ -131,8 +134,8 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
         *every = Span((every.0 * times / 6 / 1_000).max(1) * 1_000);
     }
     // A restart wipes out the bugs that live in memory, so a seed without crashes has none at rare moments either.
-    if gone.contains(&"crash") {
-        gone.push("rare");
+    if gone.contains(&FaultKind::Crash) {
+        gone.push(FaultKind::Rare);
     }
     // A browser runs no programs.
     let is_quiet = !cfg!(target_family = "wasm") && mixed.is_operated() && swarm_operator(mixed, seed);
@@ -187,7 +190,7 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
         ];
         told.extend(ratios.iter().filter(|(_, ratio)| ratio.times > 0).map(|(name, ratio)| format!("{name} {ratio}")));
         let kinds = mixed.faults.every().into_iter();
-        told.extend(kinds.map(|(kind, every)| format!("{kind} every {every}")));
+        told.extend(kinds.map(|(kind, every)| format!("{} every {every}", kind.word())));
     }
     if !cfg!(target_family = "wasm") && scenario.faults.swarm && scenario.is_operated() {
         told.extend(
@@ -215,7 +218,7 @@ mod tests {
             let mut mixed = mix(&scenario, seed);
             mixed.check().unwrap();
             assert_eq!(mixed, mix(&scenario, seed));
-            mixed.faults.every().iter().for_each(|(kind, _)| *seen.entry(*kind).or_insert(0) += 1);
+            mixed.faults.every().iter().for_each(|(kind, _)| *seen.entry(kind.word()).or_insert(0) += 1);
         }
         assert_eq!(seen.len(), all);
         for kind in ["members", "replace"] {
@@ -224,8 +227,8 @@ mod tests {
         }
         assert!(seen.values().all(|times| (100..170).contains(times)), "{seen:?}");
         scenario.faults.swarm = false;
-        scenario.faults.leave_out("members");
-        scenario.faults.leave_out("compact");
+        scenario.faults.leave_out(FaultKind::Members);
+        scenario.faults.leave_out(FaultKind::Compact);
         scenario.draw.clear();
         assert_eq!(mix(&scenario, 7), scenario);
         assert_eq!(told(&scenario, 7), "");
@@ -293,7 +296,7 @@ mod tests {
         let text = "program.go = '.'\n[faults]\nswarm = true\ncrash = { every = '1s', lasts = '0s' }\nrare = { every = '1s', lasts = '0s' }";
         let scenario = Scenario::read("a", text, None).unwrap();
         let has = |seed| {
-            let Faults { crash, rare, .. } = mix(&scenario, seed).faults;
+            let crate::Faults { crash, rare, .. } = mix(&scenario, seed).faults;
             (crash.is_some(), rare.is_some())
         };
         let mixes = std::collections::BTreeSet::from_iter((0..50).map(has));
@@ -310,7 +313,9 @@ mod tests {
         without.check().unwrap();
         for seed in 0..50 {
             let mut expected = mix(&scenario, seed);
-            ["burst", "crash", "rot"].into_iter().for_each(|kind| expected.faults.leave_out(kind));
+            [FaultKind::Burst, FaultKind::Crash, FaultKind::Rot]
+                .into_iter()
+                .for_each(|kind| expected.faults.leave_out(kind));
             assert_eq!(mix(&without, seed), expected);
         }
         let wrong = without.faults.switch_off("crahs").unwrap_err();

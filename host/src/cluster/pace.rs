@@ -11,7 +11,7 @@ use raftbox_event::{Cause, Event, Micros};
 use raftbox_programs::{Disk, Questions};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
-use raftbox_scenario::{Faults, Network, Pace, Scenario};
+use raftbox_scenario::{FaultKind, Faults, Network, Pace, Scenario};
 use raftbox_sim::simulation::Simulation;
 use raftbox_toolchain::memo::Memo;
 use raftbox_tools::scope::{Demand, Item, Topic};
@@ -117,7 +117,7 @@ pub(super) fn fit(
 ) -> Result<(), Error> {
     let (assumed, mut all) = (paced(ASSUMED)?, Vec::new());
     let members = assumed.groups().iter().filter(|group| group.is_empty()).count();
-    let needs_successor = members >= 3 && !assumed.faults.without.iter().any(|kind| kind == "leader");
+    let needs_successor = members >= 3 && !assumed.faults.is_off(FaultKind::Leader);
     for found in successions(built, needs_successor, environment)? {
         match found {
             Succession::Measured(pace) => all.push(pace),

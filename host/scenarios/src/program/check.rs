@@ -3,7 +3,7 @@
 use super::{Program, ProgramKey};
 use crate::mistake::{Checked, nearest, unknown, wrong};
 use crate::step::Name;
-use crate::{CLIENTS_MAX, Scenario, schedule};
+use crate::{CLIENTS_MAX, FaultKind, FaultTrait, Scenario, schedule};
 use raftbox_event::Endpoint;
 use raftbox_observe::logs;
 
@@ -13,26 +13,6 @@ const KEYS: [&str; 23] = [
     "network", "node", "nodes", "operator", "profile", "program", "seed", "settle", "setup", "step", "voters",
 ];
 const FIELDS: [&str; 5] = ["group", "hash", "index", "node", "term"];
-/// The random faults that hit one machine.
-const MACHINE_FAULTS: [&str; 17] = [
-    "after",
-    "blackout",
-    "clock",
-    "crash",
-    "full",
-    "kill",
-    "leader",
-    "lie",
-    "misdirect",
-    "pause",
-    "rare",
-    "rot",
-    "stall",
-    "sync_fails",
-    "terminate",
-    "wipe",
-    "write_fails",
-];
 
 /// Refuses the first of these keys that is given, unless they are allowed.
 pub(super) fn only(is_allowed: bool, place: &str, keys: &[(&str, bool)]) -> Checked {
@@ -154,8 +134,9 @@ impl Program {
                 return wrong(key, format!("{key} is {number}; expected 1 to {most}"));
             }
         }
-        if let Some(kind) = self.without.iter().find(|kind| !MACHINE_FAULTS.contains(&kind.as_str())) {
-            return wrong("without", unknown("machine fault", kind, &MACHINE_FAULTS));
+        let machine_faults = Vec::from_iter(FaultKind::with(FaultTrait::Machine).map(FaultKind::word));
+        if let Some(kind) = self.without.iter().find(|kind| !machine_faults.contains(&kind.as_str())) {
+            return wrong("without", unknown("machine fault", kind, &machine_faults));
         }
         if let Some(path) = self.files.keys().find(|path| !path.starts_with('/')) {
             return wrong(

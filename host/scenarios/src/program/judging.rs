@@ -3,7 +3,7 @@
 use super::{BUILT_IN, Program};
 use crate::plan::Plan;
 use crate::step::{Act, Name};
-use crate::{Protocol, Scenario, Workload};
+use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
 use raftbox_check::programs::{Operating, Programs, Starts};
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::logs::progress::{self, Progress};
@@ -101,7 +101,7 @@ impl Scenario {
     fn shows_all_faults(&self) -> bool {
         let is_hidden = |act: &Act| matches!(act, Act::Hold(_) | Act::Delay(..) | Act::Stall(_) | Act::Disk(..));
         self.built_in_clients().any(|client| client.servers.is_empty())
-            && !["jam", "clog", "swizzle", "slow", "stall"].iter().any(|kind| self.faults.has(kind))
+            && !FaultKind::with(FaultTrait::Delay).chain([FaultKind::Stall]).any(|kind| self.faults.has(kind))
             && !self.step.iter().any(|step| is_hidden(&step.act))
     }
 

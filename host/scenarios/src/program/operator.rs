@@ -4,10 +4,9 @@
 mod check;
 
 use super::{Program, ProgramKey};
-use crate::Scenario;
 use crate::keyword::keywords;
 use crate::step::{Act, Task};
-use crate::swarm::FAULTS_OF_GUESTS;
+use crate::{FaultKind, FaultTrait, Scenario};
 use raftbox_event::units::Span;
 use raftbox_event::{Change, NodeId, SERVERS_MAX, Standing};
 use raftbox_observe::members::NodeSet;
@@ -202,11 +201,11 @@ impl Scenario {
 
     /// Whether a kind of random fault needs a request that these programs lack.
     #[must_use]
-    pub fn lacks_fault(&self, kind: &str) -> bool {
+    pub fn lacks_fault(&self, kind: FaultKind) -> bool {
         let has_it = match kind {
-            "members" => self.is_operated(),
-            "replace" => self.operator.as_ref().is_some_and(|operator| !operator.replacements().is_empty()),
-            _ => !FAULTS_OF_GUESTS.contains(&kind),
+            FaultKind::Members => self.is_operated(),
+            FaultKind::Replace => self.operator.as_ref().is_some_and(|operator| !operator.replacements().is_empty()),
+            _ => !kind.is(FaultTrait::Request),
         };
         self.has_programs() && !has_it
     }

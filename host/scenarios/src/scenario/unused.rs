@@ -3,8 +3,7 @@
 use crate::fact::{Fact, OfNode, Quantity};
 use crate::mistake::WrongKey;
 use crate::step::{Act, Damage, Task};
-use crate::swarm::FAULTS_OF_GUESTS;
-use crate::{OwnFile, PROFILES, ProgramKey, Scenario, Setting, Version};
+use crate::{FaultKind, FaultTrait, OwnFile, PROFILES, ProgramKey, Scenario, Setting, Version};
 use raftbox_observe::logs::progress::STANDINGS;
 
 /// The start of a file that `shrink` wrote. Such a file can keep a key whose fault was not needed.
@@ -32,7 +31,8 @@ impl Scenario {
         let mut unused = Unused::default();
         self.unused_in_network(own, &mut unused);
         self.unused_in_settings(own, &mut unused);
-        let has_both = self.faults.has("members") && self.faults.has("replace") && !self.has_programs();
+        let has_both =
+            self.faults.has(FaultKind::Members) && self.faults.has(FaultKind::Replace) && !self.has_programs();
         let why = "`unsafe_replace` needs Raft guests with the faults `members` and `replace`, or with large steps";
         unused.add(self.faults.unsafe_replace && !has_both && !self.has_large_steps(), "faults.unsafe_replace", why);
         if self.has_programs() {
@@ -103,28 +103,31 @@ impl Scenario {
 
     fn unused_by_programs(&self, unused: &mut Unused) {
         let acts = || self.step.iter().map(|step| &step.act);
-        let rots = self.faults.has("rot") || acts().any(|act| matches!(act, Act::Disk(_, Damage::Rot(_))));
+        let rots = self.faults.has(FaultKind::Rot) || acts().any(|act| matches!(act, Act::Disk(_, Damage::Rot(_))));
         let why = "`rot` in [disk] only chooses the files; add rot = { every = \"5s\" } to [faults]";
         unused.add(!self.disk.rot.is_empty() && !rots, "disk.rot", why);
-        let fails = self.faults.has("sync_fails") || acts().any(|act| matches!(act, Act::Fail(_)));
+        let fails = self.faults.has(FaultKind::SyncFails) || acts().any(|act| matches!(act, Act::Fail(_)));
         let why = "no sync fails; add sync_fails = { every = \"5s\", lasts = \"1s\" } to [faults]";
         unused.add(self.disk.stale_cache && !fails, "disk.stale_cache", why);
-        for kind in FAULTS_OF_GUESTS {
+        for kind in FaultKind::with(FaultTrait::Request) {
+            let word = kind.word();
             let why = match kind {
-                "members" | "replace" => {
-                    format!("the fault {kind} needs a table [operator] with the requests that add and remove a server")
+                FaultKind::Members | FaultKind::Replace => {
+                    format!("the fault {word} needs a table [operator] with the requests that add and remove a server")
                 }
-                _ => format!("only Raft guests have the fault {kind}; `admin` in [client] sends such requests"),
+                _ => format!("only Raft guests have the fault {word}; `admin` in [client] sends such requests"),
             };
-            unused.add(self.faults.has(kind) && self.lacks_fault(kind), &format!("faults.{kind}"), &why);
+            unused.add(self.faults.has(kind) && self.lacks_fault(kind), &format!("faults.{word}"), &why);
         }
-        let is_idle = self.faults.forbids_crashes() && self.faults.rare.is_some();
+        let is_idle = self.faults.is_off(FaultKind::Crash) && self.faults.rare.is_some();
         unused.add(is_idle, "faults.rare.every", "`crash` is switched off, and `rare` with it");
-        let has_work = ["members", "replace"].iter().any(|kind| self.faults.has(kind) && !self.lacks_fault(kind))
+        let has_work = FaultKind::with(FaultTrait::Request)
+            .any(|kind| self.faults.has(kind) && !self.lacks_fault(kind))
             || acts().any(|act| matches!(act, Act::Request(..) | Act::Operate(_)))
             || self.operator.as_ref().is_some_and(|operator| operator.list.is_some());
         unused.add(!has_work, "operator", "no fault or step uses it; add members = { every = \"2s\" } to [faults]");
-        let upgrades = self.faults.has("upgrade") || acts().any(|act| matches!(act, Act::Operate(Task::Upgrade(..))));
+        let upgrades =
+            self.faults.has(FaultKind::Upgrade) || acts().any(|act| matches!(act, Act::Operate(Task::Upgrade(..))));
         for key in ["arena", "clients", "guest", "version", "expect.no_op"] {
             unused.add(true, key, &format!("only Raft guests have `{key}`"));
         }

@@ -7,7 +7,7 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Ratio;
 use raftbox_event::{Cause, Decision, Event, Micros, NodeId, Signal};
 use raftbox_observe::Observed;
-use raftbox_scenario::Scenario;
+use raftbox_scenario::{FaultKind, Scenario};
 
 /// The share of fired failpoints that kill.
 const KILLS: Ratio = Ratio { times: 1, of: 3 };
@@ -26,7 +26,7 @@ impl Failpoints {
     pub(super) fn new(scenario: &Scenario, sites: Sites) -> Self {
         let (from, until) = (scenario.faults.from.0, scenario.faults.until.0);
         let end = (until > 0).then_some((until, Sites { active: Ratio::NEVER, ..sites }));
-        let is_exposed = |node: &NodeId| !scenario.spares(*node, "kill");
+        let is_exposed = |node: &NodeId| !scenario.spares(*node, FaultKind::Kill);
         Self {
             changes: end.into_iter().chain([(from, sites)]).collect(),
             exposed: (1..=scenario.nodes).filter(is_exposed).collect(),

@@ -15,92 +15,12 @@ use raftbox_event::units::{Ratio, Span};
 use raftbox_event::{Endpoint, Micros, NodeId};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, CrashPoint, Damage, Jump, Later, Mail, Name, Step, Syncs, Target, When};
-use raftbox_scenario::{Recurring, Scenario};
+use raftbox_scenario::{FaultKind, Recurring, Scenario};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// The kinds of faults, as the key of their draws.
-#[derive(Clone, Copy)]
-enum FaultKind {
-    Crash = 1,
-    Pause = 2,
-    Partition = 3,
-    OneWay = 4,
-    Clock = 5,
-    Start = 6,
-    Deaf = 7,
-    Mute = 8,
-    Flap = 9,
-    Jam = 10,
-    Clog = 11,
-    Swizzle = 12,
-    Slow = 13,
-    Stall = 14,
-    SyncFails = 15,
-    WriteFails = 16,
-    Full = 17,
-    Rot = 18,
-    Misdirect = 19,
-    Lie = 20,
-    Wipe = 21,
-    Swap = 22,
-    Transfer = 23,
-    Members = 24,
-    Replace = 25,
-    Compact = 26,
-    Burst = 27,
-    Kill = 28,
-    Terminate = 29,
-    Blackout = 30,
-    Bridge = 31,
-    Leader = 32,
-    After = 33,
-    Upgrade = 34,
-    Rare = 35,
-}
-
-impl FaultKind {
-    /// The key of this kind in a scenario.
-    fn word(self) -> &'static str {
-        match self {
-            Self::Crash => "crash",
-            Self::Pause => "pause",
-            Self::Partition => "partition",
-            Self::OneWay => "one_way",
-            Self::Clock => "clock",
-            Self::Start => "start",
-            Self::Deaf => "deaf",
-            Self::Mute => "mute",
-            Self::Flap => "flap",
-            Self::Jam => "jam",
-            Self::Clog => "clog",
-            Self::Swizzle => "swizzle",
-            Self::Slow => "slow",
-            Self::Stall => "stall",
-            Self::SyncFails => "sync_fails",
-            Self::WriteFails => "write_fails",
-            Self::Full => "full",
-            Self::Rot => "rot",
-            Self::Misdirect => "misdirect",
-            Self::Lie => "lie",
-            Self::Wipe => "wipe",
-            Self::Swap => "swap",
-            Self::Transfer => "transfer",
-            Self::Members => "members",
-            Self::Replace => "replace",
-            Self::Compact => "compact",
-            Self::Burst => "burst",
-            Self::Kill => "kill",
-            Self::Terminate => "terminate",
-            Self::Blackout => "blackout",
-            Self::Bridge => "bridge",
-            Self::Leader => "leader",
-            Self::After => "after",
-            Self::Upgrade => "upgrade",
-            Self::Rare => "rare",
-        }
-    }
-}
+/// The key of the draws for the first state of the clocks.
+const CLOCK_START: u64 = 6;
 
 /// A random crash within a turn follows an effect whose number is below this limit. Most turns have few effects.
 const EFFECTS_MAX: u64 = 4;
@@ -128,7 +48,7 @@ pub(super) fn spliced(scenario: &Scenario, seed: u64, other: u64, at: Micros) ->
 pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     let mut scenario = plan.scenario.clone();
     scenario.faults.leave_out_switched_off();
-    let every = scenario.faults.every().into_iter().map(|(kind, _)| (kind, 0));
+    let every = scenario.faults.every().into_iter().map(|(kind, _)| (kind.word(), 0));
     let mut counts: BTreeMap<_, _> = every.collect();
     let mixed = mix(&plan.scenario, plan.seed);
     for (kind, _) in schedule(&mixed, plan.seed, plan.seed).faults {
@@ -141,7 +61,7 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
 #[derive(Debug, Default)]
 pub struct Onsets {
     /// Those of each kind.
-    pub kinds: BTreeMap<&'static str, Vec<usize>>,
+    pub kinds: BTreeMap<FaultKind, Vec<usize>>,
     /// The crashes that follow a restart at once.
     pub again: Vec<usize>,
     /// The number of bursts with more than one kind.
@@ -168,7 +88,7 @@ pub fn onsets(plan: &Plan) -> Onsets {
             FaultKind::Wipe | FaultKind::Swap => steps.last(),
             _ => steps.next(),
         };
-        onsets.kinds.entry(kind.word()).or_default().extend(onset);
+        onsets.kinds.entry(kind).or_default().extend(onset);
     }
     onsets
 }
@@ -270,7 +190,7 @@ impl Schedule<'_> {
         self.starts.resize(before, 0);
         fault(self);
         match self.steps.get(before).and_then(|step| step.act.target()) {
-            Some(Target::Node(node)) if self.scenario.spares(node, kind.word()) => self.steps.truncate(before),
+            Some(Target::Node(node)) if self.scenario.spares(node, kind) => self.steps.truncate(before),
             _ => self.faults.push((kind, before..self.steps.len())),
         }
         if let Some(Step { when: When::At(start), .. }) = self.steps.get(before) {
@@ -537,7 +457,7 @@ impl Schedule<'_> {
             return;
         }
         for node in 1..=self.scenario.nodes {
-            let mut draw = Draw::new(self.seed, Concern::Clock, [FaultKind::Start as u64, u64::from(node), 0]);
+            let mut draw = Draw::new(self.seed, Concern::Clock, [CLOCK_START, u64::from(node), 0]);
             let ahead = i64::try_from(draw.within(spec.ahead.range())).expect("a span is at most a day");
             let act = Act::Clock(Target::Node(node), Jump(ahead), drift(&mut draw, spec.drift));
             self.steps.push(Step { when: When::At(Span(0)), act });
@@ -638,7 +558,7 @@ mod tests {
     #[test]
     fn a_replaced_member_is_removed_before_its_disk_is_wiped_and_is_the_same_each_time() {
         let mut scenario = Scenario::built_in("chaos", None).unwrap();
-        scenario.faults.leave_out("members");
+        scenario.faults.leave_out(FaultKind::Members);
         for seed in 0..20 {
             let steps = draw(&scenario, seed);
             let wiped = |step: &Step| match step.act {

@@ -8,10 +8,10 @@ use raftbox_check::programs::Programs;
 use raftbox_check::{Checkers, Ruling};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, NodeId};
 use raftbox_observe::Observed;
-use raftbox_scenario::Scenario;
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::judgement::Known;
 use raftbox_scenario::plan::Plan;
+use raftbox_scenario::{FaultKind, Scenario};
 use raftbox_sim::engine::Engine;
 use raftbox_sim::scheduler::Met;
 use raftbox_sim::scheduler::fault_schedule;
@@ -195,7 +195,8 @@ impl Tally {
         let zero = |names: &[&str]| {
             names.iter().filter(|_| !plan.scenario.has_programs()).map(|name| ((*name).to_owned(), 0)).collect()
         };
-        let is_possible = |(kind, _): &(&str, u64)| !plan.scenario.lacks_fault(kind);
+        let is_possible =
+            |(word, _): &(&str, u64)| FaultKind::named(word).is_some_and(|kind| !plan.scenario.lacks_fault(kind));
         let drawn =
             fault_schedule::count(plan).into_iter().filter(is_possible).map(|(kind, count)| (kind.to_owned(), count));
         Self { drawn: drawn.collect(), befell: zero(&BEFELL), reached: zero(&REACHED), ..Self::default() }

@@ -6,24 +6,19 @@ use raftbox_event::units::Span;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
 use raftbox_scenario::swarm::mix;
-use raftbox_scenario::{Faults, OwnFile, Recurring, Scenario, Slows};
+use raftbox_scenario::{FaultKind, FaultTrait, Faults, OwnFile, Recurring, Scenario, Slows};
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::collections::BTreeMap;
 use std::mem::discriminant;
 
-/// The kinds that must happen with the profile `chaos`: crashes, and those that only a file adds.
-const BEYOND_CHAOS: [&str; 8] = ["crash", "after", "terminate", "upgrade", "misdirect", "lie", "wipe", "swap"];
-/// The kinds that need a second node, and whose steps do not notice its absence.
-pub(super) const DELAYS: [&str; 4] = ["jam", "clog", "swizzle", "slow"];
-
 /// Returns the kinds of random faults that are on, each with its mean interval.
-pub(super) fn kinds(scenario: &Scenario) -> Vec<(&'static str, Span)> {
+pub(super) fn kinds(scenario: &Scenario) -> Vec<(FaultKind, Span)> {
     let mut faults = scenario.faults.clone();
     faults.leave_out_switched_off();
     // A burst only adds faults of other kinds.
-    faults.leave_out("burst");
-    let sites = faults.sites.is_some().then_some(("sites", Span(0)));
+    faults.leave_out(FaultKind::Burst);
+    let sites = faults.sites.is_some().then_some((FaultKind::Sites, Span(0)));
     faults.every().into_iter().map(|(kind, every)| (kind, *every)).chain(sites).collect()
 }
 
@@ -41,30 +36,30 @@ fn short_window(
 }
 
 /// Returns why the steps of a kind run, and still change nothing.
-fn harmless(Scenario { faults, nodes, .. }: &Scenario, kind: &str) -> Option<&'static str> {
+fn harmless(Scenario { faults, nodes, .. }: &Scenario, kind: FaultKind) -> Option<&'static str> {
     let lasts = |fault: &Option<Recurring>| fault.as_ref().map(|fault| fault.lasts.high);
     let slows = |fault: &Option<Slows>| fault.as_ref().map(|fault| fault.lasts.high.min(fault.by.high));
     let longest = match kind {
-        _ if *nodes == 1 && DELAYS.contains(&kind) => return Some("it needs two nodes; remove it"),
-        "partition" => faults.partition.as_ref().map(|fault| fault.lasts.high),
-        "clock" => faults.clock.as_ref().filter(|fault| fault.drift == 0).map(|fault| fault.jump.high),
-        "pause" => lasts(&faults.pause),
-        "one_way" => lasts(&faults.one_way),
-        "deaf" => lasts(&faults.deaf),
-        "mute" => lasts(&faults.mute),
-        "bridge" => lasts(&faults.bridge),
-        "jam" => lasts(&faults.jam),
-        "stall" => lasts(&faults.stall),
-        "clog" => slows(&faults.clog),
-        "swizzle" => slows(&faults.swizzle),
-        "slow" => slows(&faults.slow),
+        _ if *nodes == 1 && kind.is(FaultTrait::Delay) => return Some("it needs two nodes; remove it"),
+        FaultKind::Partition => faults.partition.as_ref().map(|fault| fault.lasts.high),
+        FaultKind::Clock => faults.clock.as_ref().filter(|fault| fault.drift == 0).map(|fault| fault.jump.high),
+        FaultKind::Pause => lasts(&faults.pause),
+        FaultKind::OneWay => lasts(&faults.one_way),
+        FaultKind::Deaf => lasts(&faults.deaf),
+        FaultKind::Mute => lasts(&faults.mute),
+        FaultKind::Bridge => lasts(&faults.bridge),
+        FaultKind::Jam => lasts(&faults.jam),
+        FaultKind::Stall => lasts(&faults.stall),
+        FaultKind::Clog => slows(&faults.clog),
+        FaultKind::Swizzle => slows(&faults.swizzle),
+        FaultKind::Slow => slows(&faults.slow),
         _ => None,
     };
     (longest == Some(Span(0))).then_some("its `lasts`, `by` or `jump` is always 0; use a longer time")
 }
 
 /// Returns why no seed can have a kind, and what to change.
-fn obstacle(scenario: &Scenario, kind: &str, every: Span) -> Option<String> {
+fn obstacle(scenario: &Scenario, kind: FaultKind, every: Span) -> Option<String> {
     let why = if scenario.lacks_fault(kind) {
         "these programs have no request for it; remove it"
     } else if (1..=scenario.nodes).all(|node| scenario.spares(node, kind)) {
@@ -105,9 +100,11 @@ fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
 impl Scope {
     /// Demands the kinds of faults that a file names, also if its profile has them. `lacks_sites` says that no node has a fault point.
     pub fn demand_faults(&mut self, scenario: &Scenario, file: OwnFile<'_>, lacks_sites: bool) {
-        for (kind, every) in kinds(scenario).into_iter().filter(|(kind, _)| file.has(&format!("faults.{kind}"))) {
+        for (kind, every) in
+            kinds(scenario).into_iter().filter(|(kind, _)| file.has(&format!("faults.{}", kind.word())))
+        {
             let (demand, why) = match obstacle(scenario, kind, every) {
-                _ if kind == "sites" && lacks_sites => {
+                _ if kind == FaultKind::Sites && lacks_sites => {
                     (Demand::Always, "the programs have no failpoints of gofail; remove it".into())
                 }
                 Some(why) => (Demand::Always, why),
@@ -117,8 +114,8 @@ impl Scope {
             };
             self.add(
                 Topic::Fault,
-                kind,
-                Item::counted(0).or_else(demand, format_args!("the fault `{kind}` never happened: {why}")),
+                kind.word(),
+                Item::counted(0).or_else(demand, format_args!("the fault `{}` never happened: {why}", kind.word())),
             );
         }
     }
@@ -186,14 +183,14 @@ impl Scope {
         for (kind, every) in kinds(scenario) {
             // The other kinds of `chaos` need not fit each cluster.
             let is_named = scenario.profile != "chaos"
-                || BEYOND_CHAOS.contains(&kind)
-                || kind == "members" && scenario.is_operated();
+                || kind.is(FaultTrait::Required)
+                || kind == FaultKind::Members && scenario.is_operated();
             if !is_named && scenario.lacks_fault(kind) {
                 continue;
             }
-            let drawn = onsets.kinds.get(kind).map_or(&[][..], Vec::as_slice);
+            let drawn = onsets.kinds.get(&kind).map_or(&[][..], Vec::as_slice);
             let struck = Vec::from_iter(drawn.iter().copied().filter(|place| !misses.contains_key(place)));
-            if kind == "after" {
+            if kind == FaultKind::After {
                 self.add_lines(plan, &struck);
             }
             let idle = hits.idle_kind(kind).map(|idle| idle.why);
@@ -204,16 +201,16 @@ impl Scope {
             let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
             let (demand, why) = match (obstacle(scenario, kind, every), idle.or(miss)) {
                 (Some(why), _) => (Demand::Always, why),
-                _ if kind == "after" && !drawn.is_empty() => {
+                _ if kind == FaultKind::After && !drawn.is_empty() => {
                     (Demand::InFew, "no server printed any of its `lines` while it waited; check their text".into())
                 }
-                _ if kind == "rare" && !drawn.is_empty() => {
+                _ if kind == FaultKind::Rare && !drawn.is_empty() => {
                     (Demand::InMany, "no server did anything rare while it waited; use a shorter `every`".into())
                 }
                 (None, Some(why)) if !drawn.is_empty() => {
                     (Demand::InFew, format!("{why}; change that, or remove the fault"))
                 }
-                (None, Some(why)) if kind == "sites" => {
+                (None, Some(why)) if kind == FaultKind::Sites => {
                     (Demand::InMany, format!("{why}; add one, or remove the fault"))
                 }
                 _ => (
@@ -221,15 +218,15 @@ impl Scope {
                     "no seed drew it; run more seeds, use a shorter `every`, or check `faults.budget`".into(),
                 ),
             };
-            let why = format!("the fault `{kind}` never happened: {why}");
+            let why = format!("the fault `{}` never happened: {why}", kind.word());
             self.add(
                 Topic::Fault,
-                kind,
+                kind.word(),
                 Item::counted(count).or_else(if is_named { demand } else { Demand::Optional }, &why),
             );
             // A short cut can miss the messages of one seed.
-            is_bad_luck |=
-                demand == Demand::InMany && kind != "sites" || demand == Demand::InFew && hits.missed_traffic(kind);
+            is_bad_luck |= demand == Demand::InMany && kind != FaultKind::Sites
+                || demand == Demand::InFew && hits.missed_traffic(kind);
             first_reason.get_or_insert(why);
         }
         if let (Some(0), Some(why)) = (self.total(Topic::Fault), first_reason) {

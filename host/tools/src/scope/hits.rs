@@ -1,17 +1,15 @@
 //! Finds out from the events of a run whether its faults have met anything: a message, a write, a sync, or a node that accepts a request.
 
-use super::faults::DELAYS;
 use raftbox_abi::boundary::status::FULL;
 use raftbox_abi::client::{Operation, Reply, Request};
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, ClientId, Decision, DiskFault, Effect, Endpoint, Event, Input, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::step::{Act, Damage, Syncs};
+use raftbox_scenario::{FaultKind, FaultTrait};
 use raftbox_sim::scheduler::Met;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The kinds of faults that cut links.
-const CUTS: [&str; 6] = ["partition", "one_way", "deaf", "mute", "flap", "bridge"];
 const NOT_BLOCKED: &str = "no message used a link while it was cut";
 const NO_TRAFFIC: &str = "no message used a link while it was cut, and the servers never talk to each other";
 const NO_WRITE: &str = "no node wrote to its disk at such a time";
@@ -45,9 +43,9 @@ pub struct Hits {
     /// The nodes that are paused or were paused for some time, each with the time of its first pause.
     pauses: BTreeMap<NodeId, Micros>,
     /// The clients whose last request is a fault, each with its kind.
-    asking: BTreeMap<ClientId, &'static str>,
+    asking: BTreeMap<ClientId, FaultKind>,
     /// The kinds of such requests that a node has accepted.
-    accepted: BTreeSet<&'static str>,
+    accepted: BTreeSet<FaultKind>,
     pub(super) boots: BTreeMap<NodeId, u32>,
 }
 
@@ -73,11 +71,11 @@ fn follow<K: Ord>(since: &mut BTreeMap<K, Micros>, key: K, begins: bool, at: Mic
 }
 
 /// Returns the kind of fault that a request to a node is. A transfer to that node itself changes nothing.
-fn kind_of_request(body: &[u8], to: NodeId) -> Option<&'static str> {
+fn kind_of_request(body: &[u8], to: NodeId) -> Option<FaultKind> {
     match Request::decode(body)?.operation {
-        Operation::Transfer(next) if next != to => Some("transfer"),
-        Operation::Members { .. } => Some("members"),
-        Operation::Compact => Some("compact"),
+        Operation::Transfer(next) if next != to => Some(FaultKind::Transfer),
+        Operation::Members { .. } => Some(FaultKind::Members),
+        Operation::Compact => Some(FaultKind::Compact),
         _ => None,
     }
 }
@@ -93,7 +91,7 @@ impl Hits {
             }
             Event::Effect(Effect::Sync { .. } | Effect::SyncFile { .. }) => self.has_synced = true,
             Event::Effect(Effect::Received { client, body, .. }) if !self.asking.is_empty() => {
-                let is_accepted = |_: &&&str| matches!(Reply::decode(body), Some(Reply::Ok(_)));
+                let is_accepted = |_: &&FaultKind| matches!(Reply::decode(body), Some(Reply::Ok(_)));
                 self.accepted.extend(self.asking.get(client).filter(is_accepted));
             }
             Event::Effect(_) => {}
@@ -106,7 +104,7 @@ impl Hits {
             Event::Cause(cause)
                 if let Input::Operate { operation: raftbox_event::Operation::Confirms(_), .. } = cause.input() =>
             {
-                self.accepted.insert("members");
+                self.accepted.insert(FaultKind::Members);
             }
             Event::Cause(cause) => match *cause {
                 Cause::Boot { node, .. } => *self.boots.entry(node).or_default() += 1,
@@ -132,44 +130,46 @@ impl Hits {
     }
 
     /// Returns the count of a kind that waits for a call of a node.
-    pub(super) fn count(&self, kind: &str) -> Option<u64> {
+    pub(super) fn count(&self, kind: FaultKind) -> Option<u64> {
         Some(match kind {
-            "sync_fails" => self.sync_fails,
-            "write_fails" => self.write_fails,
-            "full" => self.full,
-            "misdirect" => self.misdirect,
-            "sites" => self.sites,
+            FaultKind::SyncFails => self.sync_fails,
+            FaultKind::WriteFails => self.write_fails,
+            FaultKind::Full => self.full,
+            FaultKind::Misdirect => self.misdirect,
+            FaultKind::Sites => self.sites,
             _ => return None,
         })
     }
 
     /// Returns the reason why no fault of a kind can have had an effect.
-    pub(super) fn idle_kind(&self, kind: &str) -> Option<Idle> {
+    pub(super) fn idle_kind(&self, kind: FaultKind) -> Option<Idle> {
         match kind {
-            _ if CUTS.contains(&kind) && self.has_traffic => unless(self.has_blocked, NOT_BLOCKED),
-            _ if CUTS.contains(&kind) => unless(self.has_blocked, NO_TRAFFIC),
-            _ if DELAYS.contains(&kind) && !self.has_traffic => {
+            _ if kind.is(FaultTrait::Cut) && self.has_traffic => unless(self.has_blocked, NOT_BLOCKED),
+            _ if kind.is(FaultTrait::Cut) => unless(self.has_blocked, NO_TRAFFIC),
+            _ if kind.is(FaultTrait::Delay) && !self.has_traffic => {
                 unless(false, "no server sent a message to another one")
             }
-            "jam" => unless(self.met.is_none_or(|met| met.has_held), NO_MESSAGE),
-            "clog" | "swizzle" | "slow" => unless(self.met.is_none_or(|met| met.has_slowed), NO_MESSAGE),
-            "transfer" | "members" | "compact" => {
-                unless(self.accepted.contains(kind), "no node accepted such a request")
+            FaultKind::Jam => unless(self.met.is_none_or(|met| met.has_held), NO_MESSAGE),
+            FaultKind::Clog | FaultKind::Swizzle | FaultKind::Slow => {
+                unless(self.met.is_none_or(|met| met.has_slowed), NO_MESSAGE)
             }
-            "stall" | "lie" if !self.has_synced => unless(false, NO_SYNC),
-            "stall" => unless(self.met.is_none_or(|met| met.has_stalled), NO_SYNC_THEN),
-            "lie" => unless(self.has_lied, NO_SYNC_THEN),
-            "sync_fails" => unless(self.sync_fails > 0, NO_SYNC_THEN),
-            "sites" => unless(self.sites > 0, "no node reached an active fault point"),
+            FaultKind::Transfer | FaultKind::Members | FaultKind::Compact => {
+                unless(self.accepted.contains(&kind), "no node accepted such a request")
+            }
+            FaultKind::Stall | FaultKind::Lie if !self.has_synced => unless(false, NO_SYNC),
+            FaultKind::Stall => unless(self.met.is_none_or(|met| met.has_stalled), NO_SYNC_THEN),
+            FaultKind::Lie => unless(self.has_lied, NO_SYNC_THEN),
+            FaultKind::SyncFails => unless(self.sync_fails > 0, NO_SYNC_THEN),
+            FaultKind::Sites => unless(self.sites > 0, "no node reached an active fault point"),
             _ => unless(self.count(kind) != Some(0), NO_WRITE),
         }
     }
 
     /// Whether a kind needs a message or a sync, and the servers had some that it could have hit.
-    pub(super) fn missed_traffic(&self, kind: &str) -> bool {
+    pub(super) fn missed_traffic(&self, kind: FaultKind) -> bool {
         match kind {
-            "stall" | "lie" => self.has_synced,
-            _ => self.has_traffic && (CUTS.contains(&kind) || DELAYS.contains(&kind)),
+            FaultKind::Stall | FaultKind::Lie => self.has_synced,
+            _ => self.has_traffic && (kind.is(FaultTrait::Cut) || kind.is(FaultTrait::Delay)),
         }
     }
 
@@ -177,15 +177,15 @@ impl Hits {
     pub(super) fn idle_act(&self, act: &Act) -> Option<Idle> {
         match act {
             Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) => {
-                (!self.has_blocked && self.cuts.is_empty()).then_some(UNDONE).or(self.idle_kind("partition"))
+                (!self.has_blocked && self.cuts.is_empty()).then_some(UNDONE).or(self.idle_kind(FaultKind::Partition))
             }
             Act::Pause(_) => self.pauses.is_empty().then_some(UNDONE),
-            Act::Stall(Syncs::Of(_)) => self.idle_kind("stall"),
-            Act::Disk(_, Damage::Lie(true)) => self.idle_kind("lie"),
+            Act::Stall(Syncs::Of(_)) => self.idle_kind(FaultKind::Stall),
+            Act::Disk(_, Damage::Lie(true)) => self.idle_kind(FaultKind::Lie),
             Act::Disk(_, Damage::Slow(Span(1..))) => unless(self.has_synced, NO_SYNC),
-            Act::Disk(_, Damage::Fill(true)) => self.idle_kind("full"),
-            Act::Disk(_, Damage::FailWrite) => self.idle_kind("write_fails"),
-            Act::Disk(_, Damage::Misdirect) => self.idle_kind("misdirect"),
+            Act::Disk(_, Damage::Fill(true)) => self.idle_kind(FaultKind::Full),
+            Act::Disk(_, Damage::FailWrite) => self.idle_kind(FaultKind::WriteFails),
+            Act::Disk(_, Damage::Misdirect) => self.idle_kind(FaultKind::Misdirect),
             _ => None,
         }
     }

@@ -3,7 +3,7 @@
 use super::faults::kinds;
 use super::{Demand, Hits, Item, Scope, Topic};
 use raftbox_event::units::Ratio;
-use raftbox_scenario::{Network, OwnFile, Scenario};
+use raftbox_scenario::{FaultKind, Network, OwnFile, Scenario};
 use raftbox_sim::scheduler::network::RATES;
 
 const WITHIN_TURN: &str = "faults.crash.within_turn";
@@ -14,7 +14,7 @@ impl Scope {
     /// Demands the rates that a file sets.
     pub fn demand_rates(&mut self, scenario: &Scenario, file: OwnFile<'_>) {
         let Scenario { network, faults, duration, .. } = scenario;
-        if faults.burst.is_some() && file.has(BURST) && faults.without.iter().all(|kind| kind != "burst") {
+        if faults.burst.is_some() && file.has(BURST) && !faults.is_off(FaultKind::Burst) {
             let (demand, why) = match kinds(scenario).len() {
                 ..2 => (Demand::Always, "it needs two other kinds of faults; add one"),
                 _ => (Demand::InMany, "no seed drew one with two kinds; use a shorter `every`"),
@@ -31,9 +31,10 @@ impl Scope {
         for (key, rate) in RATES.into_iter().zip([loss, duplicate, reorder, late, corrupt, spike]) {
             demand(key, rate, Demand::InMany, "hit a message; use a higher rate, or remove it");
         }
-        let Some(crash) = faults.crash.as_ref().filter(|_| faults.without.iter().all(|kind| kind != "crash")) else {
+        let Some(crash) = &faults.crash else { return };
+        if faults.is_off(FaultKind::Crash) {
             return;
-        };
+        }
         demand(WITHIN_TURN, &crash.within_turn, Demand::InMany, "hit a turn; use a higher rate, or remove it");
         demand(AGAIN, &crash.again, Demand::InMany, "hit a restart; use a higher rate, or remove it");
         if faults.from.0 + crash.lasts.low.0 >= duration.0 {

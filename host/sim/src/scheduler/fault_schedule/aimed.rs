@@ -33,13 +33,13 @@ impl Schedule<'_> {
     }
 
     /// Returns the servers that can have a fault, if it is of both kinds.
-    fn exposed(&self, kinds: [&str; 2]) -> Vec<NodeId> {
-        (1..=self.scenario.nodes).filter(|node| !kinds.iter().any(|kind| self.scenario.spares(*node, kind))).collect()
+    fn exposed(&self, kinds: [FaultKind; 2]) -> Vec<NodeId> {
+        (1..=self.scenario.nodes).filter(|node| !kinds.iter().any(|kind| self.scenario.spares(*node, *kind))).collect()
     }
 
     /// A program reads its files from memory, so it notices a changed byte only after a crash. Half of the changes get one.
     pub(super) fn empty_cache(&mut self, at: Micros, node: Target, draw: &mut Draw) {
-        let can_crash = matches!(node, Target::Node(number) if !self.scenario.spares(number, "crash"));
+        let can_crash = matches!(node, Target::Node(number) if !self.scenario.spares(number, FaultKind::Crash));
         if self.scenario.has_programs() && self.scenario.faults.crash.is_some() && can_crash && draw.happens(HALF) {
             self.step(at + 1, Act::Crash(node, None));
             self.end(at + 2, Act::Restart(node, None));
@@ -47,7 +47,7 @@ impl Schedule<'_> {
     }
 
     fn blackout(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
-        let mut nodes = self.exposed(["blackout", "crash"]);
+        let mut nodes = self.exposed([FaultKind::Blackout, FaultKind::Crash]);
         for _ in 0..draw.below(nodes.len().div_ceil(2).max(1) as u64) {
             nodes.remove(usize::try_from(draw.below(nodes.len() as u64)).expect("there are few nodes"));
         }
@@ -71,11 +71,13 @@ impl Schedule<'_> {
 
     /// The leader is not known before the run, so the end of its fault is one for all servers.
     fn leader(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
-        let can = |kind| self.exposed(["leader", kind]).len() == self.scenario.nodes as usize;
+        let can = |kind| self.exposed([FaultKind::Leader, kind]).len() == self.scenario.nodes as usize;
         let all = (1..=self.scenario.nodes).map(Target::Node);
         let (fault, ends) = match draw.below(3) {
-            0 if can("crash") => (Act::Crash(Target::Leader, None), all.map(|node| Act::Restart(node, None)).collect()),
-            1 if can("pause") => (Act::Pause(Target::Leader), all.map(Act::Resume).collect()),
+            0 if can(FaultKind::Crash) => {
+                (Act::Crash(Target::Leader, None), all.map(|node| Act::Restart(node, None)).collect())
+            }
+            1 if can(FaultKind::Pause) => (Act::Pause(Target::Leader), all.map(Act::Resume).collect()),
             _ => (Act::Isolate(Target::Leader, 0), vec![Act::Heal(Vec::new(), Vec::new())]),
         };
         self.step(at, fault);
@@ -84,7 +86,7 @@ impl Schedule<'_> {
 
     fn rare(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
         let number = self.number(draw);
-        if !self.exposed(["rare", "crash"]).contains(&number) {
+        if !self.exposed([FaultKind::Rare, FaultKind::Crash]).contains(&number) {
             return;
         }
         let (node, (own, _)) = (Target::Node(number), self.one_and_others(number));
@@ -101,8 +103,10 @@ impl Schedule<'_> {
         let (node, can) = (Target::Node(number), |kind| !self.scenario.spares(number, kind));
         let effect = CrashPoint::Nth(u32::try_from(draw.below(EFFECTS_MAX)).expect("it is below the bound"));
         let (fault, end) = match draw.below(3) {
-            0 if can("crash") => (Act::Crash(node, draw.happens(HALF).then_some(effect)), Act::Restart(node, None)),
-            1 if can("pause") => (Act::Pause(node), Act::Resume(node)),
+            0 if can(FaultKind::Crash) => {
+                (Act::Crash(node, draw.happens(HALF).then_some(effect)), Act::Restart(node, None))
+            }
+            1 if can(FaultKind::Pause) => (Act::Pause(node), Act::Resume(node)),
             _ => (Act::Isolate(node, 0), Act::Heal(Vec::new(), Vec::new())),
         };
         // A step waits for a fact only after the step before it.

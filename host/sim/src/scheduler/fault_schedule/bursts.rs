@@ -10,7 +10,7 @@ use raftbox_event::Micros;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Ratio;
-use raftbox_scenario::Faults;
+use raftbox_scenario::FaultTrait;
 
 /// A burst.
 #[derive(Clone, Copy)]
@@ -22,7 +22,7 @@ pub(super) struct Burst {
     /// The most time between its faults.
     within: Micros,
     /// The kinds of its faults.
-    kinds: [Option<&'static str>; 3],
+    kinds: [Option<FaultKind>; 3],
 }
 
 impl Burst {
@@ -34,19 +34,17 @@ impl Burst {
 /// The share of bursts that have a third fault.
 const HALF: Ratio = Ratio { times: 1, of: 2 };
 
-/// The kinds that only hit nodes that may be damaged permanently.
-const LASTING: [&str; 5] = ["rot", "misdirect", "lie", "wipe", "swap"];
-
 impl Schedule<'_> {
     /// Draws the bursts, before all other faults.
     pub(super) fn bursts(&mut self) {
         let Some(burst) = &self.scenario.faults.burst else { return };
-        // The steps of `replace` wait for each other, and take longer than a burst.
-        let is_short = |kind: &&str| !matches!(*kind, "burst" | "replace");
-        let is_possible = |kind: &&str| !self.damaged.is_empty() || !LASTING.contains(kind);
-        let mut faults = self.scenario.faults.clone();
-        let kinds = faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| !Faults::OF_PROGRAMS.contains(kind));
-        let kinds: Vec<&'static str> = kinds.filter(is_short).filter(is_possible).collect();
+        let fits = |kind: &FaultKind| match kind {
+            // The steps of `replace` wait for each other, and take longer than a burst.
+            FaultKind::Burst | FaultKind::Replace => false,
+            _ if kind.is(FaultTrait::Lasting) => !self.damaged.is_empty(),
+            _ => !kind.is(FaultTrait::OfPrograms),
+        };
+        let kinds = Vec::from_iter(self.scenario.faults.clone().every().into_iter().map(|(kind, _)| kind).filter(fits));
         let mut number = 0;
         self.recur(FaultKind::Burst, burst.every, |schedule, at, draw| {
             let count = 2 + usize::from(draw.happens(HALF));
@@ -56,7 +54,7 @@ impl Schedule<'_> {
             // Each kind draws its own sort key, so adding or removing a kind does not reorder the others.
             let seed = schedule.seed;
             order.shared_sort_by_key(|kind| {
-                Draw::new(seed, Concern::Burst, [1 + number, hash(kind.as_bytes()), 0]).number()
+                Draw::new(seed, Concern::Burst, [1 + number, hash(kind.word().as_bytes()), 0]).number()
             });
             let mut order = order.into_iter().take(count);
             let kinds = [order.next(), order.next(), order.next()];
@@ -67,7 +65,7 @@ impl Schedule<'_> {
 
     /// The faults of a kind that belong to bursts: when each happens, and its draw.
     pub(super) fn in_bursts(&self, kind: FaultKind) -> Vec<(Micros, Draw)> {
-        let has = |burst: &&Burst| burst.kinds.contains(&Some(kind.word()));
+        let has = |burst: &&Burst| burst.kinds.contains(&Some(kind));
         let fault = |burst: &Burst| {
             let mut draw = Draw::new(self.seed, Concern::Burst, [1 + burst.number, kind as u64, 1]);
             (burst.at + draw.below(burst.within + 1), draw)

@@ -17,7 +17,7 @@ use dice::Dice;
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Large, Request, Target};
-use raftbox_scenario::{Scenario, Setting};
+use raftbox_scenario::{FaultKind, Scenario, Setting};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
@@ -40,21 +40,21 @@ enum Kind {
 }
 
 /// The kinds beside elections and writes: each with the random fault that switches it off, and its weight.
-const KINDS: [(Kind, &str, usize); 14] = [
-    (Kind::Timer, "", 6),
-    (Kind::Read, "", 5),
-    (Kind::Retry, "", 3),
-    (Kind::Redeliver, "", 12),
-    (Kind::Snapshot, "compact", 8),
-    (Kind::Transfer, "transfer", 4),
-    (Kind::Members, "members", 30),
-    (Kind::Reboot, "crash", 6),
-    (Kind::Stall, "stall", 8),
-    (Kind::SyncFails, "sync_fails", 1),
-    (Kind::WriteFails, "write_fails", 1),
-    (Kind::Rot, "rot", 1),
-    (Kind::InterruptSnapshot, "compact", 8),
-    (Kind::InterruptRequest, "crash", 4),
+const KINDS: [(Kind, Option<FaultKind>, usize); 14] = [
+    (Kind::Timer, None, 6),
+    (Kind::Read, None, 5),
+    (Kind::Retry, None, 3),
+    (Kind::Redeliver, None, 12),
+    (Kind::Snapshot, Some(FaultKind::Compact), 8),
+    (Kind::Transfer, Some(FaultKind::Transfer), 4),
+    (Kind::Members, Some(FaultKind::Members), 30),
+    (Kind::Reboot, Some(FaultKind::Crash), 6),
+    (Kind::Stall, Some(FaultKind::Stall), 8),
+    (Kind::SyncFails, Some(FaultKind::SyncFails), 1),
+    (Kind::WriteFails, Some(FaultKind::WriteFails), 1),
+    (Kind::Rot, Some(FaultKind::Rot), 1),
+    (Kind::InterruptSnapshot, Some(FaultKind::Compact), 8),
+    (Kind::InterruptRequest, Some(FaultKind::Crash), 4),
 ];
 
 /// The state of a walk.
@@ -107,8 +107,8 @@ struct Episode {
 
 impl Walk {
     pub(super) fn new(plan: &Plan, mixed: &Scenario) -> Self {
-        let is_on = |fault: &str| !plan.scenario.faults.without.iter().any(|off| off == fault);
-        let changes_members = Dice::new(plan.seed, u64::MAX).chance(1, 2) && is_on("members");
+        let is_on = |fault| !plan.scenario.faults.is_off(fault);
+        let changes_members = Dice::new(plan.seed, u64::MAX).chance(1, 2) && is_on(FaultKind::Members);
         let interrupts = Dice::new(plan.seed, u64::MAX - 2).chance(1, 2);
         let fits = |kind| match kind {
             Kind::InterruptSnapshot | Kind::InterruptRequest => interrupts,
@@ -116,13 +116,13 @@ impl Walk {
             Kind::Rot => !changes_members && mixed.voters.unwrap_or(mixed.nodes) >= 3 && mixed.step.is_empty(),
             _ => true,
         };
-        let kinds = KINDS.into_iter().filter(|(kind, fault, _)| fits(*kind) && is_on(fault));
+        let kinds = KINDS.into_iter().filter(|(kind, fault, _)| fits(*kind) && fault.is_none_or(is_on));
         Self {
             kinds: kinds.flat_map(|(kind, _, weight)| std::iter::repeat_n(kind, weight)).collect(),
             has_leases: mixed.node.get("lease") == Some(&Setting::Switch(true)),
             keeps_all: Dice::new(plan.seed, u64::MAX - 1).chance(1, 2),
-            replaces: is_on("replace"),
-            crashes: is_on("crash"),
+            replaces: is_on(FaultKind::Replace),
+            crashes: is_on(FaultKind::Crash),
             damaged: NodeSet::EMPTY,
             side: NodeSet::EMPTY,
             elected: NodeSet::EMPTY,
