@@ -14,7 +14,7 @@
 //! | `client_checks` | the checks that the built-in client makes by itself |
 //! | `disks` | the disk faults that excuse a failure, or qualify it |
 //! | `lines` | long lines, and lines in a wrong form |
-//! | `reached` | the counts of what a run has tested |
+//! | `reached` | the counts of what the programs have printed |
 
 mod client_checks;
 mod disks;
@@ -35,6 +35,8 @@ mod starts;
 #[cfg(test)]
 mod tests;
 
+#[doc(hidden)]
+pub use exits::KILLED;
 pub use history::{JudgedHistory, is_entry};
 pub use members::Operating;
 pub use released::{Failure, Judged};

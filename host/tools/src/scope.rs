@@ -6,17 +6,19 @@
 //! | file | adds |
 //! |---|---|
 //! | `checks` | properties, rules for logs, operations and excuses |
-//! | `faults`, `hits` | random faults and steps |
+//! | `counter` | the counts of the events |
+//! | `faults`, `idle` | random faults and steps, and why they had no effect |
 //! | `rates` | the shares of messages and crashes that a file sets |
 //! | `words` | the text for people |
 
 mod checks;
+mod counter;
 mod faults;
-mod hits;
+mod idle;
 mod rates;
 mod words;
 
-pub use hits::Hits;
+pub use counter::{Counter, List, Numbers};
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;

@@ -6,7 +6,7 @@ use raftbox_scenario::plan::Plan;
 use raftbox_sim::scheduler::script::Miss;
 use raftbox_sim::simulation::Record;
 use raftbox_tools::run_file::RunFile;
-use raftbox_tools::scope::{Hits, Scope};
+use raftbox_tools::scope::{Counter, Scope};
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
 
@@ -32,7 +32,7 @@ impl ScopeText {
 /// If the file is damaged.
 #[wasm_bindgen]
 pub fn scope(file: &[u8], misses: &str) -> Result<ScopeText, JsError> {
-    let (file, mut hits) = (RunFile::read(file)?, Hits::default());
+    let (file, mut counter) = (RunFile::read(file)?, Counter::default());
     let header = file.header();
     // The tester of a lab makes its own faults, and its run has its result in it.
     if recorded::is_one(&header) {
@@ -41,10 +41,10 @@ pub fn scope(file: &[u8], misses: &str) -> Result<ScopeText, JsError> {
     if header.plan.scenario.has_programs() {
         return Ok(of_programs(&header.plan, &file));
     }
-    let record = Record::of_events(&header, file.identity(), file.events(), &mut |seen| hits.observe(seen));
+    let record = Record::of_events(&header, file.identity(), file.events(), &mut |seen| counter.observe(seen));
     let mut scope = Scope::of_run(&header.plan, &record.rulings(), &record.checkers.excuses());
     if let Some(misses) = serde_json::from_str::<Option<Vec<Miss>>>(misses)? {
-        scope.add_script(&header.plan, &misses, &hits);
+        scope.add_script(&header.plan, &misses, &counter);
     }
     Ok(ScopeText::of(&scope))
 }

@@ -18,7 +18,7 @@ use std::ops::Range;
 /// The exit code of a program that SIGTERM has ended.
 pub(super) const TERMINATED: u32 = 143;
 /// The exit code of a program that SIGKILL has ended.
-pub(super) const KILLED: u32 = 137;
+pub const KILLED: u32 = 137;
 /// A message quotes a program's last line if at most this time lies between that line and the exit. No verdict depends on it.
 const LAST_WORDS: Micros = 100_000;
 /// The most bytes that are kept of the report of a crash.

@@ -1,9 +1,8 @@
-//! Counts what a cluster of programs has done. A run that passes has tested only that.
+//! Counts what the output of programs shows: the operations of clients, changes of leader, and installed snapshots.
 
-use super::exits::KILLED;
 use super::history::word;
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, Change, Decision, Effect, Event, Input, NodeId, Operation, SERVERS_MAX, Signal, printable};
+use raftbox_event::{Event, Input, NodeId, Operation, printable};
 use raftbox_observe::facts::{self, RaftFact};
 use raftbox_observe::logs::Reported;
 use raftbox_observe::logs::progress::Report;
@@ -15,11 +14,8 @@ const NAMES_MAX: usize = 32;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reached {
     counts: BTreeMap<String, u64>,
-    started: BTreeSet<NodeId>,
     /// The servers that lead.
     leaders: BTreeSet<NodeId>,
-    /// The servers that have got SIGTERM since their start.
-    terminating: BTreeSet<NodeId>,
     last_elected: Option<NodeId>,
     changes: u64,
     /// Whether the client's default request to delete has succeeded, if the client has tried it.
@@ -50,50 +46,10 @@ impl Reached {
                 self.changes += u64::from(self.last_elected.replace(*node).is_some());
             }
         }
-        self.count_kills(event);
-        match *event {
-            Event::Cause(Cause::Boot { node: node @ ..=SERVERS_MAX, .. }) if !self.started.insert(node) => {
-                self.leaders.remove(&node);
-                self.add("recoveries", true);
-            }
-            Event::Cause(Cause::Decide { decision: Decision::Chance { .. }, .. }) => self.add("failpoints fired", true),
-            _ if let Some((node, operation)) = Operation::of(event) => self.count_operator(node, operation),
-            _ => {}
-        }
-    }
-
-    fn count_kills(&mut self, event: &Event<'_>) {
-        let Some(node) = event.node() else { return };
-        match event {
-            Event::Cause(cause) => match cause.input() {
-                Input::Signal { signal: Signal::Terminate, .. } => _ = self.terminating.insert(node),
-                Input::Boot { .. } => _ = self.terminating.remove(&node),
-                _ => {}
-            },
-            Event::Effect(Effect::Exited { code: KILLED, .. }) if self.terminating.remove(&node) => {
-                self.add("shutdowns that needed SIGKILL", true);
-            }
-            Event::Effect(_) => {}
-        }
-    }
-
-    fn count_operator(&mut self, node: NodeId, operation: Operation<'_>) {
-        let name = |change| match change {
-            Change::Add => "voters added",
-            Change::AddLearner => "learners added",
-            Change::Promote => "learners promoted",
-            Change::Demote => "voters demoted",
-            Change::Remove => "members removed",
-        };
-        match operation {
-            Operation::Confirms(change) => self.add(name(change), true),
-            Operation::Installs { .. } if self.started.remove(&node) => {
-                self.leaders.remove(&node);
-                self.add("machines reinstalled", true);
-            }
-            Operation::Moves => self.add("addresses changed", true),
-            Operation::Upgrades(_) => self.add("servers upgraded", true),
-            _ => {}
+        if let Some(Input::Boot { node, .. } | Input::Operate { node, operation: Operation::Installs { .. } }) =
+            event.input()
+        {
+            self.leaders.remove(&node);
         }
     }
 

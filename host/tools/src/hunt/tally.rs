@@ -1,12 +1,10 @@
-//! Counts the events of a run: faults by kind, states of the cluster, and the properties that the guest reports.
+//! The counts of runs under their released names: faults by kind, actions of the cluster, and the properties that the guest reports.
 
 use super::coverage::Coverage;
-use crate::scope::{Demand, Hits, Item, Scope, Topic};
-use raftbox_abi::client::Reply;
-use raftbox_abi::note::{Body, PropertyKind, Role};
+use crate::scope::{Counter, Demand, Item, List, Numbers, Scope, Topic};
+use raftbox_abi::note::{Body, PropertyKind};
 use raftbox_check::programs::Programs;
 use raftbox_check::{Checkers, Ruling};
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, MessageName, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::judgement::Known;
@@ -19,7 +17,7 @@ use raftbox_sim::scheduler::script::{IGNORED, Miss, Origin, Remark};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use serde::{Deserialize, Serialize};
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 /// Counts by name.
 pub type Counts = BTreeMap<String, u64>;
@@ -33,14 +31,9 @@ pub struct Tally {
     pub befell: Counts,
     /// The actions of the cluster.
     pub reached: Counts,
-    /// The terms with a leader. A leader reports its role again when the members change, so each term counts once.
-    led: BTreeSet<(NodeId, u64)>,
-    /// The lost messages that the network can still deliver late, in buckets by their numbers.
-    late: Vec<Vec<MessageName>>,
-    /// The counts that [`flush`](Self::flush) has not yet added to `befell` and `reached`.
-    faults: Pending,
-    actions: Pending,
-    hits: Hits,
+    /// The source of `befell` and `reached` during a run, and the part of its numbers that they have already.
+    counter: Counter,
+    flushed: Numbers,
     /// The number of notes. A guest need not write any, but then most properties cannot be judged.
     pub notes: u64,
     /// The properties that the guest reports, by kind and name. Each has the number of reports, and of those that were
@@ -88,7 +81,7 @@ impl ScriptResults {
 pub(crate) struct Saved {
     faults: Counts,
     notes: u64,
-    /// The counts of [`BEFELL`] and of [`REACHED`] in their order, so new names belong at the end. Others follow with their names.
+    /// The counts of [`List::Faults`] and of [`List::Actions`] in their order. Others follow with their names.
     occurred: (Vec<u64>, Counts),
     reached: (Vec<u64>, Counts),
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -102,10 +95,10 @@ pub(crate) struct Saved {
 
 impl Saved {
     pub(crate) fn tally(self) -> Tally {
-        let named = |names: &[&str], (numbers, others): (Vec<u64>, Counts)| {
-            names.iter().map(|name| (*name).to_owned()).zip(numbers).chain(others).collect()
+        let named = |list: List, (numbers, others): (Vec<u64>, Counts)| {
+            list.names().map(str::to_owned).zip(numbers).chain(others).collect()
         };
-        let (befell, reached) = (named(&BEFELL, self.occurred), named(&REACHED, self.reached));
+        let (befell, reached) = (named(List::Faults, self.occurred), named(List::Actions, self.reached));
         let (properties, ignored) = (self.properties.into_iter().collect(), self.ignored.into_iter().collect());
         Tally {
             drawn: self.faults,
@@ -129,60 +122,6 @@ fn add(counts: &mut Counts, name: &str, by: u64) {
     }
 }
 
-/// The number of buckets for lost messages. Most stay empty, so a delivery needs no search.
-const BUCKETS: u64 = 256;
-
-/// Counts by the address of their name, which is quicker to compare than its text. A name can occur twice.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Pending(Vec<(&'static str, u64)>);
-
-impl Pending {
-    fn count(&mut self, name: &'static str) {
-        match self.0.iter_mut().find(|(known, _)| std::ptr::eq(*known, name)) {
-            Some((_, count)) => *count += 1,
-            None => self.0.push((name, 1)),
-        }
-    }
-
-    fn flush(&mut self, counts: &mut Counts) {
-        self.0.drain(..).for_each(|(name, count)| add(counts, name, count));
-    }
-}
-
-/// The faults that a hunt reports even if their count is 0, so that the user sees which never occurred.
-const BEFELL: [&str; 17] = [
-    "messages lost",
-    "messages delivered late",
-    "messages duplicated",
-    "messages corrupted",
-    "links cut",
-    "crashes",
-    "crashes during a turn",
-    "restarts with unsynced writes",
-    "pauses",
-    "clock changes",
-    "syncs failed",
-    "writes failed",
-    "disks full",
-    "bytes corrupted",
-    "fault points fired",
-    "halts",
-    "client timeouts",
-];
-
-/// The actions of the cluster that a hunt reports even if their count is 0.
-const REACHED: [&str; 9] = [
-    "leaders",
-    "refusals",
-    "entries dropped",
-    "commits",
-    "snapshots",
-    "snapshots installed",
-    "configurations",
-    "operations acknowledged",
-    "sessions expired",
-];
-
 /// The start of the name under which a tally counts a rule for logs. Released JSON has that name.
 const LOG_RULE: &str = "`log.";
 
@@ -192,28 +131,32 @@ impl Tally {
     #[must_use]
     pub fn for_plan(plan: &Plan) -> Self {
         // raftbox does not see most of these in programs.
-        let zero = |names: &[&str]| {
-            names.iter().filter(|_| !plan.scenario.has_programs()).map(|name| ((*name).to_owned(), 0)).collect()
+        let zero = |list: List| {
+            if plan.scenario.has_programs() {
+                Counts::new()
+            } else {
+                list.names().map(|name| (name.to_owned(), 0)).collect()
+            }
         };
         let is_possible =
             |(word, _): &(&str, u64)| FaultKind::named(word).is_some_and(|kind| !plan.scenario.lacks_fault(kind));
         let drawn =
             fault_schedule::count(plan).into_iter().filter(is_possible).map(|(kind, count)| (kind.to_owned(), count));
-        Self { drawn: drawn.collect(), befell: zero(&BEFELL), reached: zero(&REACHED), ..Self::default() }
+        Self { drawn: drawn.collect(), befell: zero(List::Faults), reached: zero(List::Actions), ..Self::default() }
     }
 
     /// Returns the counts of one run of a cluster, or of a test with assertions, for a ledger.
     pub(crate) fn saved(&self) -> Option<Saved> {
-        let numbered = |names: &[&str], counts: &Counts| {
+        let numbered = |list: List, counts: &Counts| {
             let mut others = counts.clone();
-            (names.iter().map_while(|name| others.remove(*name)).collect(), others)
+            (list.names().map_while(|name| others.remove(name)).collect(), others)
         };
         (self.runs == 1 || !self.properties.is_empty() || !self.recorded.is_empty()).then(|| Saved {
             faults: self.drawn.clone(),
             scope: self.recorded.clone(),
             notes: self.notes,
-            occurred: numbered(&BEFELL, &self.befell),
-            reached: numbered(&REACHED, &self.reached),
+            occurred: numbered(List::Faults, &self.befell),
+            reached: numbered(List::Actions, &self.reached),
             properties: self.properties.clone().into_iter().collect(),
             ignored: self.ignored.clone().into_iter().collect(),
         })
@@ -226,119 +169,31 @@ impl Tally {
     }
 
     fn flush(&mut self) {
-        self.faults.flush(&mut self.befell);
-        self.actions.flush(&mut self.reached);
+        self.counter.report_news(&mut self.flushed, |list, name, count| match list {
+            List::Faults | List::OtherFaults => add(&mut self.befell, name, count),
+            List::Actions => add(&mut self.reached, name, count),
+            // `count_programs` adds them.
+            List::OfPrograms => {}
+        });
     }
 
     /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
     #[inline]
     #[doc(hidden)]
     pub fn count(&mut self, observed: &Observed<'_>) {
-        self.hits.observe(observed);
-        match observed.event {
-            Event::Cause(cause) => {
-                match *cause {
-                    Cause::Lose { message, keep: true } if !self.bucket(message).contains(&message) => {
-                        self.bucket(message).push(message);
-                    }
-                    Cause::Deliver { message, .. } => {
-                        let bucket = self.bucket(message);
-                        if let Some(place) = bucket.iter().position(|lost| *lost == message) {
-                            bucket.swap_remove(place);
-                            self.faults.count("messages delivered late");
-                        }
-                    }
-                    Cause::Lose { message, keep: false } => self.bucket(message).retain(|lost| *lost != message),
-                    _ => {}
-                }
-                if let Some(name) = Self::name(cause) {
-                    self.faults.count(name);
-                }
-            }
-            Event::Effect(Effect::Note { node, .. }) => {
-                if let Some(note) = observed.note {
-                    self.notes += 1;
-                    self.note(*node, &note.body);
-                }
-            }
-            Event::Effect(Effect::Halted { .. }) => self.faults.count("halts"),
-            Event::Effect(Effect::Trapped { .. }) => self.faults.count("traps"),
-            Event::Effect(Effect::Received { body, .. }) => match Reply::decode(body) {
-                Some(Reply::Ok(_)) => self.actions.count("operations acknowledged"),
-                Some(Reply::SessionExpired) => self.actions.count("sessions expired"),
-                _ => {}
-            },
-            Event::Effect(_) => {}
+        self.counter.observe(observed);
+        let Some(note) = observed.note else { return };
+        self.notes += 1;
+        if let Body::Property { kind, value, name } = &note.body {
+            let [reports, held] = self.properties.entry((kind.word().to_owned(), name.clone())).or_default();
+            *reports += 1;
+            *held += u64::from(*value);
         }
-    }
-
-    #[inline]
-    fn bucket(&mut self, message: MessageName) -> &mut Vec<MessageName> {
-        let place = usize::try_from(message.n % BUCKETS).expect("there are few buckets");
-        if self.late.len() <= place {
-            self.late.resize(place + 1, Vec::new());
-        }
-        &mut self.late[place]
-    }
-
-    #[inline]
-    fn name(cause: &Cause) -> Option<&'static str> {
-        Some(match cause {
-            Cause::Lose { .. } => "messages lost",
-            Cause::Deliver { alterations, .. } if !alterations.is_empty() => "messages corrupted",
-            Cause::Deliver { copy: 1.., .. } => "messages duplicated",
-            Cause::Link { up: false, .. } => "links cut",
-            Cause::Crash { .. } => "crashes",
-            Cause::Decide { decision: Decision::Crash, .. } => "crashes during a turn",
-            Cause::Decide { decision: Decision::Chance { .. }, .. } => "fault points fired",
-            Cause::Decide { decision: Decision::Failed { status }, .. }
-                if *status == raftbox_abi::boundary::status::FULL =>
-            {
-                "disks full"
-            }
-            Cause::Decide { decision: Decision::Failed { .. }, .. } => "writes failed",
-            Cause::Decide { decision: Decision::Misdirected { .. }, .. } => "writes misdirected",
-            Cause::Boot { survivors, .. } if !survivors.is_empty() => "restarts with unsynced writes",
-            Cause::Pause { .. } => "pauses",
-            Cause::Clock { .. } => "clock changes",
-            Cause::Synced { status, .. } if *status != 0 => "syncs failed",
-            Cause::Disk { fault, .. } => match fault {
-                DiskFault::Rot { .. } => "bytes corrupted",
-                DiskFault::Wiped => "disks wiped",
-                DiskFault::Swapped { .. } => "disks swapped",
-                DiskFault::Lies { lies: true } => "lying disks",
-                DiskFault::Restored { .. } => "disks restored",
-                DiskFault::Lies { lies: false } | DiskFault::BackedUp => return None,
-            },
-            Cause::ClientTimeout { .. } => "client timeouts",
-            _ => return None,
-        })
-    }
-
-    fn note(&mut self, node: NodeId, body: &Body) {
-        let name = match body {
-            Body::Role { role: Role::Leader, term, .. } if self.led.insert((node, *term)) => "leaders",
-            Body::Truncate { .. } => "entries dropped",
-            Body::Commit { .. } => "commits",
-            Body::Snapshot { .. } => "snapshots",
-            Body::Install { .. } => "snapshots installed",
-            Body::Config { .. } => "configurations",
-            Body::Refused { .. } => "refusals",
-            Body::Property { kind, value, name } => {
-                let counts = self.properties.entry((kind.word().to_owned(), name.clone())).or_default();
-                counts[0] += 1;
-                counts[1] += u64::from(*value);
-                return;
-            }
-            _ => return,
-        };
-        self.actions.count(name);
     }
 
     /// Counts a completed run with the remarks about its ignored steps.
     pub(crate) fn count_run(&mut self, ignored: &[Remark]) {
         self.flush();
-        self.late = Vec::new();
         self.runs += 1;
         for remark in ignored.iter().filter(|remark| remark.origin == Origin::Scenario) {
             self.ignored.entry(remark.number).or_insert_with(|| (1, remark.to_string()));
@@ -366,10 +221,10 @@ impl Tally {
         self.count_run(&Vec::from_iter(
             script.misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(remark),
         ));
-        self.hits.met = Some(script.met);
-        self.recorded.add_script(plan, &script.misses, &self.hits);
+        self.counter.met = Some(script.met);
+        self.recorded.add_script(plan, &script.misses, &self.counter);
         self.recorded.add_walk(&script.walked);
-        self.recorded.add_rates(script.met.rates, &self.hits);
+        self.recorded.add_rates(script.met.rates, &self.counter);
         self.recorded.add_expectations(&script.expectations);
     }
 
@@ -403,6 +258,12 @@ impl Tally {
         }
         self.properties.extend(programs.assertions().clone());
         self.reached.extend(programs.reached());
+        self.counter.report_news(&mut Numbers::default(), |list, name, count| {
+            if list == List::OfPrograms {
+                add(&mut self.reached, name, count);
+                self.recorded.add(Topic::Reached, name, Item::counted(count));
+            }
+        });
     }
 
     /// Returns a remark about each step of the scenario that did nothing in any run.

@@ -1,7 +1,6 @@
 //! The part of a scope that only a live run has: the random faults and the steps that had an effect.
 
-use super::hits::{Hits, Idle};
-use super::{Demand, Item, Scope, Topic};
+use super::{Counter, Demand, Item, Scope, Topic};
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Name, Syncs};
@@ -121,16 +120,16 @@ impl Scope {
     }
 
     /// Adds the random faults and the steps of a live run.
-    pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
-        self.add_faults(plan, misses, hits);
-        self.add_steps(&plan.scenario, misses, hits);
-        self.add_upgrades(&plan.scenario, hits);
+    pub fn add_script(&mut self, plan: &Plan, misses: &[Miss], counter: &Counter) {
+        self.add_faults(plan, misses, counter);
+        self.add_steps(&plan.scenario, misses, counter);
+        self.add_upgrades(&plan.scenario, counter);
         if plan.scenario.client.as_ref().is_some_and(|client| client.go_test.is_some()) {
             let why = "the tests of the client never sent a message; check that they run, and do not skip themselves";
             self.add(
                 Topic::Reached,
                 "messages of tests",
-                Item::counted(hits.has_requests.into()).or_else(Demand::Always, why),
+                Item::counted(counter.has_requests.into()).or_else(Demand::Always, why),
             );
         }
     }
@@ -146,14 +145,14 @@ impl Scope {
     }
 
     /// Adds the programs and versions that nodes run only from a later boot on.
-    fn add_upgrades(&mut self, scenario: &Scenario, hits: &Hits) {
+    fn add_upgrades(&mut self, scenario: &Scenario, counter: &Counter) {
         let of_programs = scenario.programs().filter_map(|(_, program)| Some((program.boot?, &program.nodes)));
         let of_guests = scenario.version.iter().map(|version| (version.boot, &version.nodes));
         let demand = if self.total(Topic::Fault).is_some() { Demand::InMany } else { Demand::Always };
         for (boot, nodes) in of_programs.chain(of_guests).filter(|(boot, _)| *boot > 1) {
             for Name(node) in nodes {
                 let (name, has_run) =
-                    (format!("boot {boot} of {node}"), hits.boots.get(&node.program()) >= Some(&boot));
+                    (format!("boot {boot} of {node}"), counter.boots.get(&node.program()) >= Some(&boot));
                 let why = format_args!("the upgrade at {name} never ran; add a crash and a restart");
                 self.add(Topic::Reached, &name, Item::counted(has_run.into()).or_else(demand, why));
             }
@@ -175,7 +174,7 @@ impl Scope {
     }
 
     /// Adds each kind of random fault that a plan asks for.
-    fn add_faults(&mut self, plan: &Plan, misses: &[Miss], hits: &Hits) {
+    fn add_faults(&mut self, plan: &Plan, misses: &[Miss], counter: &Counter) {
         let (scenario, onsets, misses) =
             (&plan.scenario, fault_schedule::onsets(plan), by_place(misses, Origin::Chance));
         self.add_repeats(onsets.again.iter().filter(|place| !misses.contains_key(place)).count(), onsets.bursts);
@@ -193,10 +192,10 @@ impl Scope {
             if kind == FaultKind::After {
                 self.add_lines(plan, &struck);
             }
-            let idle = hits.idle_kind(kind).map(|idle| idle.why);
+            let idle = counter.idle_kind(kind);
             let count = match idle.or(harmless(scenario, kind)) {
                 Some(_) => 0,
-                None => hits.count(kind).unwrap_or(struck.len() as u64),
+                None => counter.calls_hit(kind).unwrap_or(struck.len() as u64),
             };
             let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
             let (demand, why) = match (obstacle(scenario, kind, every), idle.or(miss)) {
@@ -226,7 +225,7 @@ impl Scope {
             );
             // A short cut can miss the messages of one seed.
             is_bad_luck |= demand == Demand::InMany && kind != FaultKind::Sites
-                || demand == Demand::InFew && hits.missed_traffic(kind);
+                || demand == Demand::InFew && counter.missed_traffic(kind);
             first_reason.get_or_insert(why);
         }
         if let (Some(0), Some(why)) = (self.total(Topic::Fault), first_reason) {
@@ -237,13 +236,18 @@ impl Scope {
     }
 
     /// Adds the steps of a scenario. Its faults must happen, unless it has expectations, which check its course.
-    fn add_steps(&mut self, scenario @ Scenario { step: steps, expect, .. }: &Scenario, misses: &[Miss], hits: &Hits) {
+    fn add_steps(
+        &mut self,
+        scenario @ Scenario { step: steps, expect, .. }: &Scenario,
+        misses: &[Miss],
+        counter: &Counter,
+    ) {
         let misses = by_place(misses, Origin::Scenario);
         let performed =
             || steps.iter().enumerate().filter(|(place, _)| !misses.contains_key(place)).map(|(_, step)| &step.act);
         for (place, step) in steps.iter().enumerate() {
             let name = format!("step {}", place + 1);
-            let (demand, why) = match (misses.get(&place), hits.idle_act(&step.act).filter(|_| expect.is_none())) {
+            let (demand, why) = match (misses.get(&place), counter.idle_act(&step.act).filter(|_| expect.is_none())) {
                 (Some(Miss { was_tried, why, .. }), _) => {
                     // An example is the crash of a node that is down already.
                     let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
@@ -257,7 +261,7 @@ impl Scope {
                     };
                     (demand, why.as_str())
                 }
-                (None, Some(Idle { why, is_luck })) => (if is_luck { Demand::InFew } else { Demand::Always }, why),
+                (None, Some(idle)) => idle,
                 (None, None) => {
                     self.add(Topic::Step, &name, Item::counted(1));
                     continue;

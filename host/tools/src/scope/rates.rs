@@ -1,7 +1,8 @@
 //! The rates in a file, which hit a share of the messages or of the crashes, and the bursts.
 
+use super::counter::Happening;
 use super::faults::kinds;
-use super::{Demand, Hits, Item, Scope, Topic};
+use super::{Counter, Demand, Item, Scope, Topic};
 use raftbox_event::units::Ratio;
 use raftbox_scenario::{FaultKind, Network, OwnFile, Scenario};
 use raftbox_sim::scheduler::network::RATES;
@@ -51,8 +52,8 @@ impl Scope {
     }
 
     /// Adds the hits of each rate in a live run. `messages` has those of the network.
-    pub fn add_rates(&mut self, messages: [u64; RATES.len()], hits: &Hits) {
-        let all = RATES.into_iter().zip(messages).chain([(WITHIN_TURN, hits.crashes_within_turns)]);
+    pub fn add_rates(&mut self, messages: [u64; RATES.len()], counter: &Counter) {
+        let all = RATES.into_iter().zip(messages).chain([(WITHIN_TURN, counter.get(Happening::CrashInTurn))]);
         for (key, count) in all.filter(|(_, count)| *count > 0) {
             self.add(Topic::Rate, key, Item::counted(count));
         }

@@ -1,0 +1,76 @@
+//! Finds the faults that began and changed nothing, because they met no message, no write and no sync.
+
+use super::Demand;
+use super::counter::{Counter, Happening};
+use raftbox_event::units::Span;
+use raftbox_scenario::step::{Act, Damage, Syncs};
+use raftbox_scenario::{FaultKind, FaultTrait};
+
+const NO_SYNC: &str = "no node ever synced its disk";
+const NO_SYNC_THEN: &str = "no node synced its disk at such a time";
+const NO_MESSAGE: &str = "no message used such a link at that time";
+const UNDONE: &str = "it ended at the time at which it began";
+
+impl Counter {
+    /// Returns the count of a kind that waits for a call of a node. Other kinds have an effect as soon as they begin.
+    pub(super) fn calls_hit(&self, kind: FaultKind) -> Option<u64> {
+        Some(self.get(match kind {
+            FaultKind::SyncFails => Happening::FailedSync,
+            FaultKind::WriteFails => Happening::FailedWrite,
+            FaultKind::Full => Happening::FullDisk,
+            FaultKind::Misdirect => Happening::MisdirectedWrite,
+            FaultKind::Sites => Happening::FaultPoint,
+            _ => return None,
+        }))
+    }
+
+    /// Returns the reason why no fault of a kind can have had an effect.
+    pub(super) fn idle_kind(&self, kind: FaultKind) -> Option<&'static str> {
+        let has_calls = self.calls_hit(kind) != Some(0);
+        let (has_met, why) = match kind {
+            _ if kind.is(FaultTrait::Cut) && !self.has_traffic => {
+                (self.has_blocked, "no message used a link while it was cut, and the servers never talk to each other")
+            }
+            _ if kind.is(FaultTrait::Cut) => (self.has_blocked, "no message used a link while it was cut"),
+            _ if kind.is(FaultTrait::Delay) && !self.has_traffic => (false, "no server sent a message to another one"),
+            FaultKind::Jam => (self.met.is_none_or(|met| met.has_held), NO_MESSAGE),
+            _ if kind.is(FaultTrait::Delay) => (self.met.is_none_or(|met| met.has_slowed), NO_MESSAGE),
+            FaultKind::Transfer | FaultKind::Members | FaultKind::Compact => {
+                (self.accepted.contains(&kind), "no node accepted such a request")
+            }
+            FaultKind::Stall | FaultKind::Lie if !self.has_synced => (false, NO_SYNC),
+            FaultKind::Stall => (self.met.is_none_or(|met| met.has_stalled), NO_SYNC_THEN),
+            FaultKind::Lie => (self.has_lied, NO_SYNC_THEN),
+            FaultKind::SyncFails => (has_calls, NO_SYNC_THEN),
+            FaultKind::Sites => (has_calls, "no node reached an active fault point"),
+            _ => (has_calls, "no node wrote to its disk at such a time"),
+        };
+        if has_met { None } else { Some(why) }
+    }
+
+    /// Whether a kind needs a message or a sync, and the servers had some that it could have hit.
+    pub(super) fn missed_traffic(&self, kind: FaultKind) -> bool {
+        match kind {
+            FaultKind::Stall | FaultKind::Lie => self.has_synced,
+            _ => self.has_traffic && (kind.is(FaultTrait::Cut) || kind.is(FaultTrait::Delay)),
+        }
+    }
+
+    /// Returns the reason why no step with the verb of this one can have had an effect.
+    pub(super) fn idle_act(&self, act: &Act) -> Option<(Demand, &'static str)> {
+        let is_cut = matches!(act, Act::Cut(..) | Act::Partition(_) | Act::Isolate(..));
+        let kind = match act {
+            _ if is_cut && !self.has_blocked && self.cuts.is_empty() => return Some((Demand::Always, UNDONE)),
+            Act::Pause(_) if self.pauses.is_empty() => return Some((Demand::Always, UNDONE)),
+            Act::Disk(_, Damage::Slow(Span(1..))) if !self.has_synced => return Some((Demand::InFew, NO_SYNC)),
+            _ if is_cut => FaultKind::Partition,
+            Act::Stall(Syncs::Of(_)) => FaultKind::Stall,
+            Act::Disk(_, Damage::Lie(true)) => FaultKind::Lie,
+            Act::Disk(_, Damage::Fill(true)) => FaultKind::Full,
+            Act::Disk(_, Damage::FailWrite) => FaultKind::WriteFails,
+            Act::Disk(_, Damage::Misdirect) => FaultKind::Misdirect,
+            _ => return None,
+        };
+        Some((Demand::InFew, self.idle_kind(kind)?))
+    }
+}
