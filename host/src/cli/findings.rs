@@ -279,17 +279,12 @@ impl<'a> Printer<'a> {
         summary.first().map_or(Ok(()), |seed| self.failures("", seed, &[], out))
     }
 
-    /// Prints the exceptions and the gaps of the scope. A failure ends its run early, so the gaps of failed seeds say little.
+    /// Prints the exceptions and the gaps of the scope.
     fn remarks(&self, summary: &Summary, scope: &Scope, out: &mut dyn Write) -> io::Result<()> {
         let Summary { tally, seeds, failures, .. } = summary;
         // A lack of tests counts only for the whole command, so `conclude` prints it.
         let has_gaps = !is_idle(summary) && (failures.is_empty() || (failures.len() as u64) < *seeds);
-        scope::tell(
-            scope,
-            &|gap| has_gaps || matches!(gap.topic, Topic::Assertion | Topic::Loop | Topic::Raft) && !is_idle(summary),
-            self.environment,
-            out,
-        )?;
+        scope::tell(scope, &|gap| has_gaps || gap.outlasts_failures() && !is_idle(summary), self.environment, out)?;
         let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
         let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
         hint.map_or(Ok(()), |text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))

@@ -19,7 +19,7 @@ use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::scheduler::script::Remark;
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::{Outcome, tally};
-use raftbox_tools::scope::{Demand, Gap, Scope, Topic};
+use raftbox_tools::scope::{Gap, Scope};
 use raftbox_tools::search::Conclusion;
 use std::io::Write;
 
@@ -297,16 +297,8 @@ impl Report<'_> {
         for remark in remarks(self.remarks.unwrap_or_default()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
         }
-        // The lines above have the other warnings that concern a single run.
         let tells_gaps = self.is_test && self.failures().is_empty();
-        let lacks = |gap: &Gap| {
-            gap.topic == Topic::Loop
-                || tells_gaps
-                    && (gap.prevents_pass
-                        || matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached)
-                            && gap.demand > Demand::Warning
-                        || gap.topic == Topic::Step && gap.demand == Demand::InFew)
-        };
+        let lacks = |gap: &Gap| gap.is_observation() || tells_gaps && gap.concerns_one_run();
         scope::tell(&self.scope, &lacks, environment, out)?;
         for error in &self.errors {
             writeln!(out, "{BAD}!{BAD:#} {}", wrap(&printable(error), 2, environment.width))?;

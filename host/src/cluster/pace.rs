@@ -14,7 +14,7 @@ use raftbox_scenario::step::{Act, Step, Target, When};
 use raftbox_scenario::{FaultKind, Faults, Network, Pace, Scenario};
 use raftbox_sim::simulation::Simulation;
 use raftbox_toolchain::memo::Memo;
-use raftbox_tools::scope::{Demand, Item, Topic};
+use raftbox_tools::scope::{Absence, Item, Topic};
 use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::sync::atomic::Ordering;
@@ -127,7 +127,7 @@ pub(super) fn fit(
                      or set `faults.leader = false` if these servers need not replace their leader",
                     Span(PATIENCE)
                 );
-                let item = Item::counted(0).or_else(Demand::Always, why);
+                let item = Item::counted(0).or_else(Absence::Certain, why);
                 built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
             }
             Succession::Missing | Succession::Unseen => {}

@@ -3,7 +3,7 @@
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
 use raftbox_toolchain::census::{Census, Reason};
 use raftbox_toolchain::go::harness::{self, NO_TESTS};
-use raftbox_tools::scope::{Demand, Item, Scope, TESTS, Topic};
+use raftbox_tools::scope::{Absence, Item, Scope, TESTS, Topic};
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
@@ -21,7 +21,7 @@ pub(crate) fn scope(Census { ran, names, left_out }: &Census) -> Scope {
             "no test ran, because the selected ones are all left out; select others, or run them as their line says"
         }
     };
-    scope.add(Topic::Test, TESTS, Item::counted(*ran).or_else(Demand::Always, why));
+    scope.add(Topic::Test, TESTS, Item::counted(*ran).or_else(Absence::Certain, why));
     names.iter().for_each(|name| scope.add(Topic::TestName, name, Item::counted(1)));
     left_out.iter().for_each(|(reason, name)| groups.entry(*reason).or_default().push(name));
     for (reason, mut names) in groups {

@@ -3,7 +3,7 @@
 use super::judge::PROGRAM;
 use raftbox_check::Ruling;
 use raftbox_programs::Outcome as Run;
-use raftbox_tools::scope::{Demand, Item, Scope, Topic};
+use raftbox_tools::scope::{Absence, Item, Scope, Topic};
 
 /// Returns each test whose nodes have broken a rule, with the first violation.
 pub(super) fn broken(run: &Run) -> impl Iterator<Item = (String, String)> {
@@ -20,6 +20,6 @@ pub(super) fn add_to_scope(scope: &mut Scope, run: &Run, seed: u64, is_strict: b
         let why = format_args!(
             "{test} breaks a rule of Raft in seed {seed}: {what}. With --strict-raft, that fails the test"
         );
-        scope.add(Topic::Raft, &test, Item::counted(0).or_else(Demand::Warning, why));
+        scope.add(Topic::Raft, &test, Item::counted(0).or_else(Absence::Notable, why));
     }
 }

@@ -1,13 +1,16 @@
 //! The scope of a result: what was asked for, what happened, what was judged, and what was excused or left out.
 //!
-//! Each run has a scope, and that of a search is their sum. An item with a count of 0 was asked for, and never happened. Its
-//! [`Demand`] says whether the result is still a pass. All reports and the exit code derive from this value.
+//! Each run has a scope, and that of a search is their sum. All reports and the exit code derive from this value.
+//!
+//! An item with a count of 0 never happened, and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. Bad luck explains
+//! nothing from [`ENOUGH_SEEDS`] on, and never explains a search without any fault. The code that adds an item only names the reason
+//! for its [`Absence`], and [`Scope::gaps`] applies this rule.
 //!
 //! | file | adds |
 //! |---|---|
 //! | `checks` | properties, rules for logs, operations and excuses |
 //! | `counter` | the counts of the events |
-//! | `faults`, `idle` | random faults and steps, and why they had no effect |
+//! | `faults`, `steps`, `idle` | random faults, steps, and why they had no effect |
 //! | `rates` | the shares of messages and crashes that a file sets |
 //! | `words` | the text for people |
 
@@ -16,6 +19,7 @@ mod counter;
 mod faults;
 mod idle;
 mod rates;
+mod steps;
 mod words;
 
 pub use counter::{Counter, List, Numbers};
@@ -65,27 +69,31 @@ pub enum Topic {
 /// The name of the item that counts tests.
 pub const TESTS: &str = "tests";
 
-/// The consequence if an item never happens.
+/// What it means if an item never happens. Of several runs, the last variant in this order counts, with its message.
+///
+/// Ledgers and packs store these names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Demand {
-    /// None: the user has not named it.
+pub enum Absence {
+    /// Nothing: the item is only counted.
     #[default]
-    Optional,
-    /// A warning.
-    Warning,
-    /// It can be rare. A search that misses it gets a warning, and from [`MANY`] seeds on it is no pass.
-    InMany,
-    /// It needs a little luck. The same holds from [`FEW`] seeds on.
-    InFew,
-    /// The result is no pass.
-    Always,
+    #[serde(rename = "optional")]
+    Normal,
+    /// The user may want to know, but the result does not depend on it.
+    #[serde(rename = "warning")]
+    Notable,
+    /// It can be bad luck: chance has not picked the item.
+    #[serde(rename = "in_many")]
+    Rare,
+    /// It can be bad luck: the item was tried, and found nothing to hit or to judge.
+    #[serde(rename = "in_few")]
+    Missed,
+    /// It is no bad luck: the item cannot happen, or each seed should have it.
+    #[serde(rename = "always")]
+    Certain,
 }
 
-/// See [`Demand::InFew`].
-pub const FEW: u64 = 3;
-/// See [`Demand::InMany`].
-pub const MANY: u64 = 20;
+/// The number of seeds from which bad luck no longer explains a gap.
+const ENOUGH_SEEDS: u64 = 20;
 
 /// A thing that was asked for, or that happened.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -93,8 +101,8 @@ pub const MANY: u64 = 20;
 pub struct Item {
     /// How often it happened.
     pub count: u64,
-    /// The consequence of a count of 0.
-    pub demand: Demand,
+    /// The meaning of a count of 0.
+    pub absence: Absence,
     /// For people: the reason for a count of 0 and its remedy, or the reason to leave it out.
     pub why: String,
     /// The lowest seed that shows it, if users should look at one.
@@ -106,14 +114,14 @@ pub struct Item {
 #[serde(untagged)]
 enum StoredItem {
     Count(u64),
-    Whole(u64, Demand, String, Option<u64>),
+    Whole(u64, Absence, String, Option<u64>),
 }
 
 impl From<Item> for StoredItem {
     fn from(item: Item) -> Self {
         match item == Item::counted(item.count) {
             true => Self::Count(item.count),
-            false => Self::Whole(item.count, item.demand, item.why, item.seed),
+            false => Self::Whole(item.count, item.absence, item.why, item.seed),
         }
     }
 }
@@ -122,7 +130,7 @@ impl From<StoredItem> for Item {
     fn from(stored: StoredItem) -> Self {
         match stored {
             StoredItem::Count(count) => Self::counted(count),
-            StoredItem::Whole(count, demand, why, seed) => Self { count, demand, why, seed },
+            StoredItem::Whole(count, absence, why, seed) => Self { count, absence, why, seed },
         }
     }
 }
@@ -134,10 +142,10 @@ impl Item {
         Self { count, ..Self::default() }
     }
 
-    /// Sets the consequence of a count of 0, with a sentence that says what to change.
+    /// Sets the meaning of a count of 0, with a sentence that says what to change.
     #[must_use]
-    pub fn or_else(self, demand: Demand, why: impl fmt::Display) -> Self {
-        if self.count > 0 || demand == Demand::Optional { self } else { Self { demand, ..self.because(why) } }
+    pub fn or_else(self, absence: Absence, why: impl fmt::Display) -> Self {
+        if self.count > 0 || absence == Absence::Normal { self } else { Self { absence, ..self.because(why) } }
     }
 
     /// Sets the reason.
@@ -150,8 +158,8 @@ impl Item {
     fn merge(&mut self, other: &Self, topic: Topic) {
         self.count = if topic == Topic::LeftOut { self.count.max(other.count) } else { self.count + other.count };
         self.seed = self.seed.into_iter().chain(other.seed).min();
-        if (other.demand, &other.why) > (self.demand, &self.why) {
-            (self.demand, self.why) = (other.demand, other.why.clone());
+        if (other.absence, &other.why) > (self.absence, &self.why) {
+            (self.absence, self.why) = (other.absence, other.why.clone());
         }
     }
 }
@@ -163,13 +171,37 @@ pub struct Gap {
     pub topic: Topic,
     /// Its name.
     pub name: String,
-    /// The consequence with enough seeds.
     #[serde(skip)]
-    pub demand: Demand,
+    absence: Absence,
     /// Whether the result is no pass. Otherwise this is a warning.
     pub prevents_pass: bool,
     /// The reason and the remedy.
     pub message: String,
+}
+
+impl Gap {
+    /// Whether it warns of a thing that did happen, such as a paused loop. Each report has it.
+    #[must_use]
+    pub fn is_observation(&self) -> bool {
+        matches!(self.topic, Topic::Loop | Topic::Raft)
+    }
+
+    /// Whether a search reports it even if all seeds have failed. A failure ends its run early, so other gaps then say little.
+    #[must_use]
+    pub fn outlasts_failures(&self) -> bool {
+        self.is_observation() || self.topic == Topic::Assertion
+    }
+
+    /// Whether the report of a single run needs it. That report has its own lines for properties and for ignored steps.
+    #[must_use]
+    pub fn concerns_one_run(&self) -> bool {
+        match self.topic {
+            _ if self.prevents_pass => true,
+            Topic::Fault | Topic::Rate | Topic::Reached => self.absence > Absence::Notable,
+            Topic::Step => self.absence == Absence::Missed,
+            _ => false,
+        }
+    }
 }
 
 impl fmt::Display for Gap {
@@ -184,9 +216,12 @@ impl fmt::Display for Gap {
 pub struct Scope {
     /// The number of runs of a cluster.
     runs: u64,
-    /// The consequence and the reason, if a run had no random fault at all.
+    /// The meaning and the message, if a run had no random fault at all.
     #[serde(skip_serializing_if = "Option::is_none")]
-    no_faults: Option<(Demand, String)>,
+    no_faults: Option<(Absence, String)>,
+    /// Whether a step has disturbed the cluster.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    has_scripted_fault: bool,
     items: BTreeMap<Topic, BTreeMap<String, Item>>,
 }
 
@@ -209,6 +244,7 @@ impl Scope {
     /// Adds the scope of other runs.
     pub fn merge(&mut self, other: &Self) {
         self.runs += other.runs;
+        self.has_scripted_fault |= other.has_scripted_fault;
         if other.no_faults > self.no_faults {
             self.no_faults.clone_from(&other.no_faults);
         }
@@ -236,28 +272,38 @@ impl Scope {
         self.items.get(&topic).map(|items| items.values().map(|item| item.count).sum())
     }
 
+    /// Whether any fault has had an effect: a random one, a rate or a step.
+    fn has_any_fault(&self) -> bool {
+        self.has_scripted_fault || self.total(Topic::Fault) > Some(0) || self.total(Topic::Rate) > Some(0)
+    }
+
+    /// Weighs a thing that never happened. No other code decides whether a gap prevents a pass.
+    fn gap(&self, topic: Topic, name: &str, absence: Absence, why: &str) -> Option<Gap> {
+        let tested_nothing = matches!(topic, Topic::Fault | Topic::Rate | Topic::Step) && !self.has_any_fault();
+        let prevents_pass = match absence {
+            Absence::Normal => return None,
+            Absence::Notable => false,
+            Absence::Rare | Absence::Missed => tested_nothing || self.runs >= ENOUGH_SEEDS,
+            Absence::Certain => true,
+        };
+        Some(Gap { topic, name: name.to_owned(), absence, prevents_pass, message: why.to_owned() })
+    }
+
     /// Returns the gaps that users must know.
     #[must_use]
     pub fn gaps(&self) -> Vec<Gap> {
-        let gap = |topic, name: &str, demand, why: &String| {
-            let prevents_pass = match demand {
-                Demand::Optional => return None,
-                Demand::Warning => false,
-                Demand::InMany => self.runs >= MANY,
-                Demand::InFew => self.runs >= FEW,
-                Demand::Always => true,
-            };
-            Some(Gap { topic, name: name.to_owned(), demand, prevents_pass, message: why.clone() })
-        };
-        let no_faults = self.no_faults.as_ref().filter(|_| self.total(Topic::Fault) == Some(0));
-        let no_faults = no_faults.and_then(|(demand, why)| gap(Topic::Fault, "faults", *demand, why));
-        // An empty shard has no run, and the seeds in an old ledger have no scope.
-        let missing = self.all().filter(|(topic, _, item)| {
-            item.count == 0 && (!matches!(topic, Topic::Fault | Topic::Rate) || self.runs > 0)
-        });
-        let mut gaps =
-            Vec::from_iter(missing.filter_map(|(topic, name, item)| gap(topic, name, item.demand, &item.why)));
-        if let Some(all) = no_faults {
+        let mut gaps = Vec::new();
+        for (topic, name, item) in self.all() {
+            // An empty shard has no run, and the seeds in an old ledger have no scope.
+            let is_unknown = self.runs == 0 && matches!(topic, Topic::Fault | Topic::Rate);
+            if item.count == 0 && !is_unknown {
+                gaps.extend(self.gap(topic, name, item.absence, &item.why));
+            }
+        }
+        if self.total(Topic::Fault) == Some(0)
+            && let Some((absence, why)) = &self.no_faults
+            && let Some(all) = self.gap(Topic::Fault, "faults", *absence, why)
+        {
             // This gap stands for those of the single kinds, unless one of them is worse.
             gaps.retain(|gap| gap.topic != Topic::Fault || gap.prevents_pass && !all.prevents_pass);
             gaps.insert(0, all);
@@ -276,9 +322,9 @@ impl Scope {
 mod tests {
     use super::*;
 
-    fn run(count: u64, demand: Demand) -> Scope {
+    fn run(count: u64, absence: Absence) -> Scope {
         let mut scope = Scope { runs: 1, ..Scope::default() };
-        scope.add(Topic::Property, "p", Item::counted(count).or_else(demand, format_args!("{demand:?}")));
+        scope.add(Topic::Property, "p", Item::counted(count).or_else(absence, format_args!("{absence:?}")));
         scope
     }
 
@@ -289,21 +335,41 @@ mod tests {
     }
 
     #[test]
-    fn a_gap_prevents_a_pass_from_its_number_of_seeds_on_and_one_hit_closes_it() {
-        for (demand, seeds) in [(Demand::Always, 1), (Demand::InFew, FEW), (Demand::InMany, MANY)] {
-            let miss = run(0, demand);
+    fn bad_luck_explains_a_gap_only_in_a_small_search_and_one_hit_closes_it() {
+        for (absence, seeds) in [(Absence::Certain, 1), (Absence::Missed, 20), (Absence::Rare, 20)] {
+            let miss = run(0, absence);
             let misses = |count| sum((0..count).map(|_| &miss));
-            assert!(misses(seeds - 1).earns_pass() && !misses(seeds).earns_pass(), "{demand:?}");
+            assert!(misses(seeds - 1).earns_pass() && !misses(seeds).earns_pass(), "{absence:?}");
             assert_eq!(misses(1).gaps().len(), 1);
-            assert_eq!(sum([&misses(100), &run(1, demand)]).gaps(), []);
+            assert_eq!(sum([&misses(100), &run(1, absence)]).gaps(), []);
         }
-        assert!(sum([&run(0, Demand::Warning); 100]).earns_pass());
-        assert_eq!(run(0, Demand::Optional).gaps(), []);
+        assert!(sum([&run(0, Absence::Notable); 100]).earns_pass());
+        assert_eq!(run(0, Absence::Normal).gaps(), []);
+    }
+
+    #[test]
+    fn bad_luck_never_explains_a_search_without_any_fault() {
+        let with = |topic, item| {
+            let mut scope = run(1, Absence::Normal);
+            scope.add(topic, "a", item);
+            scope
+        };
+        let scripted = Scope { has_scripted_fault: true, ..run(1, Absence::Normal) };
+        let others = [with(Topic::Fault, Item::counted(1)), with(Topic::Rate, Item::counted(1)), scripted];
+        for topic in [Topic::Fault, Topic::Rate, Topic::Step] {
+            let mut unlucky = with(Topic::Step, Item::counted(1));
+            unlucky.add(topic, "b", Item::counted(0).or_else(Absence::Rare, "too rare"));
+            assert!(!unlucky.earns_pass(), "{topic:?}");
+            for other in &others {
+                let both = sum([&unlucky, other]);
+                assert!(both.earns_pass() && both.gaps().len() == 1, "{both:?}");
+            }
+        }
     }
 
     #[test]
     fn a_sum_depends_neither_on_the_order_nor_on_a_ledger() {
-        let mut runs = [run(0, Demand::InMany), run(0, Demand::InFew), run(0, Demand::Optional)];
+        let mut runs = [run(0, Absence::Rare), run(0, Absence::Missed), run(0, Absence::Normal)];
         for (seed, run) in (4..).zip(&mut runs) {
             run.add(Topic::Excused, "exit", Item { seed: Some(seed), ..Item::counted(2) });
             run.add(Topic::LeftOut, "doc tests", Item::counted(2).because("no rustdoc"));

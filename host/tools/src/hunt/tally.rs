@@ -1,7 +1,7 @@
 //! The counts of runs under their released names: faults by kind, actions of the cluster, and the properties that the guest reports.
 
 use super::coverage::Coverage;
-use crate::scope::{Counter, Demand, Item, List, Numbers, Scope, Topic};
+use crate::scope::{Absence, Counter, Item, List, Numbers, Scope, Topic};
 use raftbox_abi::note::{Body, PropertyKind};
 use raftbox_check::programs::Programs;
 use raftbox_check::{Checkers, Ruling};
@@ -241,11 +241,11 @@ impl Tally {
             let (count, verb) =
                 if kind == PropertyKind::Always.word() { (reports, "never ran") } else { (held, "was never true") };
             let why = format_args!("the assertion \"{name}\" ({kind}) {verb}");
-            scope.add(Topic::Assertion, name, Item::counted(*count).or_else(Demand::Warning, why));
+            scope.add(Topic::Assertion, name, Item::counted(*count).or_else(Absence::Notable, why));
         }
         // Ledgers before format 4 have no scope.
         for remark in self.never_happened().into_iter().filter(|_| self.recorded.is_empty()) {
-            scope.add(Topic::Step, remark, Item::counted(0).or_else(Demand::Warning, remark));
+            scope.add(Topic::Step, remark, Item::counted(0).or_else(Absence::Notable, remark));
         }
         scope
     }

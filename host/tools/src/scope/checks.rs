@@ -1,6 +1,6 @@
 //! The part of a scope that the events of a run show: the judged properties, and the excuses.
 
-use super::{Demand, Item, Scope, Topic};
+use super::{Absence, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, Programs};
 use raftbox_check::{Excuse, LINEARIZABILITY, Ruling};
 use raftbox_event::printable;
@@ -19,14 +19,14 @@ const SNAPSHOTS: &str = "snapshots installed";
 /// The actions of programs that no key asks for.
 const UNASKED: [&str; 3] = ["changes of leader", SNAPSHOTS, WATCH_REQUEST];
 
-/// Returns whether a scenario asks for a property. Programs have only the properties that their file or their output turns on.
-fn demand(scenario: &Scenario, property: &str) -> Demand {
+/// Returns what it means if a property is never judged. Programs have only the properties that their file or their output turns on.
+fn absence(scenario: &Scenario, property: &str) -> Absence {
     let is_scripted = scenario.expect.is_some() || !scenario.step.is_empty();
     match (scenario.has_programs(), property) {
-        (true, LINEARIZABILITY) => Demand::Always,
-        (true, _) if scenario.nodes > 1 => Demand::InFew,
-        (false, LINEARIZABILITY) if !is_scripted => Demand::InFew,
-        _ => Demand::Optional,
+        (true, LINEARIZABILITY) => Absence::Certain,
+        (true, _) if scenario.nodes > 1 => Absence::Missed,
+        (false, LINEARIZABILITY) if !is_scripted => Absence::Missed,
+        _ => Absence::Normal,
     }
 }
 
@@ -48,7 +48,7 @@ impl Scope {
             let remedy = "check the client and the rules for logs, or use a longer `for`";
             let item = ruling.inconclusive().map_or(Item::counted(1), |why| {
                 let why = format_args!("{property} was never judged: {why}; {remedy}");
-                Item::counted(0).or_else(demand(scenario, property), why)
+                Item::counted(0).or_else(absence(scenario, property), why)
             });
             scope.add(Topic::Property, property, item);
         }
@@ -72,7 +72,7 @@ impl Scope {
     /// Adds whether the expectations of a scenario were judged.
     pub fn add_expectations(&mut self, Expectations { results, not_applicable }: &Expectations) {
         let item = match not_applicable {
-            Some(why) => Item::counted(0).or_else(Demand::Always, format_args!("the expectations are {why}")),
+            Some(why) => Item::counted(0).or_else(Absence::Certain, format_args!("the expectations are {why}")),
             None if results.is_empty() => return,
             None => Item::counted(1),
         };
@@ -85,7 +85,7 @@ impl Scope {
             "the loop at {} keeps the processor busy, so raftbox pauses it for the time of its work. {switch} turns the pauses off, but then a loop that waits may never end",
             printable(place)
         );
-        self.add(Topic::Loop, place, Item::counted(0).or_else(Demand::Warning, why));
+        self.add(Topic::Loop, place, Item::counted(0).or_else(Absence::Notable, why));
     }
 
     /// Adds the requests of `admin` that the run has not sent.
@@ -99,8 +99,8 @@ impl Scope {
                 }
                 let is_drawn = mixed.programs().any(|(_, mixed)| mixed.admin.contains(one));
                 let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
-                let demand = if is_drawn { Demand::InFew } else { Demand::Optional };
-                self.add(Topic::Reached, &name, Item::counted(0).or_else(demand, why));
+                let absence = if is_drawn { Absence::Missed } else { Absence::Normal };
+                self.add(Topic::Reached, &name, Item::counted(0).or_else(absence, why));
             }
         }
     }
@@ -111,12 +111,12 @@ impl Scope {
             // The properties of these three keys are off without a line. With two programs, one of them may never lead.
             let is_needed = matches!(key, "term" | APPLIED) || key == "leader" && !programs.has_matched(key);
             let why = format_args!("`log.{key}` matches no line; compare {rule:?} with the lines that --events prints");
-            let demand = match key {
-                _ if is_needed => Demand::Always,
-                "follower" if scenario.nodes == 1 => Demand::Optional,
-                _ => Demand::InMany,
+            let absence = match key {
+                _ if is_needed => Absence::Certain,
+                "follower" if scenario.nodes == 1 => Absence::Normal,
+                _ => Absence::Rare,
             };
-            let item = Item::counted(has_matched.into()).or_else(demand, why);
+            let item = Item::counted(has_matched.into()).or_else(absence, why);
             self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
         }
         self.add_facts(scenario, programs);
@@ -153,12 +153,12 @@ impl Scope {
                 let why = format_args!(
                     "{name} never succeeded; check that request in [client] against its replies in --events"
                 );
-                Item::counted(count).or_else(Demand::InFew, why)
+                Item::counted(count).or_else(Absence::Missed, why)
             } else {
                 let needs_rule = name == SNAPSHOTS && !has_rule("snapshot");
                 let hint =
                     if needs_rule { "; for a server of your own, name that line with `log.snapshot`" } else { "" };
-                Item::counted(count).or_else(Demand::Warning, format_args!("no seed has reached {name}{hint}"))
+                Item::counted(count).or_else(Absence::Notable, format_args!("no seed has reached {name}{hint}"))
             };
             self.add(Topic::Reached, &name, item);
         }
@@ -182,7 +182,7 @@ impl Scope {
                     _ => ("roles", has_roles, "`log.leader`"),
                 };
                 let why = format_args!("the fact \"{fact}\" needs {name}, and no line shows any; add or check {rule}");
-                self.add(Topic::LogRule, name, Item::counted(is_known.into()).or_else(Demand::Always, why));
+                self.add(Topic::LogRule, name, Item::counted(is_known.into()).or_else(Absence::Certain, why));
             }
         }
     }

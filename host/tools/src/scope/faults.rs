@@ -1,15 +1,14 @@
-//! The part of a scope that only a live run has: the random faults and the steps that had an effect.
+//! The part of a scope that only a live run has: the random faults that had an effect.
 
-use super::{Counter, Demand, Item, Scope, Topic};
+use super::{Absence, Counter, Item, Scope, Topic};
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, Damage, Name, Syncs};
+use raftbox_scenario::step::Name;
 use raftbox_scenario::swarm::mix;
 use raftbox_scenario::{FaultKind, FaultTrait, Faults, OwnFile, Recurring, Scenario, Slows};
 use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::collections::BTreeMap;
-use std::mem::discriminant;
 
 /// Returns the kinds of random faults that are on, each with its mean interval.
 pub(super) fn kinds(scenario: &Scenario) -> Vec<(FaultKind, Span)> {
@@ -71,51 +70,56 @@ fn obstacle(scenario: &Scenario, kind: FaultKind, every: Span) -> Option<String>
     Some(why.into())
 }
 
-/// Whether an act breaks something. Steps about single messages and syncs fit only one run, so a repaired node can lack them.
-fn is_fault(act: &Act) -> bool {
-    match act {
-        Act::Crash(..) | Act::Kill(_) | Act::Terminate(_) | Act::Pause(_) | Act::Clock(..) | Act::Operate(_) => true,
-        Act::Cut(..) | Act::Partition(_) | Act::Isolate(..) | Act::Fail(Syncs::Of(_)) | Act::Stall(Syncs::Of(_)) => {
-            true
-        }
-        Act::Disk(_, damage) => !matches!(damage, Damage::Lie(false) | Damage::Fill(false) | Damage::Slow(Span(0))),
-        _ => false,
-    }
-}
-
-fn is_same_verb(one: &Act, other: &Act) -> bool {
-    match (one, other) {
-        (Act::Disk(_, one), Act::Disk(_, other)) => discriminant(one) == discriminant(other),
-        (Act::Operate(one), Act::Operate(other)) => discriminant(one) == discriminant(other),
-        _ => discriminant(one) == discriminant(other),
-    }
-}
-
 /// Returns the misses of an author, by the places of their steps.
-fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
+pub(super) fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
     misses.iter().filter(|miss| miss.origin == origin).map(|miss| (miss.place, miss)).collect()
+}
+
+/// Returns what it means if a kind has had no effect in a run, and what to change. `miss` says why a drawn fault had none.
+fn explain(scenario: &Scenario, kind: FaultKind, every: Span, is_drawn: bool, miss: Option<&str>) -> (Absence, String) {
+    if let Some(why) = obstacle(scenario, kind, every) {
+        return (Absence::Certain, why);
+    }
+    match (kind, miss) {
+        (FaultKind::Sites, Some(why)) => (Absence::Rare, format!("{why}; add one, or remove the fault")),
+        (FaultKind::After, _) if is_drawn => {
+            (Absence::Missed, "no server printed any of its `lines` while it waited; check their text".into())
+        }
+        (FaultKind::Rare, _) if is_drawn => {
+            (Absence::Rare, "no server did anything rare while it waited; use a shorter `every`".into())
+        }
+        (_, Some(why)) if is_drawn => (Absence::Missed, format!("{why}; change that, or remove the fault")),
+        _ => (Absence::Rare, "no seed drew it; run more seeds, use a shorter `every`, or check `faults.budget`".into()),
+    }
+}
+
+/// Whether a kind must happen even if the file does not name it. Most kinds of `chaos` need not fit each cluster.
+fn is_required(scenario: &Scenario, kind: FaultKind) -> bool {
+    scenario.profile != "chaos" || kind.is(FaultTrait::Required) || kind == FaultKind::Members && scenario.is_operated()
+}
+
+fn never_happened(kind: FaultKind, why: &str) -> String {
+    format!("the fault `{}` never happened: {why}", kind.word())
 }
 
 impl Scope {
     /// Demands the kinds of faults that a file names, also if its profile has them. `lacks_sites` says that no node has a fault point.
+    ///
+    /// A ledger identifies its checks by a hash of these items. If a text changes, the seeds in older ledgers run again.
     pub fn demand_faults(&mut self, scenario: &Scenario, file: OwnFile<'_>, lacks_sites: bool) {
-        for (kind, every) in
-            kinds(scenario).into_iter().filter(|(kind, _)| file.has(&format!("faults.{}", kind.word())))
-        {
-            let (demand, why) = match obstacle(scenario, kind, every) {
+        for (kind, every) in kinds(scenario) {
+            if !file.has(&format!("faults.{}", kind.word())) {
+                continue;
+            }
+            let obstacle = obstacle(scenario, kind, every);
+            let (absence, why) = match &obstacle {
                 _ if kind == FaultKind::Sites && lacks_sites => {
-                    (Demand::Always, "the programs have no failpoints of gofail; remove it".into())
+                    (Absence::Certain, "the programs have no failpoints of gofail; remove it")
                 }
-                Some(why) => (Demand::Always, why),
-                None => {
-                    (Demand::InMany, "it is too rare, or found no target; use a shorter `every`, or remove it".into())
-                }
+                Some(why) => (Absence::Certain, why.as_str()),
+                None => (Absence::Rare, "it is too rare, or found no target; use a shorter `every`, or remove it"),
             };
-            self.add(
-                Topic::Fault,
-                kind.word(),
-                Item::counted(0).or_else(demand, format_args!("the fault `{}` never happened: {why}", kind.word())),
-            );
+            self.add(Topic::Fault, kind.word(), Item::counted(0).or_else(absence, never_happened(kind, why)));
         }
     }
 
@@ -129,7 +133,7 @@ impl Scope {
             self.add(
                 Topic::Reached,
                 "messages of tests",
-                Item::counted(counter.has_requests.into()).or_else(Demand::Always, why),
+                Item::counted(counter.has_requests.into()).or_else(Absence::Certain, why),
             );
         }
     }
@@ -137,10 +141,13 @@ impl Scope {
     /// Adds the steps of a walk by kind. Only elections and writes can have a count of 0.
     pub fn add_walk(&mut self, counts: &[(&str, u64)]) {
         for (kind, count) in counts {
+            // A walk without any leader has tested nothing.
+            let has_writes = counts.iter().any(|(other, count)| *other == "write" && *count > 0);
+            let absence = if *kind == "lead" && !has_writes { Absence::Certain } else { Absence::Missed };
             let why = format_args!(
                 "no step `{kind}` of the walk succeeded; a walk needs the notes `Role`, `Append` and `Commit`"
             );
-            self.add(Topic::Fault, kind, Item::counted(*count).or_else(Demand::InFew, why));
+            self.add(Topic::Fault, kind, Item::counted(*count).or_else(absence, why));
         }
     }
 
@@ -148,13 +155,13 @@ impl Scope {
     fn add_upgrades(&mut self, scenario: &Scenario, counter: &Counter) {
         let of_programs = scenario.programs().filter_map(|(_, program)| Some((program.boot?, &program.nodes)));
         let of_guests = scenario.version.iter().map(|version| (version.boot, &version.nodes));
-        let demand = if self.total(Topic::Fault).is_some() { Demand::InMany } else { Demand::Always };
+        let absence = if self.total(Topic::Fault).is_some() { Absence::Rare } else { Absence::Certain };
         for (boot, nodes) in of_programs.chain(of_guests).filter(|(boot, _)| *boot > 1) {
             for Name(node) in nodes {
                 let (name, has_run) =
                     (format!("boot {boot} of {node}"), counter.boots.get(&node.program()) >= Some(&boot));
                 let why = format_args!("the upgrade at {name} never ran; add a crash and a restart");
-                self.add(Topic::Reached, &name, Item::counted(has_run.into()).or_else(demand, why));
+                self.add(Topic::Reached, &name, Item::counted(has_run.into()).or_else(absence, why));
             }
         }
     }
@@ -169,22 +176,18 @@ impl Scope {
             let why = format_args!(
                 "the fault `after` never followed the line {line:?}: no server printed it while the fault waited; check its text, or run more seeds"
             );
-            self.add(Topic::Reached, &format!("after {line}"), Item::counted(count).or_else(Demand::Warning, why));
+            self.add(Topic::Reached, &format!("after {line}"), Item::counted(count).or_else(Absence::Notable, why));
         }
     }
 
     /// Adds each kind of random fault that a plan asks for.
     fn add_faults(&mut self, plan: &Plan, misses: &[Miss], counter: &Counter) {
-        let (scenario, onsets, misses) =
-            (&plan.scenario, fault_schedule::onsets(plan), by_place(misses, Origin::Chance));
+        let (scenario, onsets) = (&plan.scenario, fault_schedule::onsets(plan));
+        let misses = by_place(misses, Origin::Chance);
         self.add_repeats(onsets.again.iter().filter(|place| !misses.contains_key(place)).count(), onsets.bursts);
-        let (mut first_reason, mut is_bad_luck) = (None, false);
+        let mut reasons = Vec::new();
         for (kind, every) in kinds(scenario) {
-            // The other kinds of `chaos` need not fit each cluster.
-            let is_named = scenario.profile != "chaos"
-                || kind.is(FaultTrait::Required)
-                || kind == FaultKind::Members && scenario.is_operated();
-            if !is_named && scenario.lacks_fault(kind) {
+            if !is_required(scenario, kind) && scenario.lacks_fault(kind) {
                 continue;
             }
             let drawn = onsets.kinds.get(&kind).map_or(&[][..], Vec::as_slice);
@@ -193,82 +196,21 @@ impl Scope {
                 self.add_lines(plan, &struck);
             }
             let idle = counter.idle_kind(kind);
-            let count = match idle.or(harmless(scenario, kind)) {
-                Some(_) => 0,
-                None => counter.calls_hit(kind).unwrap_or(struck.len() as u64),
-            };
+            let has_effect = idle.is_none() && harmless(scenario, kind).is_none();
+            let count = if has_effect { counter.calls_hit(kind).unwrap_or(struck.len() as u64) } else { 0 };
             let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
-            let (demand, why) = match (obstacle(scenario, kind, every), idle.or(miss)) {
-                (Some(why), _) => (Demand::Always, why),
-                _ if kind == FaultKind::After && !drawn.is_empty() => {
-                    (Demand::InFew, "no server printed any of its `lines` while it waited; check their text".into())
-                }
-                _ if kind == FaultKind::Rare && !drawn.is_empty() => {
-                    (Demand::InMany, "no server did anything rare while it waited; use a shorter `every`".into())
-                }
-                (None, Some(why)) if !drawn.is_empty() => {
-                    (Demand::InFew, format!("{why}; change that, or remove the fault"))
-                }
-                (None, Some(why)) if kind == FaultKind::Sites => {
-                    (Demand::InMany, format!("{why}; add one, or remove the fault"))
-                }
-                _ => (
-                    Demand::InMany,
-                    "no seed drew it; run more seeds, use a shorter `every`, or check `faults.budget`".into(),
-                ),
-            };
-            let why = format!("the fault `{}` never happened: {why}", kind.word());
-            self.add(
-                Topic::Fault,
-                kind.word(),
-                Item::counted(count).or_else(if is_named { demand } else { Demand::Optional }, &why),
-            );
-            // A short cut can miss the messages of one seed.
-            is_bad_luck |= demand == Demand::InMany && kind != FaultKind::Sites
-                || demand == Demand::InFew && counter.missed_traffic(kind);
-            first_reason.get_or_insert(why);
+            let (absence, why) = explain(scenario, kind, every, !drawn.is_empty(), idle.or(miss));
+            let why = never_happened(kind, &why);
+            let own = if is_required(scenario, kind) { absence } else { Absence::Normal };
+            self.add(Topic::Fault, kind.word(), Item::counted(count).or_else(own, &why));
+            reasons.push((absence, why));
         }
-        if let (Some(0), Some(why)) = (self.total(Topic::Fault), first_reason) {
-            let has_others = self.of(Topic::Fault).count() > 1;
-            let why = why + if has_others { ". No other random fault happened either" } else { "" };
-            self.no_faults = Some((if is_bad_luck { Demand::InFew } else { Demand::Always }, why));
-        }
-    }
-
-    /// Adds the steps of a scenario. Its faults must happen, unless it has expectations, which check its course.
-    fn add_steps(
-        &mut self,
-        scenario @ Scenario { step: steps, expect, .. }: &Scenario,
-        misses: &[Miss],
-        counter: &Counter,
-    ) {
-        let misses = by_place(misses, Origin::Scenario);
-        let performed =
-            || steps.iter().enumerate().filter(|(place, _)| !misses.contains_key(place)).map(|(_, step)| &step.act);
-        for (place, step) in steps.iter().enumerate() {
-            let name = format!("step {}", place + 1);
-            let (demand, why) = match (misses.get(&place), counter.idle_act(&step.act).filter(|_| expect.is_none())) {
-                (Some(Miss { was_tried, why, .. }), _) => {
-                    // An example is the crash of a node that is down already.
-                    let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
-                    let is_needed =
-                        is_fault(&step.act) || scenario.has_programs() && matches!(step.act, Act::Request(..));
-                    let demand = match step.act {
-                        _ if !is_needed || is_repeat || expect.is_some() => Demand::Warning,
-                        // Whether a turn reaches this point depends on the seed.
-                        Act::Crash(_, Some(_)) if *was_tried => Demand::InMany,
-                        _ => Demand::Always,
-                    };
-                    (demand, why.as_str())
-                }
-                (None, Some(idle)) => idle,
-                (None, None) => {
-                    self.add(Topic::Step, &name, Item::counted(1));
-                    continue;
-                }
-            };
-            let why = format_args!("{name} ({step}) never had an effect: {why}; change it, or remove it");
-            self.add(Topic::Step, &name, Item::counted(0).or_else(demand, why));
+        // The lack of all kinds is bad luck if that of one kind can be.
+        if self.total(Topic::Fault) == Some(0)
+            && let Some(absence) = reasons.iter().map(|(absence, _)| *absence).min()
+        {
+            let others = if reasons.len() > 1 { ". No other random fault happened either" } else { "" };
+            self.no_faults = Some((absence, format!("{}{others}", reasons[0].1)));
         }
     }
 }

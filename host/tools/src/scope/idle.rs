@@ -1,6 +1,6 @@
 //! Finds the faults that began and changed nothing, because they met no message, no write and no sync.
 
-use super::Demand;
+use super::Absence;
 use super::counter::{Counter, Happening};
 use raftbox_event::units::Span;
 use raftbox_scenario::step::{Act, Damage, Syncs};
@@ -48,21 +48,13 @@ impl Counter {
         if has_met { None } else { Some(why) }
     }
 
-    /// Whether a kind needs a message or a sync, and the servers had some that it could have hit.
-    pub(super) fn missed_traffic(&self, kind: FaultKind) -> bool {
-        match kind {
-            FaultKind::Stall | FaultKind::Lie => self.has_synced,
-            _ => self.has_traffic && (kind.is(FaultTrait::Cut) || kind.is(FaultTrait::Delay)),
-        }
-    }
-
     /// Returns the reason why no step with the verb of this one can have had an effect.
-    pub(super) fn idle_act(&self, act: &Act) -> Option<(Demand, &'static str)> {
+    pub(super) fn idle_act(&self, act: &Act) -> Option<(Absence, &'static str)> {
         let is_cut = matches!(act, Act::Cut(..) | Act::Partition(_) | Act::Isolate(..));
         let kind = match act {
-            _ if is_cut && !self.has_blocked && self.cuts.is_empty() => return Some((Demand::Always, UNDONE)),
-            Act::Pause(_) if self.pauses.is_empty() => return Some((Demand::Always, UNDONE)),
-            Act::Disk(_, Damage::Slow(Span(1..))) if !self.has_synced => return Some((Demand::InFew, NO_SYNC)),
+            _ if is_cut && !self.has_blocked && self.cuts.is_empty() => return Some((Absence::Certain, UNDONE)),
+            Act::Pause(_) if self.pauses.is_empty() => return Some((Absence::Certain, UNDONE)),
+            Act::Disk(_, Damage::Slow(Span(1..))) if !self.has_synced => return Some((Absence::Missed, NO_SYNC)),
             _ if is_cut => FaultKind::Partition,
             Act::Stall(Syncs::Of(_)) => FaultKind::Stall,
             Act::Disk(_, Damage::Lie(true)) => FaultKind::Lie,
@@ -71,6 +63,6 @@ impl Counter {
             Act::Disk(_, Damage::Misdirect) => FaultKind::Misdirect,
             _ => return None,
         };
-        Some((Demand::InFew, self.idle_kind(kind)?))
+        Some((Absence::Missed, self.idle_kind(kind)?))
     }
 }

@@ -2,7 +2,7 @@
 
 use super::counter::Happening;
 use super::faults::kinds;
-use super::{Counter, Demand, Item, Scope, Topic};
+use super::{Absence, Counter, Item, Scope, Topic};
 use raftbox_event::units::Ratio;
 use raftbox_scenario::{FaultKind, Network, OwnFile, Scenario};
 use raftbox_sim::scheduler::network::RATES;
@@ -16,31 +16,31 @@ impl Scope {
     pub fn demand_rates(&mut self, scenario: &Scenario, file: OwnFile<'_>) {
         let Scenario { network, faults, duration, .. } = scenario;
         if faults.burst.is_some() && file.has(BURST) && !faults.is_off(FaultKind::Burst) {
-            let (demand, why) = match kinds(scenario).len() {
-                ..2 => (Demand::Always, "it needs two other kinds of faults; add one"),
-                _ => (Demand::InMany, "no seed drew one with two kinds; use a shorter `every`"),
+            let (absence, why) = match kinds(scenario).len() {
+                ..2 => (Absence::Certain, "it needs two other kinds of faults; add one"),
+                _ => (Absence::Rare, "no seed drew one with two kinds; use a shorter `every`"),
             };
             let why = format_args!("the fault `burst` never happened: {why}, or remove it");
-            self.add(Topic::Rate, BURST, Item::counted(0).or_else(demand, why));
+            self.add(Topic::Rate, BURST, Item::counted(0).or_else(absence, why));
         }
-        let mut demand = |key: &str, rate: &Ratio, demand, why: &str| {
+        let mut demand = |key: &str, rate: &Ratio, absence, why: &str| {
             if !rate.is_never() && file.has(key) {
-                self.add(Topic::Rate, key, Item::counted(0).or_else(demand, format_args!("`{key}` never {why}")));
+                self.add(Topic::Rate, key, Item::counted(0).or_else(absence, format_args!("`{key}` never {why}")));
             }
         };
         let Network { loss, duplicate, reorder, late, corrupt, spike, .. } = network;
         for (key, rate) in RATES.into_iter().zip([loss, duplicate, reorder, late, corrupt, spike]) {
-            demand(key, rate, Demand::InMany, "hit a message; use a higher rate, or remove it");
+            demand(key, rate, Absence::Rare, "hit a message; use a higher rate, or remove it");
         }
         let Some(crash) = &faults.crash else { return };
         if faults.is_off(FaultKind::Crash) {
             return;
         }
-        demand(WITHIN_TURN, &crash.within_turn, Demand::InMany, "hit a turn; use a higher rate, or remove it");
-        demand(AGAIN, &crash.again, Demand::InMany, "hit a restart; use a higher rate, or remove it");
+        demand(WITHIN_TURN, &crash.within_turn, Absence::Rare, "hit a turn; use a higher rate, or remove it");
+        demand(AGAIN, &crash.again, Absence::Rare, "hit a restart; use a higher rate, or remove it");
         if faults.from.0 + crash.lasts.low.0 >= duration.0 {
             let why = format!("happens: no node restarts within {duration}, because `lasts` is too long; shorten that");
-            demand(AGAIN, &crash.again, Demand::Always, &why);
+            demand(AGAIN, &crash.again, Absence::Certain, &why);
         }
     }
 

@@ -5,7 +5,7 @@ use crate::hunt::Outcome;
 use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
 use crate::released::failures::store;
-use crate::scope::{Demand, Item, Scope, Topic};
+use crate::scope::{Absence, Item, Scope, Topic};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::released::failures::Broken;
 use serde::Serialize;
@@ -157,7 +157,7 @@ impl Summary {
             Some(Stop::Budget) if self.seeds + self.skipped.runs == 0 => "no seed ended in time; use a larger --budget",
             _ => return scope,
         };
-        scope.add(Topic::Reached, "seeds", Item::counted(0).or_else(Demand::Always, why));
+        scope.add(Topic::Reached, "seeds", Item::counted(0).or_else(Absence::Certain, why));
         scope
     }
 
