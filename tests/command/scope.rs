@@ -30,6 +30,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
             "step = [{{ at = '1s', do = 'pause', node = 'S1' }}, {{ then = '{lasts}', do = 'resume', node = 'S1' }}]"
         )
     };
+    let isolate = "step = [{ at = '1s', do = 'isolate', node = 'S1' }, { at = '4s', do = 'heal' }]";
     let other = |keys: &str| format!("program.other = [{{ wasm = 'server.wasm', nodes = ['S3'], {keys} }}]\n");
     let upgrade = |faults| other("boot = 2") + faults;
     let rules = |line| other(&format!("log.leader = '{line}'")) + "program.log.leader = 'ready'";
@@ -38,8 +39,7 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("CRASH\nfaults.from = '6s'", 1, 3, "faults begin at 6s and end at 5s"),
         ("CRASH\nprogram.without = ['crash']", 1, 3, "each program has it in `without`"),
         ("CRASH\nfaults.pause = { every = '20s', lasts = '1ms' }", 1, 3, "use a shorter `every`"),
-        (alone, 2, 0, "warning: the fault `pause` never happened"),
-        (alone, 3, 3, "not tested: the fault `pause` never happened"),
+        (alone, 1, 3, "not tested: the fault `pause` never happened"),
         (
             "profile = 'chaos'\nfaults.mute = { every = '1000s', lasts = '1s' }\nfaults.burst = false",
             8,
@@ -50,21 +50,24 @@ fn a_missing_fault_or_check_is_a_warning_or_no_pass() {
         ("faults.crash = { every = '1s', lasts = '0s' }", 1, 0, "ok "),
         (rare, 19, 0, "warning: the fault `pause` never happened"),
         (rare, 20, 3, "not tested: the fault `pause` never happened"),
-        ("CRASH\nfaults.sync_fails = { every = '1s', lasts = '1ms' }", 3, 3, "no node synced"),
-        ("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }", 3, 3, "no node wrote"),
+        ("CRASH\nfaults.sync_fails = { every = '1s', lasts = '1ms' }", 20, 3, "no node synced"),
+        ("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }", 19, 0, "no node wrote"),
+        ("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }", 20, 3, "no node wrote"),
         ("CRASH\nfaults.sites = { active = '1/1', fires = '1/1' }", 1, 3, "no failpoints"),
         (&after("tick"), 3, 0, "faults: after "),
         (&after("tick', 'tock"), 3, 0, "never followed the line \"tock\""),
         (&after("tock"), 1, 0, "warning: the fault `after`"),
-        (&after("tock"), 3, 3, "no server printed any of its `lines`"),
+        (&after("tock"), 20, 3, "no server printed any of its `lines`"),
         (&(crash("1s", "S1") + &crash("2s", "S1")), 2, 0, "warning: step 2"),
         (&(crash("1s", "S1") + &crash("9s", "S2")), 2, 3, "not tested: step 2"),
         ("step = [{ at = '1s', do = 'wipe', node = 'S1' }]", 1, 3, "S1 is up"),
         ("step = [{ at = '1s', do = 'isolate', node = 'S1' }, { at = '1s', do = 'heal' }]", 1, 3, "at which it began"),
         (&pause("0s"), 1, 3, "at which it began"),
         (&pause("1s"), 3, 0, "ok "),
-        ("step = [{ at = '1s', do = 'isolate', node = 'S1' }]", 1, 0, "warning: step 1"),
-        ("step = [{ at = '1s', do = 'isolate', node = 'S1' }]", 3, 3, "no message used a link"),
+        (&format!("{isolate}\nCRASH"), 1, 0, "warning: step 1"),
+        (&format!("{isolate}\nCRASH"), 20, 3, "not tested: step 1"),
+        (isolate, 1, 3, "no message used a link"),
+        (&format!("{alone}\n{}", pause("1s")), 1, 0, "warning: the fault `pause` never happened"),
         ("step = [{ at = '1s', do = 'stall', node = 'S1' }]", 3, 3, "no node ever synced"),
         ("step = [{ at = '1s', do = 'fill', node = 'S1' }]", 3, 3, "no node wrote"),
         ("faults.partition = { every = '1s', lasts = '1s' }", 3, 3, "no message used a link"),
@@ -132,11 +135,11 @@ fn faults_that_meet_messages_and_syncs_leave_no_gap() {
 fn a_gap_survives_ledgers_shards_and_packs_and_reaches_the_library() {
     let folder = cluster("CRASH\nfaults.full = { every = '1s', lasts = '1ms' }");
     let code = |line: &str| folder.command(line).1;
-    let shards = [1, 2].map(|shard| code(&format!("hunt @c.toml --seeds 0..4 --shard {shard}/2 --ledger @a.jsonl")));
+    let shards = [1, 2].map(|shard| code(&format!("hunt @c.toml --seeds 0..20 --shard {shard}/2 --ledger @a.jsonl")));
     assert_eq!((shards, code("merge @a.jsonl")), ([0, 0], 3), "only both shards have enough seeds");
     assert_eq!([2, 3].map(|shard| code(&format!("hunt calm --for 1s --seeds 0..2 --shard {shard}/3"))), [0, 3]);
-    assert_eq!(code("hunt @c.toml --seeds 0..4 --ledger @a.jsonl"), 3, "skipped seeds keep their scope");
-    let summary = Cluster::open(folder.path("c.toml")).unwrap().search(0..4).run().unwrap();
+    assert_eq!(code("hunt @c.toml --seeds 0..20 --ledger @a.jsonl"), 3, "skipped seeds keep their scope");
+    let summary = Cluster::open(folder.path("c.toml")).unwrap().search(0..20).run().unwrap();
     assert!(!summary.is_well() && summary.to_string().contains("the fault `full` never happened"), "{summary}");
 
     let folder = cluster("profile = 'chaos'\nprogram.log.leader = 'ready'");
