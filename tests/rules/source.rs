@@ -21,9 +21,11 @@ impl Member {
         })
     }
 
-    /// Returns the type of a field.
+    /// Returns the type of a field, without a value behind it.
     pub(crate) fn type_name(&self) -> &str {
-        self.code.split_once(": ").map_or("", |(_, rest)| rest.trim_end().trim_end_matches(','))
+        self.code
+            .split_once(": ")
+            .map_or("", |(_, rest)| rest.split(" = ").next().unwrap_or(rest).trim_end().trim_end_matches(','))
     }
 }
 

@@ -7,11 +7,8 @@
 //! `replace` always removes the same member. Two replaced nodes could elect a third one that does not know of their
 //! removal, since an empty disk does not remember a vote.
 //!
-//! A kind also has a row in the table of [`FaultKind`]. If Raft need not survive it, [`raftbox_check::assumptions`] names it too.
-
-mod kind;
-
-pub use kind::{FaultKind, FaultTrait};
+//! The table in `faults!` has each kind once. Other code asks it for the kinds with a [`FaultTrait`], and keeps no list of its own.
+//! If Raft need not survive a kind, [`raftbox_check::assumptions`] names it too.
 
 use super::fact::Fact;
 use super::mistake::{Checked, unknown, wrong};
@@ -21,9 +18,28 @@ use raftbox_event::units::{Size, Span, Spans};
 use serde::{Deserialize, Serialize};
 use std::ops::Not;
 
-/// Defines `[faults]`, with a key for each kind.
+/// A trait that several kinds of faults share.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum FaultTrait {
+    /// It hits machines, and a program can be spared. If it hits several at once, its schedule asks `Scenario::spares` for each.
+    Machine,
+    /// It cuts links.
+    Cut,
+    /// It delays messages between nodes. No event shows that.
+    Delay,
+    /// Its damage stays, so it hits only the nodes within `budget`.
+    Lasting,
+    /// It is a request to a Raft guest. Programs have such a kind only if their operator has the request.
+    Request,
+    /// Only programs have it. It has draws of its own, so it changes no other fault of a seed. Bursts do not have it.
+    OfPrograms,
+    /// It must happen also with the profile `chaos`, whose other kinds need not fit each cluster.
+    Required,
+}
+
+/// Defines the kinds. A row has the key in `[faults]` and its type, the variant with the key of its draws, and the traits.
 macro_rules! faults {
-    ($($(#[$about:meta])* $kind:ident: $type:ty,)*) => {
+    ($($(#[$about:meta])* $key:ident: $type:ty = $kind:ident($draw:literal) [$($trait:ident),*],)*) => {
         /// Random faults. Each kind happens once in `every` on average, and lasts for a random time.
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
@@ -55,82 +71,152 @@ macro_rules! faults {
             /// The kinds that are switched off. A seed mixes the other kinds as before.
             #[serde(skip_serializing_if = "Vec::is_empty")]
             pub without: Vec<String>,
-            $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $kind: Option<$type>,)*
+            $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$type>,)*
+        }
+
+        /// A kind of random fault. Its number is the key of its draws, so it must stay.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        #[allow(missing_docs, reason = "`Faults` describes the kinds")]
+        pub enum FaultKind {
+            $($kind = $draw,)*
+        }
+
+        impl FaultKind {
+            /// All kinds.
+            pub const ALL: &[Self] = &[$(Self::$kind),*];
+
+            /// Returns its key in `[faults]`.
+            #[must_use]
+            pub const fn word(self) -> &'static str {
+                match self {
+                    $(Self::$kind => stringify!($key),)*
+                }
+            }
+
+            /// Whether it has a trait.
+            #[must_use]
+            pub fn is(self, wanted: FaultTrait) -> bool {
+                let traits: &[FaultTrait] = match self {
+                    $(Self::$kind => &[$(FaultTrait::$trait),*],)*
+                };
+                traits.contains(&wanted)
+            }
+        }
+
+        impl Faults {
+            /// The names of all kinds.
+            pub const KINDS: &[&str] = &[$(stringify!($key)),*];
+
+            /// Whether the scenario has a kind, which `without` can switch off.
+            #[must_use]
+            pub fn has(&self, kind: FaultKind) -> bool {
+                match kind {
+                    $(FaultKind::$kind => self.$key.is_some(),)*
+                }
+            }
+
+            /// The kinds that the scenario has, each with its mean interval.
+            pub fn every(&mut self) -> Vec<(FaultKind, &mut Span)> {
+                let mut every = Vec::new();
+                $(every.extend(self.$key.as_mut().and_then(Recurs::every).map(|every| (FaultKind::$kind, every)));)*
+                every
+            }
+
+            /// Leaves out a kind.
+            pub fn leave_out(&mut self, kind: FaultKind) {
+                match kind {
+                    $(FaultKind::$kind => self.$key = None,)*
+                }
+            }
         }
     };
 }
 
+// The mix of a seed draws for the rows in this order, so a new row belongs at the end.
 faults! {
     /// A node crashes and restarts. It can lose unsynced writes.
-    crash: Crashes,
+    crash: Crashes = Crash(1) [Machine, Required],
     /// A node stops running, and loses nothing.
-    pause: Recurring,
+    pause: Recurring = Pause(2) [Machine],
     /// The nodes are split into groups.
-    partition: Partitions,
+    partition: Partitions = Partition(3) [Cut],
     /// One direction of one link is cut.
-    one_way: Recurring,
+    one_way: Recurring = OneWay(4) [Cut],
     /// A clock jumps, and then runs fast or slow. raftbox cannot judge leases across a jump, or beyond `lease_drift`.
-    clock: ClockFaults,
+    clock: ClockFaults = Clock(5) [Machine],
     /// A node receives nothing from other nodes.
-    deaf: Recurring,
+    deaf: Recurring = Deaf(7) [Cut],
     /// No other node receives anything from a node.
-    mute: Recurring,
+    mute: Recurring = Mute(8) [Cut],
     /// A link is cut and heals, again and again.
-    flap: Flaps,
+    flap: Flaps = Flap(9) [Cut],
     /// Messages between two groups wait, and then arrive all at once.
-    jam: Recurring,
+    jam: Recurring = Jam(10) [Delay],
     /// Messages in one direction of one link take longer.
-    clog: Slows,
+    clog: Slows = Clog(11) [Delay],
     /// Messages to several nodes take longer, with staggered starts and ends.
-    swizzle: Slows,
+    swizzle: Slows = Swizzle(12) [Delay],
     /// Messages to and from one node take longer.
-    slow: Slows,
+    slow: Slows = Slow(13) [Delay],
     /// A disk does not answer syncs.
-    stall: Recurring,
+    stall: Recurring = Stall(14) [Machine],
     /// The next sync fails. After `lasts`, a stopped node restarts. One that stops later can stay down until the fault window ends.
-    sync_fails: Recurring,
+    sync_fails: Recurring = SyncFails(15) [Machine],
     /// The next write fails, and a stopped node restarts in the same way.
-    write_fails: Recurring,
+    write_fails: Recurring = WriteFails(16) [Machine],
     /// A disk is full. After `lasts` it has room again, and a stopped node restarts.
-    full: Recurring,
+    full: Recurring = Full(17) [Machine],
     /// A durable byte changes. A node with checksums can detect the damage, and may halt permanently.
-    rot: Rare,
+    rot: Rare = Rot(18) [Machine, Lasting],
     /// A write goes to another place in its file, and the disk reports success.
-    misdirect: Rare,
+    misdirect: Rare = Misdirect(19) [Machine, Lasting, Required],
     /// A disk confirms syncs, but saves nothing. The node crashes at the end.
-    lie: Recurring,
+    lie: Recurring = Lie(20) [Machine, Lasting, Required],
     /// A node crashes, and restarts with an empty disk.
-    wipe: Recurring,
+    wipe: Recurring = Wipe(21) [Machine, Lasting, Required],
     /// Two nodes crash, and restart with each other's disks. It needs a `budget` of at least 2. With 2, half of the swaps are skipped.
-    swap: Recurring,
+    swap: Recurring = Swap(22) [Lasting, Required],
     /// The fault points of a guest fire, or the failpoints of a Go server.
-    sites: Sites,
+    sites: Sites = Sites(0) [],
     /// A client of guests asks the leader to hand over to another node.
-    transfer: Rare,
+    transfer: Rare = Transfer(23) [Request],
     /// A client, or the operator of programs, asks to make nodes voters or learners, or to remove them.
-    members: Rare,
+    members: Rare = Members(24) [Request],
     /// A member is removed, and joins again with an empty disk. Guests need three voters, and omit it in runs with `members`.
-    replace: Recurring,
+    replace: Recurring = Replace(25) [Request],
     /// A client of guests asks a node to take a snapshot.
-    compact: Compactions,
+    compact: Compactions = Compact(26) [Request],
     /// Two or three other kinds of the run happen at nearly the same time: any but `sites`, `replace` and those of programs.
-    burst: Bursts,
+    burst: Bursts = Burst(27) [],
     /// For programs: A program gets SIGKILL, and restarts. Its machine stays on, so its writes stay and its connections close.
-    kill: Recurring,
+    kill: Recurring = Kill(28) [OfPrograms, Machine],
     /// For programs: The same with SIGTERM. A program that still runs after `lasts` gets SIGKILL.
-    terminate: Recurring,
+    terminate: Recurring = Terminate(29) [OfPrograms, Machine, Required],
     /// For programs: A majority of the machines, or more, crash at once.
-    blackout: Recurring,
+    blackout: Recurring = Blackout(30) [OfPrograms, Machine],
     /// For programs: Two groups are connected only through one server.
-    bridge: Recurring,
+    bridge: Recurring = Bridge(31) [OfPrograms, Cut],
     /// For programs: The leader crashes, pauses or is cut off. When it recovers, so do all servers with the same fault.
-    leader: Recurring,
+    leader: Recurring = Leader(32) [OfPrograms, Machine],
     /// For programs: A server crashes, pauses or is cut off right after it prints one of `lines`.
-    after: AfterLines,
+    after: AfterLines = After(33) [OfPrograms, Machine, Required],
     /// For programs: One more server gets SIGTERM, and restarts as its next version, with its old files.
-    upgrade: Recurring,
+    upgrade: Recurring = Upgrade(34) [OfPrograms, Required],
     /// For programs: A random server crashes at its next rare moment. `crash = false` switches this off too.
-    rare: Recurring,
+    rare: Recurring = Rare(35) [OfPrograms, Machine],
+}
+
+impl FaultKind {
+    /// Returns the kind with this key.
+    #[must_use]
+    pub fn named(word: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.word() == word)
+    }
+
+    /// Returns the kinds that have a trait.
+    pub fn with(wanted: FaultTrait) -> impl Iterator<Item = Self> {
+        Self::ALL.iter().copied().filter(move |kind| kind.is(wanted))
+    }
 }
 
 /// Faults that wait for a line.
@@ -353,5 +439,17 @@ impl Faults {
             return no("budget", format!("budget is {budget}; expected at most {nodes}, the number of nodes"));
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_released_list_of_requests_agrees_with_the_table() {
+        let mut requests = Vec::from_iter(FaultKind::with(FaultTrait::Request).map(FaultKind::word));
+        requests.sort_unstable();
+        assert_eq!(requests, crate::swarm::FAULTS_OF_GUESTS);
     }
 }
