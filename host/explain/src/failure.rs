@@ -1,6 +1,6 @@
 //! Explains a failure in at most nine lines: the promise, the server that broke it, and the events that led there.
 //!
-//! [`FailureAccount::new`] picks the rules for the kind of violation. These choose lines from the [`Evidence`], the most important
+//! Each kind of violation has its own rules. These choose lines from the [`Evidence`], the most important
 //! one first. A line is marked as the wrong step only if it breaks a rule by itself, or if a crash after it lost acknowledged data.
 //!
 //! The caller adds the parts that need more runs: the places in the source, the faults that the failure
