@@ -2,7 +2,6 @@
 
 use super::model::{Column, Entry, EntryState, Marked, NO_VOTE, Row, Snapshot, Token};
 use super::scene::Scene;
-use crate::view::band::Fault;
 use crate::view::message::Message;
 use crate::view::node::{Node, Vote};
 use crate::view::program::Programs;
@@ -17,8 +16,6 @@ const KEYS_MAX: usize = 2;
 const VALUE_MAX: usize = 12;
 /// The most replaced entries that a row shows one by one.
 const REPLACED: usize = 2;
-/// A clock that is wrong by fewer parts per million is not worth a note.
-const CLOCK_PPM: i32 = 10_000;
 
 /// Returns a span with two digits at most after the point.
 fn span(micros: Micros) -> String {
@@ -171,15 +168,7 @@ impl Scene<'_> {
             return Vec::new();
         }
         let bands = self.recording.tables().bands.at(self.events.saturating_sub(1));
-        let words = bands.filter_map(|band| match band.fault {
-            Fault::Stalled(node) if node == id => Some("disk hangs"),
-            Fault::Lies(node) if node == id => Some("disk lies"),
-            Fault::Clock(node, ppm) if node == id && ppm.abs() >= CLOCK_PPM => {
-                Some(if ppm > 0 { "fast clock" } else { "slow clock" })
-            }
-            _ => None,
-        });
-        words.map(|words| Token::Fault(words.into())).collect()
+        bands.filter_map(|band| band.fault.row_note(id)).map(|words| Token::Fault(words.into())).collect()
     }
 
     /// Whether all links between the servers up to one and the later ones are cut.

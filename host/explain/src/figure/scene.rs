@@ -41,7 +41,7 @@ impl<'a> Scene<'a> {
     }
 
     pub(super) fn of_view(recording: &'a Recording, parts: &'a FigureParts, view: Cow<'a, View>) -> Self {
-        let (events, at) = (view.after.map_or(0, |moment| moment.event + 1), view.at());
+        let (events, at) = (view.event_count(), view.at());
         Self { recording, parts, view, breaches: &[], is_live: false, events, at, appended: OnceCell::new() }
     }
 

@@ -27,9 +27,6 @@ const KEYS: usize = 3;
 /// The most letters of a key, and of a value.
 const LETTERS: usize = 16;
 
-/// A clock that is wrong by fewer parts per million is not worth a note.
-const CLOCK_PPM: i32 = 10_000;
-
 /// A table of the nodes, and a list of clients.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
@@ -169,15 +166,10 @@ fn role(id: NodeId, node: &Node, is_wiped: bool) -> &'static str {
     }
 }
 
-/// Returns the fault of a running node's disk or clock.
+/// Returns the first fault of a node's disk or clock. The released board does not show a disk that lies.
 fn fault(recording: &Recording, id: NodeId, event: u64) -> Option<&'static str> {
-    recording.tables().bands.at(event).find_map(|band| match band.fault {
-        Fault::Stalled(node) if node == id => Some("disk hangs"),
-        Fault::Clock(node, ppm) if node == id && ppm.abs() >= CLOCK_PPM => {
-            Some(if ppm > 0 { "fast clock" } else { "slow clock" })
-        }
-        _ => None,
-    })
+    let faults = recording.tables().bands.at(event).map(|band| &band.fault);
+    faults.filter(|fault| !matches!(fault, Fault::Lies(_))).find_map(|fault| fault.row_note(id))
 }
 
 fn cell(recording: &Recording, node: &Node, index: u64) -> Option<Cell> {

@@ -72,7 +72,7 @@ impl View {
     }
 
     /// The number of events that have led to this state.
-    pub(super) fn event_count(&self) -> u64 {
+    pub(crate) fn event_count(&self) -> u64 {
         self.after.map_or(0, |moment| moment.event.saturating_add(1))
     }
 

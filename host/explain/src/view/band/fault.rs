@@ -5,6 +5,9 @@ use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::links::Link;
 
+/// A clock that is wrong by fewer parts per million is not worth a note.
+const CLOCK_PPM: i32 = 10_000;
+
 /// A fault.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Fault {
@@ -48,6 +51,18 @@ impl Fault {
             Self::Cut((from, to)) => format!("{from}→{to} is cut"),
             Self::Stalled(_) => "disk does not answer".into(),
             Self::Late((from, to)) => format!("{from}→{to} is slow"),
+        }
+    }
+
+    /// The note in the row of a node, if this is a fault of its disk or its clock.
+    pub(crate) fn row_note(&self, id: NodeId) -> Option<&'static str> {
+        match *self {
+            Self::Stalled(node) if node == id => Some("disk hangs"),
+            Self::Lies(node) if node == id => Some("disk lies"),
+            Self::Clock(node, ppm) if node == id && ppm.abs() >= CLOCK_PPM => {
+                Some(if ppm > 0 { "fast clock" } else { "slow clock" })
+            }
+            _ => None,
         }
     }
 
