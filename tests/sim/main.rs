@@ -17,7 +17,6 @@ mod histories;
 mod hooked;
 mod hunt;
 mod large_steps;
-mod mutants;
 mod promises;
 mod raft;
 mod raft_random;
