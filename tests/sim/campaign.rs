@@ -118,20 +118,6 @@ fn wishes(seed: u64, nodes: u32) -> Vec<Step> {
     (0..37).map(step).collect()
 }
 
-#[test]
-fn chaos_with_other_members_and_leaders_violates_nothing() {
-    let all = campaign(|seed| {
-        header("chaos", seed, |scenario| {
-            (scenario.nodes, scenario.voters) = (7, Some(5));
-            scenario.step = wishes(seed, 7);
-            // The voters change, so nobody knows how many may be damaged for good.
-            scenario.faults.rot = None;
-        })
-    });
-    let configurations: usize = all.iter().map(|counts| counts.configurations).sum();
-    assert!(configurations > 10 * all.len(), "{configurations} configurations");
-}
-
 /// Five to seven nodes under chaos, with snapshots of small logs, every way to read, sessions that expire, other members,
 /// other leaders, snapshots on demand, and nodes of two versions. What a lease rests on are clocks that differ by less than was promised, so where
 /// there are leases, clocks drift within that and do not jump.
@@ -140,6 +126,7 @@ fn everything(number: u64) -> Header {
         scenario.nodes = 5 + u32::try_from(number % 3).unwrap();
         scenario.voters = Some(5);
         scenario.step = wishes(number, scenario.nodes);
+        // The voters change, so nobody knows how many may be damaged for good.
         scenario.faults.rot = None;
         scenario.clients.mix = [4, 2, 8, 2, 1, 2];
         scenario.clients.reads = [1, 3, 3, 1];
@@ -203,7 +190,6 @@ fn ten_minutes_of_work_never_fill_a_log() {
     };
     while simulation.step(&mut see).unwrap() {}
     assert!(simulation.record().checkers.verdicts().into_iter().all(|(_, verdict)| verdict == Verdict::Pass));
-    println!("{snapshots} snapshots, {refused} refusals");
     assert!(refused == 0 && snapshots > 50, "{refused} refusals, {snapshots} snapshots");
 }
 

@@ -17,7 +17,7 @@ fn a_guest_in_rust_needs_no_wasm() {
 
 #[test]
 fn what_breaks_is_told_with_the_seed_and_how_to_see_it_again() {
-    // Nobody looks whether it hears a quorum, and one that is not heard leads on.
+    // A leader that cannot hear the others leads for ever, because nobody votes against a leader that it hears.
     let campaign = Campaign::wasm(BYTES).set("check_quorum", Setting::Switch(false)).seeds(6..10);
     let report = campaign.run().unwrap();
     let message = campaign.message(&report).unwrap();

@@ -1,11 +1,9 @@
-//! The hunt finds what it is for: leaks of what the host does not decide, clusters that stand still, and the same whatever the
-//! number of threads.
+//! A hunt finds values that leak into a run, and its results do not depend on the number of threads.
 
 use crate::hooked::{HookedEngine, Hooks};
 use raftbox::check::{Checkers, Observed, Verdict};
 use raftbox::event::trace::{Keep, causes, difference};
 use raftbox::event::units::Span;
-use raftbox::scenario::Setting;
 use raftbox::scenario::plan::Header;
 use raftbox::scenario::step::{Act, Step, Target, When};
 use raftbox::sim::engine::Engine;
@@ -124,34 +122,6 @@ fn whatever_leaks_is_found_by_running_twice_and_by_replaying_and_the_event_is_na
 fn where_nothing_leaks_nothing_is_found() {
     assert_eq!(found(|| Rc::new(HookedEngine::<Leaky<Nothing>>::new())), None);
     assert_eq!(replayed::<Nothing>(), None);
-    for seed in 0..4 {
-        assert_eq!(twice([wasmtime(), wasmtime()], &header("chaos", seed, |_| ())), Ok(None), "seed {seed}");
-    }
-}
-
-/// A leader that is not heard any more, but heard, leads for ever if it does not look whether it hears a quorum: nobody votes
-/// against a leader that it hears.
-#[test]
-fn a_cluster_that_stands_still_is_found_when_the_faults_are_over() {
-    let broken = |seed, check_quorum| {
-        let header = header("chaos", seed, |scenario| {
-            scenario.node.insert("check_quorum".into(), Setting::Switch(check_quorum));
-        });
-        judge(wasmtime(), &header).unwrap().broken
-    };
-    let stands_still = |seed: &u64| broken(*seed, false).iter().any(|broken| broken.property == "liveness");
-    let seed = (0..70).find(stands_still).expect("a cluster stands still");
-    assert_eq!(broken(seed, true), [], "seed {seed}");
-}
-
-/// What waits to fail a sync when the faults are over must not do so after: where the cluster stands still until then, nobody
-/// asks for one before.
-#[test]
-fn a_sync_that_was_to_fail_fails_no_more_when_the_faults_are_over() {
-    for seed in [1323, 1495] {
-        let outcome = judge(wasmtime(), &header("chaos", seed, |_| ())).unwrap();
-        assert!(outcome.is_well(), "seed {seed}: {:?}", outcome.broken);
-    }
 }
 
 #[test]
@@ -175,7 +145,8 @@ fn what_is_found_does_not_depend_on_the_number_of_threads() {
 #[test]
 fn every_kind_of_fault_that_chaos_has_is_drawn_and_bites() {
     let mut tally = Tally::default();
-    for seed in 0..30 {
+    // In the last two seeds, the cluster stands still while a sync is due to fail. It must not fail after the fault window.
+    for seed in (0..30).chain([1323, 1495]) {
         let header = header("chaos", seed, |_| ());
         let outcome = judge(wasmtime(), &header).unwrap();
         assert!(outcome.is_well(), "seed {seed}: {:?}", outcome.broken);
