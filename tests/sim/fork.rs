@@ -53,7 +53,7 @@ fn a_moment_fits_another_simulation_of_the_same_header() {
 }
 
 #[test]
-fn a_forked_world_and_its_origin_go_their_own_ways() {
+fn neither_a_fork_nor_an_inspection_changes_a_run() {
     let header = short("calm", 1);
     let mut simulation = Simulation::new(wasmtime(), &header, Keep::Nothing).unwrap();
     while simulation.record().trace.at() < 1_000_000 {
@@ -71,20 +71,5 @@ fn a_forked_world_and_its_origin_go_their_own_ways() {
     assert_eq!(after, before);
     let (whole, _) = run(wasmtime(), &header, Keep::Nothing).unwrap();
     simulation.run().unwrap();
-    assert_eq!(simulation.record().trace.digest(), whole.trace.digest());
-}
-
-#[test]
-fn inspecting_a_node_changes_nothing() {
-    let header = short("calm", 2);
-    let (whole, _) = run(wasmtime(), &header, Keep::Nothing).unwrap();
-    let mut simulation = Simulation::new(wasmtime(), &header, Keep::Nothing).unwrap();
-    let mut steps = 0;
-    while simulation.step(|_| ()).unwrap() {
-        steps += 1;
-        if steps % 200 == 0 {
-            (1..=5).for_each(|node| assert!(simulation.world().inspect(node).is_some()));
-        }
-    }
     assert_eq!(simulation.record().trace.digest(), whole.trace.digest());
 }

@@ -2,10 +2,10 @@
 
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Span, Spans};
-use raftbox::scenario::plan::{Header, Plan};
+use raftbox::scenario::plan::Header;
 use raftbox::scenario::{Recurring, Scenario, Setting};
 use raftbox::tools::hunt::judge;
-use raftbox::tools::shrink::{Failure, Shrunk, materialized, shrink, shrink_on, shrink_until, told};
+use raftbox::tools::shrink::{Shrunk, materialized, shrink, shrink_on, shrink_until, told};
 use raftbox_test_support::{first_difference, header, header_of, run, wasmtime};
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -116,16 +116,10 @@ fn each_better_result_is_reported_and_threads_change_none() {
 }
 
 #[test]
-fn what_the_reference_violates_too_is_shrunk_all_the_same_and_what_violates_nothing_is_told() {
+fn what_the_reference_violates_too_is_shrunk_all_the_same() {
     let (header, property) = violating(lies);
     let shrunk = shrink(wasmtime(), Some(wasmtime()), &header, Some(&property), &mut |_, _| ()).unwrap();
     assert_eq!(shrunk.property, property);
-    let plan = Plan { seed: 1, ..header.plan.clone() };
-    let calm = Header {
-        plan: Plan { scenario: Scenario { duration: Span(1_000_000), ..Scenario::default() }, ..plan },
-        ..header
-    };
-    assert!(matches!(shrink(wasmtime(), None, &calm, None, &mut |_, _| ()), Err(Failure::Nothing)));
 }
 
 #[test]

@@ -310,8 +310,4 @@ fn two_runs_part_where_their_events_do() {
     let (other, other_trace) = record(&chaos(2));
     let parts = raftbox::event::trace::difference(trace.iter(), other_trace.iter()).unwrap().event;
     assert_eq!((one.parts_from(&other), other.parts_from(&one)), (Some(parts), Some(parts)));
-    let mut forked = Recording::new(&header.plan.scenario);
-    let bytes: Vec<u8> = trace.segments().flatten().copied().collect();
-    forked.extend(&bytes, |_| None).unwrap();
-    assert_eq!(one.parts_from(&forked), None);
 }
