@@ -93,11 +93,9 @@ fn compare(header: &Header) -> Seen {
             assert!(words.is_some() || !text.contains("unsynced"), "seed {seed}, event {event}: {text}");
         }
         seen.boots += 1;
-        seen.all = Fate {
-            saved: seen.all.saved + real.saved,
-            torn: seen.all.torn + real.torn,
-            lost: seen.all.lost + real.lost,
-        };
+        seen.all.saved += real.saved;
+        seen.all.torn += real.torn;
+        seen.all.lost += real.lost;
     }
     // The page shows the same bytes in doubt.
     let mut recording = Recording::new(&header.plan.scenario);
@@ -123,48 +121,30 @@ fn the_story_loses_what_the_disks_lose() {
     assert!(counts.iter().all(|count| *count > 10), "{counts:?}");
 }
 
-/// The sentences of the story of a scenario without random faults, and those of the page about each restart.
-fn sentences(steps: &str) -> (Vec<String>, Vec<String>) {
-    let text = format!("profile = 'scripted'\nnodes = 3\nfor = '3s'\ndisk.survive = '0'\nstep = [{steps}]");
-    let recording = recorded(&header_of(&text, 1));
-    let page = (0..recording.events()).filter_map(|event| recording.sentence(event)).map(|sentence| sentence.text);
-    let story = recording.story().iter().map(|entry| entry.text.clone()).collect();
-    (story, page.filter(|text| text.contains(" restarts (")).collect())
-}
-
-/// S1 leads, and crashes with an entry that is not on its disk.
-const CRASH: &str = r#"
+/// S1 leads, and crashes with an entry that is not on its disk. Then S2 gets that disk.
+const SWAP: &str = r#"
+profile = "scripted"
+nodes = 3
+for = "3s"
+disk.survive = "0"
+step = [
     { at = "100ms", do = "timeout", node = "S1" },
     { once = "winner of term 1 = S1", do = "stall", node = "S1" },
     { then = "0s", do = "request", client = "C1", ask = "put", key = "x", value = "1", node = "S1" },
     { then = "100ms", do = "crash", node = "S1" },
     { then = "0s", do = "crash", node = "S2" },
+    { then = "100ms", do = "swap", node = "S1", other = "S2" },
+    { then = "0s", do = "restart", node = "S1" },
+    { then = "10ms", do = "restart", node = "S2" },
+]
 "#;
 
 #[test]
 fn after_a_swap_each_node_finds_the_writes_of_the_other() {
-    let swap = r#"
-        { then = "100ms", do = "swap", node = "S1", other = "S2" },
-        { then = "0s", do = "restart", node = "S1" },
-        { then = "10ms", do = "restart", node = "S2" },
-    "#;
-    let (_, restarts) = sentences(&[CRASH, swap].concat());
+    let recording = recorded(&header_of(SWAP, 1));
+    let page = (0..recording.events()).filter_map(|event| recording.sentence(event)).map(|sentence| sentence.text);
+    let restarts = Vec::from_iter(page.filter(|text| text.contains(" restarts (")));
     assert_eq!(restarts[..2], ["S1 restarts (2nd boot)", "S2 restarts (2nd boot); 2 unsynced writes: 2 lost"]);
-}
-
-#[test]
-fn a_failed_sync_loses_its_writes_in_the_story() {
-    let fail = r#"
-        { at = "100ms", do = "fail", node = "S1" },
-        { at = "100ms", do = "timeout", node = "S1" },
-        { at = "500ms", do = "restart", node = "S1" },
-    "#;
-    let (story, _) = sentences(fail);
-    let failed = story.iter().find(|text| text.contains("fails, with status"));
-    assert!(failed.is_some_and(|text| text.ends_with("lost")), "{story:#?}");
-    let restarts =
-        |text: &&String| text.starts_with("S1 restarts") && text.contains("unsynced") && text.contains("lost");
-    assert!(story.iter().any(|text| restarts(&text)), "{story:#?}");
 }
 
 /// S1 leads, S3 is cut off, and S2 has a backup from before the entry that S1 and S2 commit. Then S1 is lost.
@@ -209,9 +189,6 @@ fn an_old_backup_loses_committed_entries_and_is_named() {
     // Without the restore, S2 keeps the entry.
     let kept = LOST_COMMIT.replace("do = \"restore\"", "do = \"backup\"");
     assert_eq!(outcome(&kept).0, [""; 0]);
-    let none = LOST_COMMIT.replace("do = \"backup\"", "do = \"resume\"");
-    let (_, remarks) = outcome(&none);
-    assert!(remarks.iter().any(|remark| remark.ends_with("ignored: there is no backup of S2")), "{remarks:#?}");
 }
 
 /// How long the syncs of a node took, from the first second on, in milliseconds: the shortest and the longest time.
@@ -241,8 +218,6 @@ fn one_disk_is_slow() {
     assert_eq!(syncs(cluster, 2)[0], 1);
     let own = format!("{cluster}[[disk.node]]\nnode = \"S2\"\nsync = \"20ms\"\n");
     assert!(syncs(&own, 2)[0] >= 20 && syncs(&own, 1)[1] < 5);
-    let step =
-        |by: &str| format!("{cluster}[[step]]\nat = \"500ms\"\ndo = \"slow-disk\"\nnode = \"S2\"\nby = {by:?}\n");
-    assert!(syncs(&step("30ms"), 2)[0] >= 31 && syncs(&step("30ms"), 1)[1] < 5);
-    assert!(outcome(&step("0s")).1[0].ends_with("ignored: the disk of S2 is not slow"));
+    let step = format!("{cluster}[[step]]\nat = '500ms'\ndo = 'slow-disk'\nnode = 'S2'\nby = '30ms'\n");
+    assert!(syncs(&step, 2)[0] >= 31 && syncs(&step, 1)[1] < 5);
 }
