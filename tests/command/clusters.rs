@@ -11,6 +11,7 @@ use raftbox::sim::engine::programs::{Kind, Programs};
 use raftbox::sim::simulation::{Simulation, replay};
 use raftbox_programs::{Program, Settings};
 use raftbox_test_support::command::command;
+use raftbox_test_support::finished;
 use raftbox_test_support::wasi::{module, module_with, with_file};
 use std::fs;
 use std::path::Path;
@@ -44,8 +45,7 @@ fn simulate(kinds: &[Kind], toml: &str, seed: u64) -> (Header, Simulation<Progra
     let toml = format!("for = \"10s\"\nsettle = \"10s\"\n{toml}\n[program]\nwasm = \"program\"\n");
     let scenario = Scenario::read("cluster.toml", &toml, None).unwrap();
     let header = Header::by(Plan { scenario, seed, interventions: Vec::new() }, vec![String::new(); kinds.len()]);
-    let mut simulation = Simulation::new(Rc::new(Programs::new(kinds.to_vec())), &header, Keep::All).unwrap();
-    simulation.run().unwrap();
+    let simulation = finished(Rc::new(Programs::new(kinds.to_vec())), &header, Keep::All);
     (header, simulation)
 }
 

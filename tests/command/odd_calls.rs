@@ -4,8 +4,8 @@ use raftbox::event::trace::Keep;
 use raftbox::scenario::Scenario;
 use raftbox::scenario::plan::{Header, Plan};
 use raftbox::sim::engine::programs::{Kind, Programs};
-use raftbox::sim::simulation::Simulation;
 use raftbox_programs::{Compiler, Ending, Program, Schedule, Settings};
+use raftbox_test_support::{finished, seed_count};
 use std::fmt::Write as _;
 use std::rc::Rc;
 
@@ -126,12 +126,10 @@ step = [{ at = "20ms", node = "S1", do = "crash" }, { at = "1s", node = "S1", do
 fn random_calls_only_fail_with_error_codes() {
     let kind = Kind { program: program(), settings: Settings::new("program".into()) };
     let scenario = Scenario::read("cluster.toml", CLUSTER, None).unwrap();
-    for seed in 0..raftbox_test_support::seed_count(40) {
+    for seed in 0..seed_count(40) {
         assert_eq!(kind.program.run(&kind.settings, seed, Schedule::USUAL).unwrap().ending, Ending::Exit(0));
         let header = Header::new(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() }, String::new());
-        let mut simulation =
-            Simulation::new(Rc::new(Programs::new(vec![kind.clone()])), &header, Keep::Nothing).unwrap();
-        simulation.run().unwrap();
+        let simulation = finished(Rc::new(Programs::new(vec![kind.clone()])), &header, Keep::Nothing);
         assert_eq!(simulation.record().trap(), None, "seed {seed}");
     }
 }

@@ -1,16 +1,13 @@
 //! The account of a standstill shows the first of a node's halts. That is the harm only if the cluster needs that node.
 
-use raftbox_scenario::Scenario;
-use raftbox_scenario::plan::{Header, Plan};
 use raftbox_test_support::accounts::true_account;
-use raftbox_test_support::wasmtime;
+use raftbox_test_support::{header_of, wasmtime};
 
 /// Runs a cluster in which S1's disk rots. Returns the mark of the only halt in its account, and that account.
 fn halt(keys: &str) -> (char, String) {
     let rots = "{ at = '1s', do = 'crash', node = 'S1' }, { at = '1100ms', do = 'rot', node = 'S1' },
         { at = '1200ms', do = 'restart', node = 'S1' }, { at = '2s', do = 'restart', node = 'S1' }";
-    let scenario = Scenario::read("a.toml", &format!("{keys}\nstep = [{rots}]"), None).unwrap();
-    let header = Header::new(Plan { scenario, seed: 1, interventions: Vec::new() }, String::new());
+    let header = header_of(&format!("{keys}\nstep = [{rots}]"), 1).load();
     let account = true_account(wasmtime(), &header, |_| ()).unwrap();
     let halts = Vec::from_iter(account.chain.iter().filter(|line| line.text.contains("halts")));
     assert!(halts.len() == 1 && halts[0].at == 1_200_000 && halts[0].text.ends_with("in the same way"), "{account}");

@@ -3,14 +3,14 @@
 
 use raftbox::event::trace::{Keep, causes, difference};
 use raftbox::event::units::Span;
-use raftbox::event::{Alteration, Endpoint, MessageName};
+use raftbox::event::{Alteration, Endpoint, Event, MessageName};
 use raftbox::scenario::plan::Header;
 use raftbox::scenario::step::{
     Act, Ask, CrashPoint, Jump, Later, Mail, Name, Question, ReadMode, Step, Survive, Sync, Syncs, Target, When,
 };
 use raftbox::sim::draw::{Concern, Draw};
-use raftbox::sim::simulation::{Simulation, replay};
-use raftbox_test_support::{header, native, run, wasmtime};
+use raftbox::sim::simulation::replay;
+use raftbox_test_support::{finished, header, native, run, wasmtime};
 
 /// Makes up acts.
 struct Person(Draw);
@@ -152,8 +152,7 @@ fn it_is_the_same_run_in_both_engines_and_every_step_is_taken_or_told_of() {
     for seed in 0..20 {
         let header = meddled(seed);
         let (native, _) = run(native(), &header, Keep::Nothing).unwrap();
-        let mut simulation = Simulation::new(wasmtime(), &header, Keep::Nothing).unwrap();
-        simulation.run().unwrap();
+        let simulation = finished(wasmtime(), &header, Keep::Nothing);
         assert_eq!(simulation.record().trace.digest(), native.trace.digest(), "seed {seed}");
         let told = simulation.remarks().iter().filter(|remark| remark.why == "ignored: the run ended first");
         let late = |step: &&Step| match step.when {
@@ -178,10 +177,8 @@ fn an_act_after_an_event_changes_nothing_before_it() {
             let difference = difference(before.trace.iter(), after.trace.iter()).unwrap();
             assert!(difference.event >= events, "{} < {events}", difference.event);
             // It comes right after the step in which the run got so far.
-            let is_effect =
-                |(_, event): (u64, raftbox::event::Event<'_>)| matches!(event, raftbox::event::Event::Effect(_));
             let rest = before.trace.iter().skip(usize::try_from(events).unwrap());
-            let effects = rest.take_while(|event| is_effect(event.clone())).count() as u64;
+            let effects = rest.take_while(|(_, event)| matches!(event, Event::Effect(_))).count() as u64;
             assert!(difference.event <= events + effects, "seed {seed}, after {events}: {}", difference.event);
         }
     }

@@ -11,7 +11,7 @@ use raftbox::scenario::Recurring;
 use raftbox::scenario::plan::Header;
 use raftbox::scenario::step::{Act, Damage, Step, Target, When};
 use raftbox::sim::simulation::Simulation;
-use raftbox_test_support::{header, header_of, native, on_all_cores, recorded};
+use raftbox_test_support::{finished, header, header_of, native, on_all_cores, recorded};
 
 /// Chaos with every fault of disks, also those that Raft does not survive.
 fn broken_disks(seed: u64) -> Header {
@@ -169,8 +169,7 @@ const LOST_COMMIT: &str = r#"
 
 /// The verdicts of a scenario without random faults, with the remarks about its steps.
 fn outcome(text: &str) -> (Vec<String>, Vec<String>) {
-    let mut simulation = Simulation::new(native(), &header_of(text, 1), Keep::Nothing).unwrap();
-    simulation.run().unwrap();
+    let simulation = finished(native(), &header_of(text, 1), Keep::Nothing);
     let verdicts = simulation.record().checkers.verdicts().into_iter();
     let violated = verdicts.filter_map(|(name, verdict)| match verdict {
         Verdict::Violated { what, .. } => Some(format!("{name}: {what}")),

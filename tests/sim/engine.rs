@@ -2,7 +2,7 @@
 
 use raftbox::check::Verdict;
 use raftbox::event::trace::Keep;
-use raftbox::event::{Effect, Event};
+use raftbox::event::{Cause, Effect, Event};
 use raftbox::sim::engine::wasmtime::{Compiled, Options, Wasmtime};
 use raftbox::sim::engine::{Call, Ended, Engine as _, Node as _};
 use raftbox::sim::gate;
@@ -227,30 +227,17 @@ fn without_a_budget_recursion_without_end_aborts_the_run() {
 #[test]
 fn what_a_guest_left_in_its_memory_is_gone_after_a_crash() {
     // It counts its boots in memory, and halts if it ever finds that it has booted before.
-    let text = r#"(module
-        (import "raftbox" "wake_at" (func $wake_at (param i64)))
-        (import "raftbox" "halt" (func $halt (param i32 i32 i32)))
-        (memory (export "memory") 16 16)
-        (global $boots (export "boots") (mut i32) (i32.const 0))
-        (func (export "abi_version") (result i32) i32.const 1)
-        (func (export "buffer") (param i32) (result i32) i32.const 1024)
-        (func (export "boot") (param i32)
-            (if (i32.or (i32.load (i32.const 65536)) (global.get $boots))
-                (then (call $halt (i32.const 1) (i32.const 0) (i32.const 0))))
-            (i32.store (i32.const 65536) (i32.const 1))
-            (global.set $boots (i32.const 1))
-            (call $wake_at (i64.const 400000)))
-        (func (export "deliver") (param i32 i32))
-        (func (export "wake") unreachable)
-        (func (export "request") (param i32 i64 i32))
-        (func (export "synced") (param i64 i32)))"#;
-    let record = run(&wat::parse_str(text).unwrap(), &Options::default()).unwrap();
+    let halt = r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#;
+    let global = r#"(global $boots (export "boots") (mut i32) (i32.const 0))"#;
+    let boot = "(if (i32.or (i32.load (i32.const 65536)) (global.get $boots))
+            (then (call $halt (i32.const 1) (i32.const 0) (i32.const 0))))
+        (i32.store (i32.const 65536) (i32.const 1))
+        (global.set $boots (i32.const 1))
+        (call $wake_at (i64.const 400000))";
+    let edits = [(IMPORT, halt), (MORE, global), ("i64.const 1 call $wake_at", boot), (WAKE, "unreachable")];
+    let record = run(&edited(&edits), &Options::default()).unwrap();
     let count = |wanted: fn(&Event<'_>) -> bool| record.trace.iter().filter(|(_, event)| wanted(event)).count();
     assert_eq!(count(|event| matches!(event, Event::Effect(Effect::Trapped { .. }))), 2, "in each boot");
-    assert_eq!(
-        count(|event| matches!(event, Event::Cause(raftbox::event::Cause::Boot { .. }))),
-        2,
-        "once more at the end"
-    );
+    assert_eq!(count(|event| matches!(event, Event::Cause(Cause::Boot { .. }))), 2, "once more at the end");
     assert_eq!(count(|event| matches!(event, Event::Effect(Effect::Halted { .. }))), 0);
 }

@@ -9,9 +9,8 @@ use raftbox::explain::view::film::{Film, Speed};
 use raftbox::explain::view::message::Shape;
 use raftbox::explain::view::picture::{Member, Node, Picture};
 use raftbox::observe::nodes::State;
-use raftbox::scenario::Scenario;
 use raftbox::sim::draw::{Concern, Draw};
-use raftbox_test_support::{header, recorded};
+use raftbox_test_support::{header, header_of, recorded};
 
 fn film(recording: &Recording) -> Film {
     Film::new(recording, Speed::Detail(0), Vec::new())
@@ -20,8 +19,7 @@ fn film(recording: &Recording) -> Film {
 /// A scenario of one's own, laid over `scripted`, as it is recorded under seed 1.
 fn scripted(steps: &str) -> Recording {
     let text = format!("name = \"mine\"\nabout = \"\"\nprofile = \"scripted\"\nfor = \"3s\"\n{steps}");
-    let mine = Scenario::read("mine.toml", &text, None).unwrap();
-    recorded(&header("calm", 1, |scenario| *scenario = mine))
+    recorded(&header_of(&text, 1))
 }
 
 /// All that is said of a run.

@@ -2,19 +2,17 @@
 
 use raftbox_check::Caveat;
 use raftbox_event::trace::Keep;
-use raftbox_scenario::Scenario;
-use raftbox_scenario::plan::{Header, Plan};
+use raftbox_scenario::plan::Header;
 use raftbox_sim::simulation::Simulation;
 use raftbox_test_support::manual::block_with;
-use raftbox_test_support::wasmtime;
+use raftbox_test_support::{header_of, wasmtime};
 use raftbox_tools::shrink::shrink_until;
 use std::sync::atomic::AtomicBool;
 
 const WALK: &str = "profile = 'deep'\nfor = '20s'\nfaults.unsafe_replace = true";
 
 fn header(text: &str, seed: u64) -> Header {
-    let scenario = Scenario::read("a.toml", text, None).unwrap();
-    Header::new(Plan { scenario, seed, interventions: Vec::new() }, String::new())
+    header_of(text, seed).load()
 }
 
 /// Returns the fault that the first violation of a run names, or `None` without a violation. Each violation must name one.

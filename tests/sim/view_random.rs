@@ -14,7 +14,7 @@ use raftbox::sim::simulation::Simulation;
 use raftbox::tools::run_file::RunFile;
 use raftbox_abi::Note;
 use raftbox_abi::note::Body;
-use raftbox_test_support::{header, native};
+use raftbox_test_support::{finished, header, native};
 use std::collections::BTreeSet;
 
 /// Chaos, in less time.
@@ -36,9 +36,7 @@ fn chaos(seed: u64) -> Header {
 }
 
 fn record(header: &Header) -> (Recording, Trace) {
-    let mut simulation = Simulation::new(native(), header, Keep::All).unwrap();
-    simulation.run().unwrap();
-    let trace = simulation.record().trace.clone();
+    let trace = finished(native(), header, Keep::All).record().trace.clone();
     let mut recording = Recording::new(&header.plan.scenario);
     recording.follow(&trace, |_| None);
     recording.finish();

@@ -1,19 +1,16 @@
 //! The lessons of release 0.1.3 still hold, and their steps are beats. The figure shows the evidence of each decision. The build of the
 //! page checks the beats of today's lessons.
 
-use raftbox::event::trace::Keep;
 use raftbox::explain::view::board::Board;
 use raftbox::scenario::lesson::challenge::{CHALLENGES, Challenge};
 use raftbox::scenario::lesson::{LESSONS, Lesson, LessonFile};
 use raftbox::scenario::step::Step;
 use raftbox::scenario::{Scenario, parted};
-use raftbox::sim::simulation::Simulation;
 use raftbox_test_support::command::complete_command;
 use raftbox_test_support::situations::{Ready, guests, told};
 use raftbox_test_support::{header, recorded};
 use std::collections::BTreeSet;
 use std::fs;
-use std::rc::Rc;
 
 /// Prints a lesson with this text, and returns its words, each after one space.
 fn printed(text: &str) -> String {
@@ -50,10 +47,7 @@ fn each_question_has_one_answer() {
             }
             let ready = Ready::new(&scenario, &guests);
             for seed in 1..4 {
-                let mut simulation =
-                    Simulation::new(Rc::clone(&ready.engine), &ready.header(seed), Keep::Nothing).unwrap();
-                simulation.run().unwrap();
-                let answer = question.answer(simulation.facts().unwrap());
+                let answer = question.answer(ready.run(seed, &[]).facts().unwrap());
                 assert!(answer.is_some(), "{whole}, seed {seed}: {}", question.ask);
             }
         }
@@ -140,11 +134,7 @@ fn a_challenge_is_won_by_the_moves_that_it_names_and_not_by_itself() {
         let broken = goal.violates.as_deref().expect("a challenge is to break a promise");
         let ready = Ready::new(scenario, &guests);
         let breaks = |by: &[Step]| {
-            let mut header = ready.header(1);
-            header.plan.interventions = by.to_vec();
-            let mut simulation = Simulation::new(Rc::clone(&ready.engine), &header, Keep::Nothing).unwrap();
-            simulation.run().unwrap();
-            let verdicts = simulation.record().checkers.verdicts();
+            let verdicts = ready.run(1, by).record().checkers.verdicts();
             verdicts.iter().any(|(property, verdict)| *property == broken && verdict.is_violated())
         };
         assert!(!breaks(&[]), "{name} is won by itself");
@@ -165,10 +155,7 @@ fn a_goal_is_reached_by_what_the_lesson_says_and_not_by_itself() {
         let ready = Ready::new(&scenario, &guests);
         for seed in 1..4 {
             let reached = |by: &[Step]| {
-                let mut header = ready.header(seed);
-                header.plan.interventions = by.to_vec();
-                let mut simulation = Simulation::new(Rc::clone(&ready.engine), &header, Keep::Nothing).unwrap();
-                simulation.run().unwrap();
+                let simulation = ready.run(seed, by);
                 goal.is_reached(simulation.facts().unwrap(), || simulation.record().checkers.verdicts())
             };
             assert!(!reached(&[]), "{name}, seed {seed}: it is so without any doing");

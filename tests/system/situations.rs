@@ -1,11 +1,8 @@
 //! The variants of situations that need a patched node. `tests/sim/situations.rs` runs the others.
 
-use raftbox::event::trace::Keep;
 use raftbox::scenario::Scenario;
 use raftbox::scenario::expectation::Expectation;
-use raftbox::sim::simulation::Simulation;
 use raftbox_test_support::situations::{Ready, SEEDS, assert_met, guests, told};
-use std::rc::Rc;
 
 #[test]
 fn each_variant_with_a_broken_node_shows_what_it_says() {
@@ -25,9 +22,7 @@ fn leaders_with_entries_of_their_own_fail_nothing() {
     assert_met(&told, 1..2, &guests);
 
     let (_, figure_8) = told.iter().find(|(name, _)| name == "figure-8").unwrap();
-    let ready = Ready::new(figure_8, &guests);
-    let mut simulation = Simulation::new(Rc::clone(&ready.engine), &ready.header(1), Keep::Nothing).unwrap();
-    simulation.run().unwrap();
+    let simulation = Ready::new(figure_8, &guests).run(1, &[]);
     let told = simulation.expectations().iter().map(Expectation::to_string).collect::<Vec<_>>().join("\n");
     assert!(told.contains("not applicable: this scenario needs leaders that append no entry of their own"), "{told}");
 }

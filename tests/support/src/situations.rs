@@ -1,9 +1,10 @@
 //! The situations that teach Raft, and all of their variants, ready to run.
 
-use crate::{on_all_cores, wasmtime_by, wasmtime_with};
+use crate::{finished, on_all_cores, wasmtime_by, wasmtime_with};
 use raftbox::event::trace::Keep;
 use raftbox::scenario::expectation::Expectation;
 use raftbox::scenario::plan::{Header, Plan, sha256};
+use raftbox::scenario::step::Step;
 use raftbox::scenario::{LIBRARY, Scenario, variants};
 use raftbox::sim::engine::wasmtime::Wasmtime;
 use raftbox::sim::simulation::Simulation;
@@ -17,21 +18,25 @@ use std::rc::Rc;
 /// The seeds of each situation. Its steps are scripted, and seeds decide only the rest.
 pub const SEEDS: Range<u64> = 1..6;
 
+/// Returns the name of each file, and those of its variants.
+pub fn with_variants(files: &[(&str, &str)]) -> impl Iterator<Item = String> {
+    files.iter().flat_map(|(name, text)| {
+        let variants = variants(name, text).into_iter().map(|variant| variant.whole);
+        std::iter::once((*name).to_owned()).chain(variants)
+    })
+}
+
 /// Every scenario that says what is to be seen, and each of its variants, by name.
 ///
 /// # Panics
 /// If one of them cannot be read.
 #[must_use]
 pub fn told() -> Vec<(String, Scenario)> {
-    let names = LIBRARY.iter().flat_map(|(name, text)| {
-        let variants = variants(name, text).into_iter().map(|variant| variant.whole);
-        std::iter::once((*name).to_owned()).chain(variants)
-    });
     let read = |name: String| {
         let scenario = Scenario::built_in(&name, None).unwrap_or_else(|mistake| panic!("{mistake}"));
         (name, scenario)
     };
-    names.map(read).filter(|(_, scenario)| scenario.expect.is_some()).collect()
+    with_variants(LIBRARY).map(read).filter(|(_, scenario)| scenario.expect.is_some()).collect()
 }
 
 /// The broken nodes that any of them names, built.
@@ -75,6 +80,14 @@ impl Ready {
         let plan = Plan { scenario: self.scenario.clone(), seed, interventions: Vec::new() };
         Header::by(plan, self.hashes.clone())
     }
+
+    /// Runs it to its end under a seed, with the acts of a reader.
+    #[must_use]
+    pub fn run(&self, seed: u64, acts: &[Step]) -> Simulation<Wasmtime<Turn>> {
+        let mut header = self.header(seed);
+        header.plan.interventions = acts.to_vec();
+        finished(Rc::clone(&self.engine), &header, Keep::Nothing)
+    }
 }
 
 /// Returns the expectations of a scenario that these seeds do not meet, and the warnings of their runs.
@@ -85,8 +98,7 @@ impl Ready {
 pub fn unmet(scenario: &Scenario, seeds: Range<u64>, guests: &BTreeMap<String, Vec<u8>>) -> Vec<String> {
     let ready = Ready::new(scenario, guests);
     let by_seed = |seed| {
-        let mut simulation = Simulation::new(Rc::clone(&ready.engine), &ready.header(seed), Keep::Nothing).unwrap();
-        simulation.run().unwrap();
+        let simulation = ready.run(seed, &[]);
         let expectations = simulation.expectations();
         assert!(!expectations.is_empty());
         let unmet = expectations.iter().filter(|expectation| !expectation.is_met()).map(Expectation::to_string);

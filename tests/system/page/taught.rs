@@ -1,11 +1,8 @@
 //! The situations that teach, and their variants, in the page: the runs of the terminal, and what is broken is marked.
 
 use super::stage::{with_browser, with_page};
-use raftbox::event::trace::Keep;
-use raftbox::sim::simulation::Simulation;
 use raftbox_test_support::situations::{Ready, guests, told};
 use serde_json::json;
-use std::rc::Rc;
 
 #[test]
 fn each_situation_is_the_run_of_the_terminal_and_shows_what_it_says() {
@@ -17,10 +14,7 @@ fn each_situation_is_the_run_of_the_terminal_and_shows_what_it_says() {
         let told = told();
         let guests = guests(&told);
         for (name, scenario) in &told {
-            let ready = Ready::new(scenario, &guests);
-            let mut simulation = Simulation::new(Rc::clone(&ready.engine), &ready.header(1), Keep::Nothing).unwrap();
-            simulation.run().unwrap();
-            let digest = simulation.record().trace.digest().to_string();
+            let digest = Ready::new(scenario, &guests).run(1, &[]).record().trace.digest().to_string();
             // Only a new digest shows that the page has followed its address.
             if digest == shown {
                 page.open(&format!("scenario={name}&seed=1"));
