@@ -31,12 +31,12 @@
 //! | `S1 wakes` | a new turn begins |
 //! | `S1 recovered snapshot=9@2 last=9@2`, `S1 install last=9@2` | a log without a hash |
 //! | `C1 append a1 "x;" n=0`, `C1 increment c1 5 n=0`, `C1 get a1 n=0`, `C1 put a1 x n=0` | operation 0 is asked |
-//! | `C1 ok n=0`, `C1 value "x;" n=0`, `C1 redirect n=0`, `C1 undefined n=0`, `C1 expired n=0` | and answered |
+//! | `C1 ok n=0`, `C1 value "x;" n=0`, `C1 redirect n=0`, `C1 undefined n=0` | and answered |
 //! | `verdicts`, `verdict notes` | all verdicts, or that of one property |
 
+use crate::script::{Failure, ids, key, number, position, span};
 use goldenscript::{ArgumentConsumer, Command, Context, Runner};
 use raftbox::check::{Checkers, Expected, Observed, Verdict};
-use raftbox::event::units::Span;
 use raftbox::event::{Alteration, Cause, Decision, DiskFault, Effect, Endpoint, Event, MessageName};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
@@ -45,10 +45,7 @@ use raftbox_abi::{Note, chain, hash};
 use raftbox_check::{Breach, Ruling};
 use raftbox_scenario::judgement::CauseKey;
 use std::collections::{BTreeMap, BTreeSet};
-use std::error::Error;
 use std::fmt::Write as _;
-
-use std::str::FromStr;
 
 #[test]
 fn scripts() {
@@ -71,8 +68,6 @@ fn assert_released_form_agrees(ruling: &Ruling) {
     let read = Breach::from_released(ruling.property, breach.moment(), &breach.to_string());
     assert_eq!(fields(breach), fields(&read), "{breach}");
 }
-
-type Failure = Box<dyn Error>;
 
 /// A run that is written by hand.
 struct Trace {
@@ -408,8 +403,7 @@ impl Trace {
         }
         let reply = match verb {
             "ok" => {
-                let answers = self.operations.iter().rev();
-                let answer = answers.into_iter().find(|(name, _)| *name == (client, n));
+                let answer = self.operations.iter().rfind(|(name, _)| *name == (client, n));
                 Reply::Ok(match answer.ok_or("that was never asked")?.1.clone() {
                     Answer::Length(key, by) => {
                         let length = self.lengths.entry(key).or_default();
@@ -428,13 +422,10 @@ impl Trace {
             "absent" => Reply::Ok(Outcome::Value(None)),
             "undefined" => Reply::Ok(Outcome::Undefined),
             "redirect" => Reply::Redirect(1),
-            "expired" => Reply::SessionExpired,
             _ => return Err(format!("clients do not {verb}").into()),
         };
-        let mut body = Vec::new();
-        reply.encode(&mut body);
         let operation = Attempt { operation: n, attempt }.pack();
-        self.event(&Event::Effect(Effect::Received { client, operation, body: &body }));
+        self.event(&Event::Effect(Effect::Received { client, operation, body: &encoded(&reply) }));
         Ok(())
     }
 
@@ -541,30 +532,4 @@ fn log(args: &mut ArgumentConsumer<'_>) -> Result<Vec<(u64, u64, u64)>, Failure>
 /// The hash of a command: of its name, if it has one.
 fn command(index: u64, term: u64, content: Option<&str>) -> u64 {
     content.map_or_else(|| hash(format!("{index}@{term}").as_bytes()), |name| hash(name.as_bytes()))
-}
-
-fn position(entry: &str) -> Result<(u64, u64), Failure> {
-    let (index, term) = entry.split_once('@').ok_or("an entry is written index@term")?;
-    Ok((index.parse()?, term.parse()?))
-}
-
-fn ids(names: &str) -> Result<Vec<u32>, Failure> {
-    names.split('/').map(|name| Ok(name.trim_start_matches('S').parse()?)).collect()
-}
-
-fn span(args: &mut ArgumentConsumer<'_>) -> Result<u64, Failure> {
-    let span: Span = args.next_pos().ok_or("how long?")?.parse().map_err(|wrong| format!("a time {wrong}"))?;
-    Ok(span.0)
-}
-
-fn number<T: FromStr<Err: Error + 'static>>(args: &mut ArgumentConsumer<'_>) -> Result<T, Failure> {
-    Ok(args.next_pos().ok_or("a number is missing")?.parse()?)
-}
-
-fn key<T: FromStr<Err: Error + 'static>>(
-    args: &mut ArgumentConsumer<'_>,
-    name: &str,
-    default: T,
-) -> Result<T, Failure> {
-    args.take_key(name).map_or(Ok(default), |value| Ok(value.parse()?))
 }

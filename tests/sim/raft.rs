@@ -51,6 +51,7 @@ use std::rc::Rc;
 
 use crate::disk::Disk;
 use crate::raft_words::{numbers, show_entry, show_message};
+use crate::script::number;
 use goldenscript::{ArgumentConsumer, Command, Context};
 use raftbox_node::raft::{
     Config, Configuration, Entropy, Entry, HardState, Index, Input, Message, Micros, Mode, NodeId, Note, Outcome,
@@ -118,8 +119,8 @@ impl goldenscript::Runner for Cluster {
             "cluster" => self.cluster(&mut args)?,
             "disk" => self.restore(&mut args)?,
             "draw" => {
-                let id = args.next_pos().ok_or("which node?")?.parse()?;
-                let draw = args.next_pos().ok_or("which draw?")?.parse()?;
+                let id = number(&mut args)?;
+                let draw = number(&mut args)?;
                 self.node(id)?.draws.0.push_back(draw);
             }
             "timeout" => {
@@ -128,13 +129,13 @@ impl goldenscript::Runner for Cluster {
                 }
             }
             "clock" => {
-                let id = args.next_pos().ok_or("whose clock?")?.parse()?;
-                let ahead: Micros = args.next_pos().ok_or("by how much?")?.parse()?;
+                let id = number(&mut args)?;
+                let ahead: Micros = number(&mut args)?;
                 self.node(id)?.ahead += ahead;
             }
-            "wait" => self.wait(args.next_pos().ok_or("how long?")?.parse()?),
+            "wait" => self.wait(number(&mut args)?),
             "propose" => {
-                let id = args.next_pos().ok_or("to which node?")?.parse()?;
+                let id = number(&mut args)?;
                 while let Some(command) = args.next_pos() {
                     self.proposals += 1;
                     let (token, command) = (self.proposals, Rc::from(command.as_bytes()));
@@ -142,7 +143,7 @@ impl goldenscript::Runner for Cluster {
                 }
             }
             "change" => {
-                let id = args.next_pos().ok_or("by which node?")?.parse()?;
+                let id = number(&mut args)?;
                 let (mut changes, mut how) = (Vec::new(), "simple".to_owned());
                 while let Some(change) = args.next_pos() {
                     changes.push(crate::raft_words::change(change)?);
@@ -163,13 +164,13 @@ impl goldenscript::Runner for Cluster {
                 self.step(id, Input::Reconfigure { token: self.proposals, step });
             }
             "transfer" => {
-                let id = args.next_pos().ok_or("by which node?")?.parse()?;
-                let to = args.next_pos().ok_or("to which node?")?.parse()?;
+                let id = number(&mut args)?;
+                let to = number(&mut args)?;
                 self.proposals += 1;
                 self.step(id, Input::Transfer { token: self.proposals, to });
             }
             "read" => {
-                let id = args.next_pos().ok_or("of which node?")?.parse()?;
+                let id = number(&mut args)?;
                 let lease = args.next_pos().is_some_and(|word| word == "lease");
                 self.proposals += 1;
                 self.step(id, Input::Read { token: self.proposals, lease });
@@ -180,8 +181,8 @@ impl goldenscript::Runner for Cluster {
                     self.step(id, Input::Compact { token: self.proposals });
                 }
             }
-            "damage" => self.node(args.next_pos().ok_or("whose disk?")?.parse()?)?.damaged = true,
-            "rot" => self.step(args.next_pos().ok_or("whose snapshot?")?.parse()?, Input::Damaged),
+            "damage" => self.node(number(&mut args)?)?.damaged = true,
+            "rot" => self.step(number(&mut args)?, Input::Damaged),
             "deliver" => {
                 let chosen = self.take(&mut args)?;
                 if chosen.is_empty() {
@@ -192,7 +193,7 @@ impl goldenscript::Runner for Cluster {
                 }
             }
             "misdeliver" => {
-                let to = args.next_pos().ok_or("to which node?")?.parse()?;
+                let to = number(&mut args)?;
                 for held in self.take(&mut args)? {
                     self.deliver(Held { to, ..held });
                 }
@@ -247,7 +248,7 @@ impl goldenscript::Runner for Cluster {
                     self.status(id);
                 }
             }
-            "progress" => self.progress(args.next_pos().ok_or("of which node?")?.parse()?),
+            "progress" => self.progress(number(&mut args)?),
             name => return Err(format!("no command {name}").into()),
         }
         args.reject_next()?;
@@ -257,13 +258,11 @@ impl goldenscript::Runner for Cluster {
 
 impl Cluster {
     fn cluster(&mut self, args: &mut ArgumentConsumer<'_>) -> Outcomes {
-        let voters: NodeId = args.next_pos().ok_or("how many nodes?")?.parse()?;
+        let voters: NodeId = number(args)?;
         let (mut learners, mut spare, mut draws) = (Vec::new(), Vec::new(), Vec::new());
         let config = &mut self.config;
         while let Some((key, value)) = args.next_key() {
             match key {
-                "heartbeat_us" => config.heartbeat_us = value.parse()?,
-                "election_min_us" => config.election_min_us = value.parse()?,
                 "election_max_us" => config.election_max_us = value.parse()?,
                 "pre_vote" => config.pre_vote = value.parse()?,
                 "no_op" => config.no_op = value.parse()?,
@@ -303,7 +302,7 @@ impl Cluster {
     }
 
     fn restore(&mut self, args: &mut ArgumentConsumer<'_>) -> Outcomes {
-        let id = args.next_pos().ok_or("which node?")?.parse()?;
+        let id = number(args)?;
         let mut hard_state = HardState::default();
         let mut entries = Vec::new();
         while let Some((key, value)) = args.next_key() {

@@ -25,7 +25,7 @@ mod hand;
 mod programs;
 mod show;
 
-use crate::script::{keys, words};
+use crate::script::{Failure, keys, words};
 use goldenscript::{Command, Context};
 use hand::Hand;
 use raftbox::event::trace::Keep;
@@ -41,10 +41,7 @@ use raftbox::sim::simulation::Simulation;
 use raftbox::sim::world::turn::Turn;
 use raftbox_guest_bytes::BYTES;
 use raftbox_test_support::native;
-use std::error::Error;
 use std::rc::Rc;
-
-type Failure = Box<dyn Error>;
 
 #[test]
 fn scripts() {

@@ -6,7 +6,7 @@
 //! | `S1 boot`, `S1 crash`, `S1 pause`, `S1 resume`, `S1 trap`, `S1 halt` | causes, and ends of a boot |
 //! | `S1 clock jump=5 ppm=20000`, `S1 synced 0 status=-1` | its clock is set, its disk answers |
 //! | `S1 follower 2 of=3`, `S1 candidate 2`, `S1 pre-candidate 2`, `S1 leader 2` | it notes its role, and its term |
-//! | `S1 hard 2 vote=3`, `S1 append 1@1 2@1 as=x`, `S1 durable 2`, `S1 commit 2`, `S1 apply 1@1`, `S1 truncate 2` | notes |
+//! | `S1 hard 2 vote=3`, `S1 append 1@1 2@1 as=x`, `S1 durable 2`, `S1 commit 2`, `S1 apply 1@1` | notes |
 //! | `S1 recovered term=2 last=3@1`, `S1 install 4@1`, `S1 voters 1/2/3 outgoing=3/4/5` | notes |
 //! | `S1 refuses S2 vote-log mine=2@1 theirs=1@1` | a note that it turned S2 down; see [`refusal`] |
 //! | `S1 writes 100`, `S1 syncs 0`, `S1 alarm 5ms` | effects |
@@ -18,19 +18,16 @@
 //!
 //! Any of them with `moot="the node is down"` is followed by that.
 
+use crate::script::{Failure, ids, key, number, position, span};
 use goldenscript::{ArgumentConsumer, Command};
 use raftbox::check::{Checkers, Observed, Verdict};
 use raftbox::event::trace::{Keep, Trace};
-use raftbox::event::units::Span;
 use raftbox::event::{Alteration, Cause, Effect, Encoder, Endpoint, Event, MessageName, Micros, Moot};
 use raftbox::explain::view::Recording;
 use raftbox::scenario::Scenario;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reason, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, PropertyKind, Refusal, Role};
 use raftbox_abi::{Note, hash};
-use std::error::Error;
-
-type Failure = Box<dyn Error>;
 
 /// A run by hand.
 pub(crate) struct Hand {
@@ -71,7 +68,7 @@ impl Hand {
         let moot = args.take_key("moot");
         let name = command.name.as_str();
         if name == "tick" {
-            self.at += args.next_pos().ok_or("by how much?")?.parse::<Span>()?.0;
+            self.at += span(&mut args)?;
             return Ok(());
         }
         let mut step = Encoder::default();
@@ -126,8 +123,8 @@ impl Step<'_> {
     fn message(&mut self, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
         let (from, to) = (endpoint(args.next_pos())?, endpoint(args.next_pos())?);
         let message = MessageName { from, to, n: number(args)? };
-        let copy = args.take_key("copy").map_or(Ok(0), str::parse)?;
-        let altered = args.take_key("altered").map_or(Ok(0), str::parse)?;
+        let copy = key(args, "copy", 0)?;
+        let altered = key(args, "altered", 0)?;
         let what = args.next_pos().ok_or("what becomes of it?")?;
         let said = args.next_pos();
         match what {
@@ -143,8 +140,8 @@ impl Step<'_> {
     }
 
     fn client(&mut self, client: u32, args: &mut ArgumentConsumer<'_>) -> Result<(), Failure> {
-        let operation = args.take_key("n").map_or(Ok(0), str::parse)?;
-        let attempt = args.take_key("attempt").map_or(Ok(0), str::parse)?;
+        let operation = key(args, "n", 0)?;
+        let attempt = key(args, "attempt", 0)?;
         let packed = Attempt { operation, attempt }.pack();
         match args.next_pos().ok_or("what does it do?")? {
             "asks" => {
@@ -191,12 +188,12 @@ impl Step<'_> {
             "resume" => self.cause(&Cause::Resume { node }),
             "wakes" => self.cause(&Cause::Wake { node, boot: 1, alarm: number(args)? }),
             "clock" => {
-                let jump = args.take_key("jump").map_or(Ok(0), str::parse)?;
-                let ppm = args.take_key("ppm").map_or(Ok(0), str::parse)?;
+                let jump = key(args, "jump", 0)?;
+                let ppm = key(args, "ppm", 0)?;
                 self.cause(&Cause::Clock { node, jump, ppm });
             }
             "synced" => {
-                let status = args.take_key("status").map_or(Ok(0), str::parse)?;
+                let status = key(args, "status", 0)?;
                 self.cause(&Cause::Synced { node, boot: 1, sync: number(args)?, status });
             }
             "trap" => self.effect(&Effect::Trapped { node }),
@@ -206,7 +203,7 @@ impl Step<'_> {
             }
             "syncs" => self.effect(&Effect::Sync { node, sync: number(args)?, ticket: 0 }),
             "alarm" => {
-                let at = args.next_pos().ok_or("when?")?.parse::<Span>()?.0;
+                let at = span(args)?;
                 self.effect(&Effect::WakeAt { node, alarm: 0, at });
             }
             "own" => {
@@ -218,14 +215,11 @@ impl Step<'_> {
                 while let Some(entry) = args.next_pos() {
                     let (index, term) = position(entry)?;
                     let command = hash(content.clone().unwrap_or_else(|| entry.to_owned()).as_bytes());
-                    self.note(
-                        node,
-                        if verb == "append" {
-                            Body::Append { index, term, kind: EntryKind::Command, hash: command }
-                        } else {
-                            Body::Apply { index, term, command, result: hash(b"done") }
-                        },
-                    );
+                    let body = match verb {
+                        "append" => Body::Append { index, term, kind: EntryKind::Command, hash: command },
+                        _ => Body::Apply { index, term, command, result: hash(b"done") },
+                    };
+                    self.note(node, body);
                 }
             }
             "refuses" => {
@@ -234,7 +228,7 @@ impl Step<'_> {
                 self.note(node, Body::Refused { peer, refusal });
             }
             "follower" => {
-                let leader = args.take_key("of").map_or(Ok(0), str::parse)?;
+                let leader = key(args, "of", 0)?;
                 self.note(node, role(Role::Follower, number(args)?, leader));
             }
             "candidate" => self.note(node, role(Role::Candidate, number(args)?, 0)),
@@ -252,13 +246,12 @@ impl Step<'_> {
 /// The notes that are a word and its arguments.
 fn body(verb: &str, args: &mut ArgumentConsumer<'_>) -> Result<Body, Failure> {
     Ok(match verb {
-        "hard" => Body::HardState { vote: args.take_key("vote").map_or(Ok(0), str::parse)?, term: number(args)? },
+        "hard" => Body::HardState { vote: key(args, "vote", 0)?, term: number(args)? },
         "durable" => Body::Durable { last: number(args)? },
         "commit" => Body::Commit { index: number(args)? },
-        "truncate" => Body::Truncate { from: number(args)? },
         "recovered" => Body::Recovered {
-            term: args.take_key("term").map_or(Ok(0), str::parse)?,
-            vote: args.take_key("vote").map_or(Ok(0), str::parse)?,
+            term: key(args, "term", 0)?,
+            vote: key(args, "vote", 0)?,
             snapshot: (0, 0),
             last: args.take_key("last").map_or(Ok((0, 0)), position)?,
             prefix: 0,
@@ -317,17 +310,4 @@ fn endpoint(name: Option<&str>) -> Result<Endpoint, Failure> {
         Some(("C", client)) => Ok(Endpoint::Client(client.parse()?)),
         _ => Err(format!("{name} is nobody").into()),
     }
-}
-
-fn number<T: std::str::FromStr<Err: Error + 'static>>(args: &mut ArgumentConsumer<'_>) -> Result<T, Failure> {
-    Ok(args.next_pos().ok_or("a number is missing")?.parse()?)
-}
-
-fn position(text: &str) -> Result<(u64, u64), Failure> {
-    let (index, term) = text.split_once('@').ok_or("an entry is index@term")?;
-    Ok((index.parse()?, term.parse()?))
-}
-
-fn ids(text: &str) -> Result<Vec<u32>, Failure> {
-    Ok(text.split('/').map(str::parse).collect::<Result<_, _>>()?)
 }
