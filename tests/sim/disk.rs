@@ -32,7 +32,6 @@ enum Write {
 
 impl Disk {
     /// A disk with this content.
-    #[allow(dead_code, reason = "each test target uses its part of this module")]
     pub(crate) fn new(hard_state: HardState, entries: Vec<Entry>) -> Self {
         Self { hard_state, entries, ..Self::default() }
     }
@@ -125,7 +124,6 @@ impl Disk {
     }
 
     /// The sync under way fails: its ticket.
-    #[allow(dead_code, reason = "each test target uses its part of this module")]
     pub(crate) fn failed(&mut self) -> Option<Ticket> {
         self.syncing.take().map(|(ticket, _)| ticket)
     }

@@ -192,9 +192,8 @@ impl Cluster {
         assert_eq!((restored.term, restored.vote), node.durable, "a durable term or vote was lost");
         let (config, membership) = (self.config.clone(), self.membership.clone());
         let core = Raft::new(id, config, membership, restored, self.now, &mut self.random);
-        let restored_commit = core.commit();
+        let commit = core.commit();
         node.core = Some(core);
-        let commit = restored_commit;
         (node.machine, node.applied) = node.disk.machine();
         assert_eq!(node.applied, commit, "a node boots where its snapshot ends");
         self.drain(id);
@@ -456,56 +455,52 @@ impl Cluster {
     }
 }
 
-fn run(seed: u64, spare: u32) -> Cluster {
+fn run(seed: u64, spare: u32) -> History {
     let mut cluster = Cluster::new(seed, spare);
     for _ in 0..1_500 {
         cluster.turn();
         cluster.disturb();
     }
     cluster.converge();
-    cluster
+    cluster.history
+}
+
+/// The name of a count, the bound that its sum must exceed, and its value in one run.
+type Count = (&'static str, u64, fn(&History) -> u64);
+
+/// Runs 400 seeds. A run in which nothing goes wrong tests nothing, so some counts must be high enough.
+fn run_all(spare: u32, counts: &[Count]) {
+    let mut sums = vec![0; counts.len()];
+    for seed in 0..400 {
+        let history = std::panic::catch_unwind(|| run(seed, spare)).unwrap_or_else(|_| panic!("seed {seed}"));
+        sums.iter_mut().zip(counts).for_each(|(sum, (.., count))| *sum += count(&history));
+    }
+    for (sum, (name, bound, _)) in sums.iter().zip(counts) {
+        assert!(sum > bound, "{sum} {name}");
+    }
 }
 
 #[test]
 fn the_core_is_safe_and_makes_progress_under_chance() {
-    let (mut truncates, mut leaders, mut committed, mut snapshots, mut installed) = (0, 0, 0, 0, 0);
-    let (mut answered, mut leased) = (0, 0);
-    for seed in 0..400 {
-        let cluster = std::panic::catch_unwind(|| run(seed, 0)).unwrap_or_else(|_| panic!("seed {seed}"));
-        truncates += cluster.history.truncates;
-        leaders += cluster.history.leaders.len();
-        committed += cluster.history.committed.len();
-        snapshots += cluster.history.snapshots;
-        installed += cluster.history.installed;
-        answered += cluster.history.answered;
-        leased += cluster.history.leased;
-    }
-    println!("{snapshots} snapshots, {installed} installed, {answered} reads answered, {leased} with a lease");
-    assert!(answered > 10_000, "{answered} reads answered");
-    assert!(leased > 1_000, "{leased} reads answered with a lease");
-    assert!(snapshots > 5_000, "{snapshots} snapshots");
-    assert!(installed > 500, "{installed} snapshots installed");
-    // A run in which nothing goes wrong tests nothing.
-    assert!(truncates > 400, "{truncates} truncates");
-    assert!(leaders > 2_000, "{leaders} leaders");
-    assert!(committed > 20_000, "{committed} committed entries");
+    let counts: &[Count] = &[
+        ("reads answered", 10_000, |history| history.answered),
+        ("reads answered with a lease", 1_000, |history| history.leased),
+        ("snapshots", 5_000, |history| history.snapshots),
+        ("snapshots installed", 500, |history| history.installed),
+        ("truncates", 400, |history| history.truncates),
+        ("leaders", 2_000, |history| history.leaders.len() as u64),
+        ("committed entries", 20_000, |history| history.committed.len() as u64),
+    ];
+    run_all(0, counts);
 }
 
 #[test]
 fn the_core_is_safe_and_makes_progress_while_its_members_change() {
-    let (mut configured, mut rolled_back, mut leaders, mut committed) = (0, 0, 0, 0);
-    for seed in 0..400 {
-        let cluster = std::panic::catch_unwind(|| run(seed, 2)).unwrap_or_else(|_| panic!("seed {seed}"));
-        configured += cluster.history.configured;
-        rolled_back += cluster.history.rolled_back;
-        leaders += cluster.history.leaders.len();
-        committed += cluster.history.committed.len();
-    }
-    println!(
-        "{configured} configurations, {rolled_back} rolled back, {leaders} leaders, {committed} entries committed"
-    );
-    assert!(configured > 4_000, "{configured} configurations");
-    assert!(rolled_back > 20, "{rolled_back} rolled back");
-    assert!(leaders > 1_000, "{leaders} leaders");
-    assert!(committed > 10_000, "{committed} committed entries");
+    let counts: &[Count] = &[
+        ("configurations", 4_000, |history| history.configured),
+        ("rolled back", 20, |history| history.rolled_back),
+        ("leaders", 1_000, |history| history.leaders.len() as u64),
+        ("committed entries", 10_000, |history| history.committed.len() as u64),
+    ];
+    run_all(2, counts);
 }
