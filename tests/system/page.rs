@@ -206,6 +206,11 @@ fn the_digest_is_that_of_the_command() {
         assert_eq!(page.other_digest(&second), digest(&header("calm", 7, |_| ())));
         page.open("run=given.run");
         assert_eq!(page.text("#digest"), digest(&short()));
+
+        // This run violates nothing, so it opens at its start, and no answer is marked.
+        page.wait_for("#clock", "0.000 s");
+        page.click("#tab-Clients");
+        assert_eq!(page.count("#impossible, .span.culprit"), 0);
     });
 }
 
@@ -409,7 +414,8 @@ fn what_cannot_be_opened_is_told_and_changes_nothing() {
         let other = RunFile::of(other.clone(), &Trace::new(&other.bytes(), Keep::Nothing)).write();
         let files = [
             ("short.run", &whole[..whole.len() / 2], "run file"),
-            ("picture.run", b"\x89PNG\r\n\x1a\n and so on", "run file"),
+            ("line.run", &whole[..100], "this is not a run file: its first line"),
+            ("picture.run", b"\x89PNG\r\n\x1a\n and so on", "this is not a run file: it does not start"),
             ("other.run", &other, "made with another guest"),
         ];
         for (name, bytes, words) in files {

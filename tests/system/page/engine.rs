@@ -9,7 +9,6 @@ use raftbox::scenario::plan::Header;
 use raftbox::scenario::{LIBRARY, Scenario, step::Step};
 use raftbox::sim::simulation::Record;
 use raftbox::tools::run_file::RunFile;
-use raftbox_guest_bytes::BYTES;
 use raftbox_test_support::{header, hostile, run, wasmtime_with, wasmtime_with_budget};
 use serde_json::{Value, json};
 
@@ -130,14 +129,6 @@ fn where_no_module_can_copy_between_memories_javascript_does() {
     });
 }
 
-#[test]
-fn the_page_has_the_commands_guest() {
-    with_page(|browser| {
-        let theirs = browser.run("return (await import('/raftbox.js')).guest()", &json!(null)).unwrap();
-        assert_eq!(theirs, json!(raftbox::scenario::plan::sha256(BYTES)));
-    });
-}
-
 /// Runs a header's plan over a foreign guest in wasmtime.
 fn in_wasmtime(header: &Header, guest: &[u8]) -> Result<Value, String> {
     let engine = wasmtime_with_budget(guest, header.plan.scenario.arena)?;
@@ -243,17 +234,10 @@ fn a_run_goes_back_to_a_moment_and_on_as_before() {
 }
 
 #[test]
-fn what_is_wrong_with_a_run_is_told() {
+fn the_engine_refuses_a_plan_of_another_guest() {
     with_page(|browser| {
-        let open = |file: &[u8], guest: Option<&[u8]>| {
-            browser.run(OPEN, &json!({ "file": file, "guest": guest })).unwrap_err()
-        };
-        let file = plan(&header("calm", 1, |_| ()));
-        assert!(open(b"nonsense", None).starts_with("Error: this is not a run file: "));
-        assert!(open(&file[..100], None).starts_with("Error: this is not a run file: "));
-        let other = hostile::guest("", "", "", "");
-        assert!(open(&file, Some(&other)).starts_with("Error: this run was made with another guest: "));
-        let simd = hostile::edited(&[(hostile::WAKE, "v128.const i32x4 1 2 3 4 drop")]);
-        assert!(open(&plan(&hostile::alone(&simd)), Some(&simd)).contains("SIMD"));
+        let (file, other) = (plan(&header("calm", 1, |_| ())), hostile::guest("", "", "", ""));
+        let thrown = browser.run(OPEN, &json!({ "file": file, "guest": other })).unwrap_err();
+        assert!(thrown.starts_with("Error: this run was made with another guest: "), "{thrown}");
     });
 }

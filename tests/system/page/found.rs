@@ -2,7 +2,7 @@
 
 use super::guests::usurper;
 use super::read::{Truth, confirm_at};
-use super::stage::{Page, with_any_document, with_browser, with_page};
+use super::stage::{Page, with_any_document, with_page};
 use raftbox::check::Contradiction;
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Span, Spans};
@@ -71,17 +71,6 @@ fn a_run_opens_at_its_first_violation_and_contradictions_are_marked_in_the_lanes
         page.wait_for_event(found.conflict[0]);
         let title = page.eval("return $('.span.conflict').title");
         assert!(title.as_str().unwrap().contains("it contradicts"), "{title}");
-    });
-}
-
-#[test]
-fn a_run_that_violates_nothing_opens_at_its_start_and_marks_nothing() {
-    with_browser(|page| {
-        page.open("run=given.run");
-        page.wait_for("#clock", "0.000 s");
-        page.click("#tab-Clients");
-        page.text("#digest");
-        assert_eq!(page.count("#impossible, .span.culprit"), 0);
     });
 }
 
