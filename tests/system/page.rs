@@ -1,6 +1,4 @@
 //! The page as people use it, in a real browser: what it shows, and what comes of keys, clicks and taps.
-//!
-//! Times are told (`-- --nocapture`), and decide nothing.
 
 #![cfg(unix)]
 
@@ -274,7 +272,6 @@ fn played(page: &Page<'_>, hertz: u32) -> Value {
 fn a_quicker_screen_does_not_play_quicker() {
     with_page(|page| {
         let (slow, quick) = (played(page, 30), played(page, 120));
-        println!("at 30 Hz {slow}\nat 120 Hz {quick}");
         for what in ["clock", "digest"] {
             assert_eq!(slow[what], quick[what]);
         }
@@ -296,14 +293,11 @@ fn steps_back_lead_to_what_was_there() {
             await turn();
             const nodes = () => [...document.querySelectorAll('[data-node]')].map((node) => node.ariaLabel);
             const seen = () => [$('#event').textContent, $('#fields').textContent, nodes()];
-            const times = [], there = [seen()];
+            const there = [seen()];
             const press = async (name) => {
-                const start = performance.now();
                 key(name);
                 await turn();
-                times.push(performance.now() - start);
             };
-            const p95 = () => times.sort((a, b) => a - b)[Math.floor(times.length * 0.95)];
             for (let step = 0; step < 200; step++) {
                 await press('ArrowRight');
                 there.push(seen());
@@ -313,20 +307,14 @@ fn steps_back_lead_to_what_was_there() {
                 if (JSON.stringify(seen()) !== JSON.stringify(there[step])) throw new Error(`${there[step]} is now ${seen()}`);
             }
             const different = new Set(there.map((seen) => seen[0])).size;
-            const steps = p95();
-            times.length = 0;
+            // A jump must not put an error on the console either.
             const end = Number($('#scrub').max);
-            for (let place = 1; place <= 100; place++) {
-                const start = performance.now();
-                await scrub((end / 100 * (place * 37 % 100)).toFixed());
-                times.push(performance.now() - start);
-            }
-            return { different, steps, seeks: p95(), events: Number($('#clock').title.split(' ').pop()) };";
+            for (let place = 1; place <= 100; place++) await scrub((end / 100 * (place * 37 % 100)).toFixed());
+            return { different, events: Number($('#clock').title.split(' ').pop()) };";
         let tour = page.text("#digest");
         page.set("#scenario", "chaos", "change");
         page.other_digest(&tour);
         let told = page.eval(script);
-        println!("95 of 100 steps, and seeks, take at the most so many milliseconds: {told}");
         assert!(told["different"].as_u64() > Some(50), "{told}");
         assert!(told["events"].as_u64() > Some(10_000), "{told}");
     });
