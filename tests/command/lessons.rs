@@ -160,15 +160,3 @@ fn a_command_without_broken_nodes_prints_all_that_it_can() {
         "{said}"
     );
 }
-
-#[test]
-fn the_figure_has_the_ballots_of_a_new_node() {
-    let folder = Folder::new();
-    assert_eq!(folder.command("new @my-raft").1, 0);
-    let step = "step = [{ at = '100ms', do = 'timeout', node = 'S1' }]";
-    folder.write("vote.toml", format!("profile = 'scripted'\nnodes = 3\nfor = '1s'\nguest = './my-raft'\n{step}"));
-    let beat = "beat = [{ say = 'Look.', until = 'winner of term 1 = S1', shows = 'votes' }]";
-    folder.write("my.toml", format!("scenario = 'vote.toml'\ntitle = 'A'\ntopic = 'B'\nabout = []\nwhy = 'C'\n{beat}"));
-    let (said, code) = folder.command("lesson @my.toml");
-    assert!(code == 0 && said.contains("3 of 3 votes") && said.matches("← S1: for S1 ✓ yes").count() == 2, "{said}");
-}

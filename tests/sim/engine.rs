@@ -10,7 +10,9 @@ use raftbox::sim::simulation::{Record, Simulation};
 use raftbox::sim::world::injector::Injector;
 use raftbox::sim::world::turn::{NodeContext, Turn};
 use raftbox_guest_bytes::BYTES;
-use raftbox_test_support::hostile::{HALTS, IMPORT, MISBEHAVING, MORE, UNABLE_TO_START, WAKE, alone, edited, guest};
+use raftbox_test_support::hostile::{
+    BOOT, HALT, HALTS, IMPORT, MISBEHAVING, MORE, UNABLE_TO_START, WAKE, alone, edited, guest,
+};
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -227,14 +229,13 @@ fn without_a_budget_recursion_without_end_aborts_the_run() {
 #[test]
 fn what_a_guest_left_in_its_memory_is_gone_after_a_crash() {
     // It counts its boots in memory, and halts if it ever finds that it has booted before.
-    let halt = r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#;
     let global = r#"(global $boots (export "boots") (mut i32) (i32.const 0))"#;
     let boot = "(if (i32.or (i32.load (i32.const 65536)) (global.get $boots))
             (then (call $halt (i32.const 1) (i32.const 0) (i32.const 0))))
         (i32.store (i32.const 65536) (i32.const 1))
         (global.set $boots (i32.const 1))
         (call $wake_at (i64.const 400000))";
-    let edits = [(IMPORT, halt), (MORE, global), ("i64.const 1 call $wake_at", boot), (WAKE, "unreachable")];
+    let edits = [(IMPORT, HALT), (MORE, global), (BOOT, boot), (WAKE, "unreachable")];
     let record = run(&edited(&edits), &Options::default()).unwrap();
     let count = |wanted: fn(&Event<'_>) -> bool| record.trace.iter().filter(|(_, event)| wanted(event)).count();
     assert_eq!(count(|event| matches!(event, Event::Effect(Effect::Trapped { .. }))), 2, "in each boot");

@@ -33,6 +33,8 @@ pub const IMPORT: &str = ";; import";
 pub const MORE: &str = ";; more";
 /// In `buffer`.
 pub const BUFFER: &str = "(; buffer ;)";
+/// All that `boot` does.
+pub const BOOT: &str = "i64.const 1 call $wake_at";
 /// In `wake`.
 pub const WAKE: &str = "(; wake ;)";
 
@@ -240,7 +242,8 @@ pub const SEND: &str = r#"(import "raftbox" "send" (func $send (param i32 i32 i3
 const REPLY: &str = r#"(import "raftbox" "reply" (func $reply (param i32 i64 i32 i32)))"#;
 const NOTE: &str = r#"(import "raftbox" "note" (func $note (param i32 i32 i32)))"#;
 const LOG: &str = r#"(import "raftbox" "log" (func $log (param i32 i32 i32)))"#;
-const HALT: &str = r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#;
+/// The import `halt`.
+pub const HALT: &str = r#"(import "raftbox" "halt" (func $halt (param i32 i32 i32)))"#;
 const WRITE: &str = r#"(import "raftbox" "disk_write" (func $write (param i32 i64 i32 i32) (result i32)))"#;
 const READ: &str = r#"(import "raftbox" "disk_read" (func $read (param i32 i64 i32 i32) (result i32)))"#;
 const TRUNCATE: &str = r#"(import "raftbox" "disk_truncate" (func $truncate (param i32 i64) (result i32)))"#;
