@@ -2,7 +2,7 @@
 
 use crate::folder::Folder;
 use raftbox_test_support::accounts::{check_picture, check_program_account};
-use raftbox_test_support::wasi::{HEAD, ONE_CRASH, fails_after_a_restart};
+use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module};
 use serde_json::Value;
 
 fn folder(cluster: &str) -> Folder {
@@ -83,10 +83,10 @@ fn a_server_that_keeps_failing_has_its_first_end_the_named_file_and_its_clock() 
 #[test]
 fn a_restart_between_two_elections_of_a_term_is_shown_without_a_mark() {
     let server = |wait: u64| {
-        format!(
-            "(module {HEAD} (data (i32.const 300) \"I lead term 4\\n\") (func (export \"_start\") (call $sleep (i64.const {wait}000000000))
-            (call $print (i32.const 300) (i32.const 14)) (call $sleep (i64.const 3600000000000))))"
-        )
+        module(&format!(
+            "(data (i32.const 300) \"I lead term 4\\n\") (func (export \"_start\") (call $sleep (i64.const {wait}000000000))
+             (call $print (i32.const 300) (i32.const 14)) (call $sleep (i64.const 3600000000000)))"
+        ))
     };
     let restarts =
         "step = [{ at = '1200ms', do = 'crash', node = 'S3' }, { at = '1300ms', do = 'restart', node = 'S3' }]";
@@ -99,7 +99,7 @@ fn a_restart_between_two_elections_of_a_term_is_shown_without_a_mark() {
         let own = "program.wasm = 's1.wasm'\nprogram.log.leader = 'I lead term {term}'";
         let folder = folder(&format!("nodes = 3\nfor = '3s'\n{steps}\n{own}\n{}{}", other(2), other(3)));
         for (node, wait) in [(1, 1), (2, 2), (3, 99)] {
-            folder.write(&format!("s{node}.wasm"), wat::parse_str(server(wait)).unwrap());
+            folder.write(&format!("s{node}.wasm"), server(wait));
         }
         let lines = lines(&folder, "run @c.toml").0;
         assert!(lines.iter().any(|line| line == shown) && lines.iter().all(|line| !line.starts_with('!')), "{lines:?}");
@@ -110,15 +110,15 @@ fn a_restart_between_two_elections_of_a_term_is_shown_without_a_mark() {
 fn each_cause_gets_an_account_and_a_picture_in_which_text_stays_text() {
     let printed = "lead 4\npanic: </text><b> | ![x](y) `` @me\n";
     let server = format!(
-        "(module {HEAD} (data (i32.const 300) {printed:?}) (func (export \"_start\") (call $print (i32.const 300) (i32.const {}))
-        (call $sleep (i64.const 1000000000)) (call $exit (i32.const 2))))",
+        "(data (i32.const 300) {printed:?}) (func (export \"_start\") (call $print (i32.const 300) (i32.const {}))
+        (call $sleep (i64.const 1000000000)) (call $exit (i32.const 2)))",
         printed.len()
     );
     let cut = "step = [{ at = '500ms', do = 'cut', from = ['S1'], to = ['S9'] }]";
     let folder = folder(&format!(
         "nodes = 9\nfor = '2s'\nprogram = {{ wasm = 'server.wasm', log.leader = 'lead {{term}}' }}\n{cut}"
     ));
-    folder.write("server.wasm", wat::parse_str(server).unwrap());
+    folder.write("server.wasm", module(&server));
     for command in [
         "run @c.toml --out @c.run",
         "replay @c.run --width 390",
@@ -158,11 +158,9 @@ fn a_suspect_fault_is_needed_only_if_its_exact_time_is_not() {
     let needed = lines(&folder, "run @c.toml").1;
     assert!(needed.starts_with("not known: even a delay of 1 ms for crash S2"), "{needed}");
     let fault = "nodes = 1\nfor = '3s'\nprogram.wasm = 'server.wasm'\nstep = [{ at = '500ms', do = 'clock', node = 'S1', jump = '1s' }]";
-    let ends = format!(
-        "(module {HEAD} (func (export \"_start\") (call $sleep (i64.const 1000000000)) (call $exit (i32.const 1))))"
-    );
+    let ends = r#"(func (export "_start") (call $sleep (i64.const 1000000000)) (call $exit (i32.const 1)))"#;
     folder.write("c.toml", fault);
-    folder.write("server.wasm", wat::parse_str(ends).unwrap());
+    folder.write("server.wasm", module(ends));
     let needed = lines(&folder, "run @c.toml").1;
     assert!(needed.starts_with("not known: the failure stays without clock S1"), "{needed}");
 }

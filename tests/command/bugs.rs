@@ -6,7 +6,7 @@ use raftbox::sim::world::injector::Injector;
 use raftbox::sim::world::turn::Turn;
 use raftbox::{Error, Search, Summary};
 use raftbox_programs::{Compiler, Monitor, Program, Schedule, Settings};
-use raftbox_test_support::wasi::HEAD;
+use raftbox_test_support::wasi::module;
 use raftbox_tools::hunt::Outcome;
 use raftbox_tools::search::Searchable;
 use std::path::Path;
@@ -31,8 +31,8 @@ impl Monitor for Planted {
 }
 
 fn search(ledger: &Path) -> Result<Summary, Error> {
-    let text = format!(r#"(module {HEAD} (func (export "_start") (call $print (i32.const 16) (i32.const 1))))"#);
-    let program = &Program::with_compiler(&wat::parse_str(text).unwrap(), None, Compiler::Baseline).unwrap();
+    let prints = module(r#"(func (export "_start") (call $print (i32.const 16) (i32.const 1)))"#);
+    let program = &Program::with_compiler(&prints, None, Compiler::Baseline).unwrap();
     let run = move |seed| {
         let (run, _) = program.run_monitored(&Settings::new("program".into()), seed, Schedule::USUAL, Planted(seed))?;
         Ok(Some(Outcome { seed, digest: run.digest(), events: 0, failures: Vec::new(), tally: Default::default() }))

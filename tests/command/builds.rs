@@ -36,39 +36,34 @@ fn builds(old: &[u8]) -> Folder {
 #[test]
 fn each_node_restarts_with_the_new_build_and_then_with_the_old_one() {
     let folder = builds(&rebuilt());
-    let [new, old, run] = ["new.wasm", "old.wasm", "a.run"].map(|name| folder.path(name));
-    let args = ["run", "rolling-upgrade", "--guest", &new, "--old", &old];
-    let (text, code) = command(&[&args[..], &["--out", &run]].concat());
+    let run = "run rolling-upgrade --guest @new.wasm --old @old.wasm";
+    let (text, code) = folder.command(&format!("{run} --out @a.run"));
     assert_eq!(code, 0, "{text}");
     assert!(text.contains("all nodes run old.wasm, new.wasm from boot 2 on, old.wasm from boot 3 on"), "{text}");
     for node in 1..=5 {
         let place = |build: &str| text.find(&format!("S{node} ({build}) restarts with"));
         assert!(place("new.wasm").is_some() && place("new.wasm") < place("old.wasm"), "S{node}: {text}");
     }
-    assert!(text.contains(&format!("--guest {new} --old {old}")), "{text}");
+    assert!(text.contains("--guest @new.wasm --old @old.wasm"), "{text}");
     // The run file has both modules.
-    fs::remove_file(&old).unwrap();
-    let (text, code) = command(&["replay", &run, "--quiet"]);
+    fs::remove_file(folder.path("old.wasm")).unwrap();
+    let (text, code) = folder.command("replay @a.run --quiet");
     assert!(code == 0 && text.contains("✓ as recorded"), "{text}");
-    let newer = folder.path("newer.wasm");
-    fs::write(&newer, rebuilt()).unwrap();
-    let (text, code) = command(&["replay", &run, "--quiet", "--current", "--guest", &newer]);
+    folder.write("newer.wasm", rebuilt());
+    let (text, code) = folder.command("replay @a.run --quiet --current --guest @newer.wasm");
     assert!(code == 0 && text.contains("every event is the same"), "{text}");
-    let (text, code) = command(&args);
+    let (text, code) = folder.command(run);
     assert!(code == 2 && text.contains("old.wasm: there is no such file"), "{text}");
 }
 
 #[test]
 fn every_second_node_runs_the_old_build() {
     let folder = builds(&rebuilt());
-    let old = folder.path("old.wasm");
-    let args = ["run", "calm", "--for", "1s", "--old", &old];
-    let (text, code) = command(&args);
+    let (text, code) = folder.command("run calm --for 1s --old @old.wasm");
     assert!(code == 0 && text.contains("S1, S3 and S5 run the built-in node; S2 and S4 run old.wasm"), "{text}");
-    let (text, code) = command(&[&args[..], &["--share"]].concat());
+    let (text, code) = folder.command("run calm --for 1s --old @old.wasm --share");
     assert!(code == 2 && text.contains("a link cannot hold the module") && text.contains("--out or --html"), "{text}");
-    let args = ["hunt", "rolling-upgrade:chaos", "--seeds", "0..2", "--twice", "--old", &old];
-    let (text, code) = command(&args);
+    let (text, code) = folder.command("hunt rolling-upgrade:chaos --seeds 0..2 --twice --old @old.wasm");
     assert!(code == 0 && text.contains("no violations"), "{text}");
 }
 
@@ -83,9 +78,7 @@ fn undeclared() -> Vec<u8> {
 #[test]
 fn members_are_replaced_only_if_the_old_build_declares_that_too() {
     for (old, is_declared) in [(rebuilt(), true), (undeclared(), false)] {
-        let folder = builds(&old);
-        let (text, code) =
-            command(&["hunt", "deep", "--seeds", "0..16", "--old", &folder.path("old.wasm"), "--format", "json"]);
+        let (text, code) = builds(&old).command("hunt deep --seeds 0..16 --old @old.wasm --format json");
         assert_eq!((code, text.contains(r#""disks wiped":"#)), (0, is_declared), "{text}");
         let report = Campaign::wasm(BYTES).old(&old).scenario("deep").seeds(0..16).run().unwrap();
         assert_eq!(report.tally.befell.get("disks wiped").is_some_and(|count| *count > 0), is_declared);

@@ -1,5 +1,6 @@
 //! Clusters of programs: machines that crash, with small WASI commands.
 
+use crate::folder::Folder;
 use raftbox::check::programs::Failure;
 use raftbox::event::trace::{Keep, causes};
 use raftbox::event::{Effect, Event};
@@ -11,10 +12,9 @@ use raftbox::sim::engine::programs::{Kind, Programs};
 use raftbox::sim::simulation::{Simulation, replay};
 use raftbox_programs::{Program, Settings};
 use raftbox_test_support::command::command;
-use raftbox_test_support::finished;
 use raftbox_test_support::wasi::{module, module_with, with_file};
+use raftbox_test_support::{finished, in_checkout};
 use std::fs;
-use std::path::Path;
 use std::rc::Rc;
 
 /// Waits for an hour.
@@ -302,7 +302,7 @@ fn a_run_starts_on_its_date() {
 
 #[test]
 fn a_module_in_a_folder_sees_the_files_beside_the_cluster_file_and_a_saved_run_names_them() {
-    let folder = crate::folder::Folder::new();
+    let folder = Folder::new();
     fs::create_dir(folder.path("in")).unwrap();
     let reads = with_file("note", 0, "(drop (call $read (local.get $fd) (i32.const 0) (i32.const 1) (i32.const 8)))");
     folder.write("in/a.wasm", module(&reads));
@@ -315,7 +315,7 @@ fn a_module_in_a_folder_sees_the_files_beside_the_cluster_file_and_a_saved_run_n
 
 #[test]
 fn a_client_has_its_own_name_everywhere() {
-    let folder = crate::folder::Folder::new();
+    let folder = Folder::new();
     folder.server(&[""]);
     folder.write("trap.wasm", module(r#"(func (export "_start") unreachable)"#));
     folder.write("c.toml", "nodes = 1\nprogram.wasm = 'server.wasm'\nclient.wasm = 'trap.wasm'");
@@ -402,24 +402,22 @@ fn the_picture_has_the_votes_and_commits_in_the_logs() {
 
 #[test]
 fn a_small_run_has_a_link_and_a_large_one_is_refused() {
-    let folder = tempfile::tempdir().unwrap();
+    let folder = Folder::new();
     let server = r#"(data (i32.const 100) "ready\n") (func (export "_start")
         (loop (call $print (i32.const 100) (i32.const 6)) (call $sleep (i64.const 1000000)) (br 0)))"#;
-    fs::write(folder.path().join("server.wasm"), module(server)).unwrap();
+    folder.write("server.wasm", module(server));
     let share = |time: &str, format: &str| {
-        let file = folder.path().join("cluster.toml");
-        fs::write(&file, format!("nodes = 3\nfor = '{time}'\n[program]\nwasm = 'server.wasm'")).unwrap();
-        command(&["run", file.to_str().unwrap(), "--quiet", "--share", "--format", format])
+        folder.write("c.toml", format!("nodes = 3\nfor = '{time}'\n[program]\nwasm = 'server.wasm'"));
+        folder.command(&format!("run @c.toml --quiet --share --format {format}"))
     };
     let (json, code) = share("10ms", "json");
     let last: serde_json::Value = serde_json::from_str(json.lines().last().unwrap()).unwrap();
     let link = last["link"].as_str().unwrap();
     assert!(code == 0 && link.starts_with("run=events:"), "{json}");
     assert!(share("10ms", "text").0.ends_with(&format!("link        {link}\n")));
-    let [file, saved] = ["cluster.toml", "saved.run"].map(|name| folder.path().join(name).display().to_string());
-    let (both, _) = command(&["cluster", &file, "--quiet", "--share", "--out", &saved]);
+    let (both, _) = folder.command("cluster @c.toml --quiet --share --out @saved.run");
     assert!(both.contains("saved seed 0") && both.ends_with(&format!("link        {link}\n")), "{both}");
-    assert_eq!(command(&["replay", &saved]).1, 0);
+    assert_eq!(folder.command("replay @saved.run").1, 0);
     let (refusal, code) = command(&["run", "--link", link]);
     assert!(code == 2 && refusal.contains("open sandbox.html#LINK"), "{refusal}");
     let (refusal, code) = share("30s", "text");
@@ -460,31 +458,27 @@ fn a_mistake_in_the_table_of_a_program_is_named() {
 
 #[test]
 fn run_and_hunt_take_clusters_and_check_their_expectations() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let folder = Folder::new();
     let body = format!(
         r#"(data (i32.const 500) "ready\0a") (func (export "_start") (call $print (i32.const 500) (i32.const 6)) {WAIT})"#
     );
-    fs::write(path("a.wasm"), module(&body)).unwrap();
-    let write = |name: &str, fact: &str| {
-        let text = format!("nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n[expect]\nfacts = [\"{fact}\"]\n");
-        fs::write(path(name), text).unwrap();
-        path(name)
-    };
-    let (met, unmet) = (write("met.toml", "S1 has printed ready"), write("unmet.toml", "lines printed by S1 = 2"));
-    let story = |tool| command(&[tool, &met]).0.split_inclusive('\n').take(8).collect::<String>();
-    assert!(story("run") == story("cluster") && story("run").contains("digest"), "{}", story("run"));
-    assert_eq!(command(&["run", &met]).1, 0);
-    for arguments in [["run", &unmet, "--seed", "3"], ["hunt", &unmet, "--seeds", "0..3"]] {
-        let (said, code) = command(&arguments);
-        assert!(code == 1 && said.contains("lines printed by S1 = 2 (actual: 1)"), "{said}");
+    folder.write("a.wasm", module(&body));
+    for (name, fact) in [("met.toml", "S1 has printed ready"), ("unmet.toml", "lines printed by S1 = 2")] {
+        folder.write(name, format!("nodes = 1\nfor = '1s'\nprogram.wasm = 'a.wasm'\nexpect.facts = ['{fact}']"));
     }
-    let idle = path("idle.toml");
-    fs::write(&idle, "step = [{ at = '1s', do = 'crash', node = 'leader' }]\n[program]\nwasm = 'a.wasm'").unwrap();
-    let (said, code) = command(&["cluster", &idle, "--seeds", "0..3"]);
-    assert!(code == 3 && said.contains("never had an effect: no server has logged"), "{said}");
-    let (said, code) = command(&["run", &met, "--nodes", "3"]);
-    assert!(code == 0 && said.contains("S3: ready"), "{said}");
+    let story = |tool| String::from_iter(folder.command(&format!("{tool} @met.toml")).0.split_inclusive('\n').take(8));
+    assert!(story("run") == story("cluster") && story("run").contains("digest"), "{}", story("run"));
+    folder.write("idle.toml", "step = [{ at = '1s', do = 'crash', node = 'leader' }]\n[program]\nwasm = 'a.wasm'");
+    for (line, expected, text) in [
+        ("run @met.toml", 0, "digest"),
+        ("run @met.toml --nodes 3", 0, "S3: ready"),
+        ("run @unmet.toml --seed 3", 1, "lines printed by S1 = 2 (actual: 1)"),
+        ("hunt @unmet.toml --seeds 0..3", 1, "lines printed by S1 = 2 (actual: 1)"),
+        ("cluster @idle.toml --seeds 0..3", 3, "never had an effect: no server has logged"),
+    ] {
+        let (said, code) = folder.command(line);
+        assert!(code == expected && said.contains(text), "{line}: {said}");
+    }
     let (said, code) = command(&["run", "calm", "--set", "x=1"]);
     assert!(code == 2 && !said.contains("programs"), "{said}");
 }
@@ -508,8 +502,7 @@ fn a_client_ends_the_run_and_its_exit_code_is_the_verdict() {
 
 #[test]
 fn a_saved_run_needs_neither_its_programs_nor_their_files() {
-    let folder = tempfile::tempdir().unwrap();
-    let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
+    let folder = Folder::new();
     // Each node prints its file, and fails if its first random byte is odd.
     let body = with_file(
         "note",
@@ -521,44 +514,43 @@ fn a_saved_run_needs_neither_its_programs_nor_their_files() {
         (drop (call $random (i32.const 16) (i32.const 1)))
         (call $exit (i32.and (i32.load8_u (i32.const 16)) (i32.const 1)))",
     );
-    fs::write(path("a.wasm"), module(&body)).unwrap();
-    fs::write(path("note"), "hello\n").unwrap();
-    fs::write(path("a.toml"), "nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n").unwrap();
-    let [toml, small, failed, well, foreign] = ["a.toml", "small.toml", "failed.run", "well.run", "note"].map(path);
+    folder.write("a.wasm", module(&body));
+    folder.write("note", "hello\n");
+    folder.write("a.toml", "nodes = 1\nfor = \"1s\"\n[program]\nwasm = \"a.wasm\"\n");
+    let cluster = |flags: &str| folder.command(&format!("cluster @a.toml {flags}"));
 
-    let well_seed =
-        (0..20).find(|seed: &u32| command(&["cluster", &toml, "--seed", &seed.to_string()]).1 == 0).unwrap();
-    let one = format!("{well_seed}..{}", well_seed + 1);
-    let (said, _) = command(&["cluster", &toml, "--seeds", &one, "--shrink", &small]);
-    assert!(said.contains(&format!("no seed failed, so {small} was not written")), "{said}");
-    let (said, _) = command(&["cluster", &toml, "--out", &well, "--format", "json"]);
+    let well_seed = (0..20).find(|seed| cluster(&format!("--seed {seed}")).1 == 0).unwrap();
+    let one = format!("--seeds {well_seed}..{}", well_seed + 1);
+    let (said, _) = cluster(&format!("{one} --shrink @small.toml"));
+    assert!(said.contains("no seed failed, so @small.toml was not written"), "{said}");
+    let (said, _) = cluster("--out @well.run --format json");
     assert!(said.lines().all(|line| line.starts_with('{')), "{said}");
-    let (said, code) = command(&["cluster", &toml, "--seeds", "0..20", "--out", &failed]);
-    assert!(code == 1 && said.contains(&format!("raftbox replay {failed}")), "{said}");
-    let (passed, _) = command(&["cluster", &toml, "--seeds", &one, "--out", &well]);
-    let (said, code) = command(&["cluster", &toml, "--out", &foreign]);
+    let (said, code) = cluster("--seeds 0..20 --out @failed.run");
+    assert!(code == 1 && said.contains("raftbox replay @failed.run"), "{said}");
+    let (passed, _) = cluster(&format!("{one} --out @well.run"));
+    let (said, code) = cluster("--out @note");
     assert!(code == 2 && said.contains("this file exists, and is not a run file"), "{said}");
 
     for name in ["a.wasm", "note", "a.toml"] {
-        fs::remove_file(path(name)).unwrap();
+        fs::remove_file(folder.path(name)).unwrap();
     }
-    let (said, code) = command(&["replay", &well]);
+    let (said, code) = folder.command("replay @well.run");
     let (timeline, _) = passed.split_once("saved ").unwrap();
     let repeated = said.strip_suffix("  ✓ as recorded\n").unwrap_or("another run");
     assert!(code == 0 && repeated.contains("hello") && timeline.starts_with(repeated), "{said}");
-    let (said, code) = command(&["replay", &failed, "--format", "json"]);
+    let (said, code) = folder.command("replay @failed.run --format json");
     let said: serde_json::Value = serde_json::from_str(&said).unwrap();
     assert_eq!((code, &said["same"], &said["ok"]), (1, &true.into(), &false.into()));
     assert_eq!(said["failures"][0]["message"], "ends with exit code 1; its last line: hello");
 
-    let released = Path::new(env!("CARGO_MANIFEST_DIR")).join("released/0.1.1/register-cluster.run");
+    let released = in_checkout("tests/released/0.1.1/register-cluster.run");
     let (said, code) = command(&["serve", released.to_str().unwrap()]);
     assert!(code == 2 && said.contains("only `raftbox replay` opens it"), "{said}");
-    let whole = fs::read(&well).unwrap();
-    fs::write(&well, &whole[..whole.len() / 2]).unwrap();
-    let (said, code) = command(&["replay", &well]);
-    assert!(code == 2 && said.contains("incomplete"), "{said}");
-    fs::write(&well, [b"{\"raftbox_cluster\":9}\n", &whole[22..]].concat()).unwrap();
-    let (said, code) = command(&["replay", &well]);
-    assert!(code == 2 && said.contains("format 9"), "{said}");
+    let whole = fs::read(folder.path("well.run")).unwrap();
+    let newer = [b"{\"raftbox_cluster\":9}\n", &whole[22..]].concat();
+    for (bytes, why) in [(&whole[..whole.len() / 2], "incomplete"), (&newer, "format 9")] {
+        folder.write("well.run", bytes);
+        let (said, code) = folder.command("replay @well.run");
+        assert!(code == 2 && said.contains(why), "{said}");
+    }
 }

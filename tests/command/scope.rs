@@ -2,7 +2,7 @@
 
 use crate::folder::Folder;
 use raftbox::Cluster;
-use raftbox_test_support::wasi::{HEAD, with_file};
+use raftbox_test_support::wasi::{module, with_file};
 
 const CRASH: &str = "faults.crash = { every = '1s', lasts = '10ms' }";
 
@@ -11,7 +11,7 @@ fn cluster(keys: &str) -> Folder {
     let start = r#"(data (i32.const 300) "ready in term 7\ntick\n") (func (export "_start") (call $print (i32.const 300) (i32.const 16))
         (loop (call $sleep (i64.const 1000000000)) (call $print (i32.const 316) (i32.const 5)) (br 0)))"#;
     let folder = Folder::new();
-    folder.write("server.wasm", wat::parse_str(format!("(module {HEAD} {start})")).unwrap());
+    folder.write("server.wasm", module(start));
     folder.write(
         "c.toml",
         format!("nodes = 3\nfor = '5s'\nprogram.wasm = 'server.wasm'\n{}", keys.replace("CRASH", CRASH)),
@@ -177,7 +177,7 @@ fn a_ledger_skips_no_seed_whose_checks_have_changed() {
         folder.write("e.toml", cluster);
         folder.command("hunt @e.toml --seeds 0..2 --ledger @e.jsonl").0.contains("2 seeds passed before")
     };
-    folder.write("idle.wasm", wat::parse_str(format!("(module {HEAD} (func (export \"_start\")))")).unwrap());
+    folder.write("idle.wasm", module(r#"(func (export "_start"))"#));
     assert_eq!(["a.toml", "a.toml", "other.toml"].map(skips), [false, true, false]);
 }
 
@@ -200,7 +200,7 @@ fn a_ledger_skips_no_seed_of_a_cluster_in_another_folder() {
 fn a_ledger_skips_no_seed_whose_files_have_changed() {
     let folder = Folder::new();
     // The program ends with an error unless it finds the file.
-    folder.write("a.wasm", wat::parse_str(format!("(module {HEAD} {})", with_file("data/case", 0, ""))).unwrap());
+    folder.write("a.wasm", module(&with_file("data/case", 0, "")));
     std::fs::create_dir(folder.path("data")).unwrap();
     folder.write("data/case", "");
     let search = || {

@@ -12,7 +12,6 @@ use std::fmt::Write as _;
 use std::fs;
 use std::io::{Read as _, Write as _};
 use std::net::TcpStream;
-use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,10 +35,9 @@ fn scripts() {
     ] {
         fs::write(folder.join(name), text).unwrap();
     }
-    let scripts = Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts/serve");
     while_serving(Site::new(folder, Some(b"a run".to_vec())), |server| {
-        for script in fs::read_dir(scripts).unwrap() {
-            goldenscript::run(&mut Asker(Arc::clone(server)), script.unwrap().path()).unwrap();
+        for script in raftbox_test_support::scripts_in("serve", 1) {
+            goldenscript::run(&mut Asker(Arc::clone(server)), script).unwrap();
         }
     });
 }

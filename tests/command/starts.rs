@@ -1,7 +1,7 @@
 //! Programs that start late, after a setup, or again after an exit; and warnings about a cluster file.
 
 use crate::folder::Folder;
-use raftbox_test_support::wasi::HEAD;
+use raftbox_test_support::wasi::module;
 
 /// Runs a cluster file among some modules. Each sleeps for its milliseconds, prints its line, and then exits or waits.
 fn run(toml: &str, flags: &str) -> (String, u8) {
@@ -21,8 +21,7 @@ fn run(toml: &str, flags: &str) -> (String, u8) {
             "(call $sleep (i64.const {sleep}000000)) (call $print (i32.const 500) (i32.const {})) {end}",
             line.len() + 1
         );
-        let text = format!(r#"(module {HEAD} (data (i32.const 500) "{line}\0a") (func (export "_start") {body}))"#);
-        folder.write(name, wat::parse_str(text).unwrap());
+        folder.write(name, module(&format!(r#"(data (i32.const 500) "{line}\0a") (func (export "_start") {body})"#)));
     }
     folder.write("s1.crt", CERTIFICATE.replace('\n', "\r\n"));
     let date = if toml.contains("clock.date") { "" } else { "clock.date = '2027-01-01'\n" };
