@@ -30,6 +30,7 @@ use raftbox::scenario::plan::{Header, Plan};
 use raftbox::scenario::step::{Act, Step, When};
 use raftbox::tools::run_file::RunFile;
 use raftbox::tools::share_link::ShareLink;
+use raftbox_test_support::command::complete_command;
 use raftbox_test_support::{header, run};
 use serde_json::{Value, json};
 use stage::{Page, given, short, with_browser, with_page};
@@ -136,6 +137,16 @@ impl Page<'_> {
     /// Opens a document that the command has written.
     fn open_file(&self, file: impl AsRef<Path>) {
         self.browser.open(&format!("file://{}", file.as_ref().display())).unwrap();
+    }
+
+    /// Has the command write a document, and opens it. In the line, `@` stands for the folder. Returns the output.
+    fn open_written(&self, folder: &TempDir, line: &str, expected_code: u8) -> String {
+        let (line, root) = (format!("{line} --html @run.html"), format!("{}/", folder.path().display()));
+        let words = Vec::from_iter(line.split(' ').map(|word| word.replace('@', &root)));
+        let (said, code) = complete_command(&Vec::from_iter(words.iter().map(String::as_str)));
+        assert_eq!(code, expected_code, "{said}");
+        self.open_file(folder.path().join("run.html"));
+        said
     }
 
     /// Picks a file with these bytes in an input.

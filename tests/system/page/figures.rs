@@ -2,10 +2,9 @@
 
 use super::eyes::prefer;
 use super::stage::{Page, with_any_document, with_browser};
-use raftbox_test_support::command::complete_command;
+use crate::tools::folder_with;
 use raftbox_test_support::manual::toml_blocks;
 use serde_json::{Value, json};
-use std::fs;
 
 /// `spoken` returns the figure's text for a screen reader, and `saved` the words of a saved SVG file.
 const FIGURE: &str = "
@@ -64,15 +63,10 @@ fn a_failure_opens_at_its_wrong_step_and_ends_with_its_harm() {
 #[test]
 fn a_walk_has_the_steps_of_the_command() {
     with_any_document(|page| {
-        let folder = tempfile::tempdir().unwrap();
-        let [walk, document] =
-            ["walk.toml", "walk.html"].map(|name| folder.path().join(name).to_str().unwrap().to_owned());
         let steps = r#"{ do = "lead", node = "S1" }, { do = "ask", node = "S1", among = ["S1", "S2"] }, { do = "lead", node = "S3", among = ["S2", "S3"] }"#;
-        fs::write(&walk, format!("profile = 'steps'\nnodes = 3\nguest = 'log_not_compared'\nstep = [{steps}]"))
-            .unwrap();
-        let (said, code) = complete_command(&["run", &walk, "--html", &document]);
-        assert_eq!(code, 1, "{said}");
-        page.open_file(&document);
+        let walk = format!("profile = 'steps'\nnodes = 3\nguest = 'log_not_compared'\nstep = [{steps}]");
+        let folder = folder_with(&[("walk.toml", &walk)]);
+        let said = page.open_written(&folder, "run @walk.toml", 1);
         let script = "await says('Wrong step');
             const lines = [];
             for (const step of document.querySelectorAll('#failure [data-step]')) {
@@ -134,18 +128,10 @@ fn views_are_saved_as_svg_and_a_film_ends_with_a_pause() {
 #[test]
 fn a_lesson_of_ones_own_is_one_file_in_which_text_stays_text() {
     with_any_document(|page| {
-        let folder = tempfile::tempdir().unwrap();
-        let path = |name: &str| folder.path().join(name).to_str().unwrap().to_owned();
         let [scenario, lesson, goal] = toml_blocks(include_str!("../../../docs/page.md")).try_into().unwrap();
-        fs::write(path("cut.toml"), scenario).unwrap();
-        fs::write(
-            path("my.toml"),
-            [lesson, goal].concat().replace("A leader alone", "</script><b>A").replace("Only S1", "<i>S1"),
-        )
-        .unwrap();
-        let (said, code) = complete_command(&["lesson", &path("my.toml"), "--html", &path("my.html")]);
-        assert_eq!(code, 0, "{said}");
-        page.open_file(path("my.html"));
+        let lesson = [lesson, goal].concat().replace("A leader alone", "</script><b>A").replace("Only S1", "<i>S1");
+        let folder = folder_with(&[("cut.toml", &scenario), ("my.toml", &lesson)]);
+        page.open_written(&folder, "lesson @my.toml", 0);
         let script = "await says('All three servers');
             key('PageDown');
             key('2');

@@ -2,23 +2,11 @@
 
 use super::eyes::{axe, resize, with_axe};
 use super::stage::{Page, with_any_document};
-use raftbox_test_support::command::complete_command;
+use crate::tools::{folder_with, needs_go};
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart};
 use serde_json::json;
 use std::fs;
-use std::path::Path;
-
-/// Opens the page that the command writes for the failure of a cluster, and waits for the account.
-fn open(page: &Page<'_>, folder: &Path, cluster: &str, flags: &[&str]) {
-    let (file, document) = (folder.join("cluster.toml"), folder.join("run.html"));
-    fs::write(&file, cluster).unwrap();
-    let (said, code) =
-        complete_command(&[&["cluster", file.to_str().unwrap(), "--html", document.to_str().unwrap()], flags].concat());
-    assert_eq!(code, 1, "{said}");
-    page.open_file(&document);
-    leave_picture(page);
-}
 
 /// Checks the first screen, and goes from there to the account beside the ring.
 fn leave_picture(page: &Page<'_>) {
@@ -33,11 +21,11 @@ fn leave_picture(page: &Page<'_>) {
 #[test]
 fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
     with_any_document(|page| {
-        let folder = tempfile::tempdir().unwrap();
+        let folder = folder_with(&[("cluster.toml", ONE_CRASH)]);
         fs::write(folder.path().join("server.wasm"), wat::parse_str(fails_after_a_restart()).unwrap()).unwrap();
-        let small = folder.path().join("small.toml");
         resize(page, 390);
-        open(page, folder.path(), ONE_CRASH, &["--likelihood", "--shrink", small.to_str().unwrap()]);
+        page.open_written(&folder, "cluster @cluster.toml --likelihood --shrink @small.toml", 1);
+        leave_picture(page);
         let account = page.text("#account");
         for fact in
             ["S2 ends with exit code 20", "wal lost all its 3 bytes", "a run without it has passed", "from the start"]
@@ -77,16 +65,13 @@ fn a_failure_opens_at_its_account_and_leads_to_output_and_files() {
 
 #[test]
 fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
-    crate::tools::needs_go();
+    needs_go();
     with_any_document(|page| {
-        let (folder, stores) = (tempfile::tempdir().unwrap(), in_checkout("tests/programs/stores"));
+        let stores = in_checkout("tests/programs/stores");
         let text = fs::read_to_string(stores.join("cluster.toml")).unwrap().replace("\".\"", &format!("{stores:?}"));
-        open(
-            page,
-            folder.path(),
-            &text.replace("\"{node}\"", "\"{node}\", 'no-sync'"),
-            &["--seeds=0..20", "--fail-fast"],
-        );
+        let folder = folder_with(&[("cluster.toml", &text.replace("\"{node}\"", "\"{node}\", 'no-sync'"))]);
+        page.open_written(&folder, "cluster @cluster.toml --seeds=0..20 --fail-fast", 1);
+        leave_picture(page);
         let script = "
             const wrong = $('#account > ol > li:last-child');
             const before = wrong.querySelector('.detailed').checkVisibility();
@@ -126,13 +111,10 @@ fn a_wrong_answer_shows_its_server_its_messages_and_the_write_that_it_missed() {
 #[test]
 fn the_account_of_guests_has_the_lines_of_the_command() {
     with_any_document(|page| {
-        let folder = tempfile::tempdir().unwrap();
-        let (file, document) = (folder.path().join("lie.toml"), folder.path().join("run.html"));
         let scenario = "nodes = 3\nfor = '2s'\ndisk.survive = '0'\nstep = [{ at = '100ms', do = 'lie', node = 'S2' },
             { at = '1s', do = 'crash', node = 'S2' }, { at = '1100ms', do = 'restart', node = 'S2' }]";
-        fs::write(&file, scenario).unwrap();
-        let (said, _) = complete_command(&["run", file.to_str().unwrap(), "--html", document.to_str().unwrap()]);
-        page.open_file(&document);
+        let folder = folder_with(&[("lie.toml", scenario)]);
+        let said = page.open_written(&folder, "run @lie.toml", 1);
         leave_picture(page);
         let lines = page.texts("#account li span");
         assert!(lines.iter().all(|line| said.contains(line)), "{lines:#?} {said}");

@@ -110,11 +110,8 @@ fn without_a_wrong_step_the_ring_marks_nobody_and_no_button_stands_out() {
 #[test]
 fn a_document_shows_a_recorded_run_without_a_server() {
     with_any_document(|page| {
-        let (folder, cluster) = written(&server(), TWO);
-        let document = folder.path().join("run.html");
-        let (said, code) = complete_command(&["cluster", &cluster, "--html", document.to_str().unwrap()]);
-        assert_eq!(code, 0, "{said}");
-        page.open_file(&document);
+        let (folder, _) = written(&server(), TWO);
+        page.open_written(&folder, "cluster @cluster.toml", 0);
         let script = "await over(); return [$('#story').textContent, Boolean($('#open-more')), Boolean($('#share'))]";
         let told = page.eval(script);
         assert!(told[0].as_str().unwrap().contains("Two servers start."), "{told}");
