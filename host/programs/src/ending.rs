@@ -26,6 +26,12 @@ pub enum Ending {
     WrongStep,
 }
 
+impl Default for Ending {
+    fn default() -> Self {
+        Self::Exit(0)
+    }
+}
+
 impl Ending {
     /// Describes an ending by the host.
     #[must_use]

@@ -113,7 +113,7 @@ struct Entry {
 }
 
 /// All sockets of a machine.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct Sockets {
     own: Ip,
     boot: u32,
@@ -148,27 +148,7 @@ impl Sockets {
     /// Creates the sockets of a machine with an address. `boot` is the number of its earlier boots: connections of those are
     /// unknown to it, and answered with a reset.
     pub(crate) fn new(own: Ip, boot: u32) -> Self {
-        let mut sockets = Self {
-            own,
-            boot,
-            next_id: 0,
-            next_port: 0,
-            freed: Default::default(),
-            defaults: Options::default(),
-            listeners: BTreeMap::new(),
-            listening: BTreeMap::new(),
-            connections: BTreeMap::new(),
-            routes: BTreeMap::new(),
-            remnants: BTreeMap::new(),
-            expiries: VecDeque::new(),
-            timers: BTreeSet::new(),
-            busy: Vec::new(),
-            busy_inside: Vec::new(),
-            outbox: Vec::new(),
-            changes: Vec::new(),
-            changed: BTreeSet::new(),
-            inside: VecDeque::new(),
-        };
+        let mut sockets = Self { own, boot, ..Self::default() };
         sockets.choose_first_port();
         sockets
     }

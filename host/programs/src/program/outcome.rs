@@ -6,7 +6,7 @@ use crate::schedule::interrupt;
 use raftbox_event::trace::Digest;
 
 /// The result of a run.
-#[derive(Clone, Debug, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Outcome {
     /// How the program ended.
     pub ending: Ending,
@@ -38,21 +38,7 @@ impl Outcome {
     /// Creates a result without memory and interruptions.
     #[must_use]
     pub fn new(ending: Ending, output: Vec<u8>, time: u64, clock_reads: u64) -> Self {
-        let (memory, memory_bytes, interruptions, loops, excused, files, assertions) = Default::default();
-        Self {
-            ending,
-            output,
-            time,
-            clock_reads,
-            memory,
-            memory_bytes,
-            interruptions,
-            loops,
-            raft: Vec::new(),
-            excused,
-            files,
-            assertions,
-        }
+        Self { ending, output, time, clock_reads, ..Self::default() }
     }
 
     /// Adds the time, the memory, the loops and the Raft nodes of another instance of the same program, which has run a test.

@@ -14,9 +14,10 @@ use super::{News, Route};
 use crate::errno::{Answer, Errno};
 
 /// How far a connection is.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Stage {
     /// This end has sent a `SYN`.
+    #[default]
     Dialling,
     /// This end has answered a `SYN`.
     Answering,
@@ -26,7 +27,7 @@ pub(super) enum Stage {
 }
 
 /// One end of a connection.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Connection {
     pub(super) route: Route,
     pub(super) stage: Stage,
@@ -103,29 +104,11 @@ impl Connection {
             options,
             outgoing: Outgoing::new(start, is_local),
             incoming: Incoming::new(syn.map_or(0, |syn| syn.sequence)),
-            was_open: false,
-            failure: None,
-            news: None,
-            has_stopped_reading: false,
-            is_passive: false,
-            reset_at: None,
-            must_reset: false,
-            must_answer: false,
-            must_probe: false,
-            repeats: None,
-            lost_until: 0,
-            repaired: 0,
-            repaired_at: 0,
-            pace: Pace::default(),
-            repeat_at: None,
-            silent_since: None,
-            acknowledge_at: None,
-            gap_at: None,
             acknowledged: 1,
             heard: now,
-            probes: 0,
             probed: now,
             peer_clock: syn.map_or(0, |syn| syn.clock),
+            ..Self::default()
         };
         connection.apply_sizes();
         connection

@@ -11,7 +11,7 @@ const BUFFER: usize = 1 << 16;
 const BUFFER_MAX: usize = 6 << 20;
 
 /// One direction of a connection, at its receiver.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Incoming {
     /// The sequence number of place 0.
     pub(super) start: u64,
@@ -38,19 +38,7 @@ pub(super) struct Incoming {
 impl Incoming {
     /// Creates the direction after the `SYN` with this sequence number.
     pub(super) fn new(start: u64) -> Self {
-        Self {
-            start,
-            next: 1,
-            end: None,
-            unread: VecDeque::new(),
-            consumed: 0,
-            later: BTreeMap::new(),
-            promised: 1,
-            capacity: BUFFER,
-            grows: true,
-            taken: 0,
-            taken_since: 0,
-        }
+        Self { start, next: 1, promised: 1, capacity: BUFFER, grows: true, ..Self::default() }
     }
 
     /// Sets the size of the buffer.

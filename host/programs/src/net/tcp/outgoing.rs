@@ -22,7 +22,7 @@ pub(super) struct Chunk {
 }
 
 /// One direction of a connection, at its sender.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Outgoing {
     /// The sequence number of place 0.
     pub(super) start: u64,
@@ -47,17 +47,8 @@ impl Outgoing {
     /// Creates a direction whose `SYN` has this sequence number. The buffer of a connection within the machine is large from
     /// the start, as Linux has it: programs write a lot there before they read.
     pub(super) fn new(start: u64, is_local: bool) -> Self {
-        Self {
-            start,
-            confirmed: 0,
-            next: 0,
-            written: 1,
-            ends: false,
-            bytes: VecDeque::new(),
-            limit: 1,
-            capacity: if is_local { BUFFER_MAX } else { BUFFER },
-            grows: true,
-        }
+        let capacity = if is_local { BUFFER_MAX } else { BUFFER };
+        Self { start, written: 1, limit: 1, capacity, grows: true, ..Self::default() }
     }
 
     /// Checks that the buffer has exactly the bytes that may have to be sent again.
