@@ -1,105 +1,71 @@
 //! The error codes of WASI preview 1 that the host returns.
 
-/// An error code of WASI preview 1.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-#[repr(u32)]
-pub(crate) enum Errno {
-    Access = 2,
-    AddressInUse = 3,
-    AddressNotAvailable = 4,
-    WrongFamily = 5,
-    Again = 6,
-    Already = 7,
-    BadDescriptor = 8,
-    Busy = 10,
-    NoChild = 12,
-    Refused = 14,
-    Reset = 15,
-    NoDestination = 17,
-    Exists = 20,
-    Fault = 21,
-    Unreachable = 23,
-    IllegalBytes = 25,
-    InProgress = 26,
-    Interrupted = 27,
-    Invalid = 28,
-    Io = 29,
-    IsConnected = 30,
-    IsFolder = 31,
-    TooManyLinks = 32,
-    MessageSize = 35,
-    NameTooLong = 37,
-    NetworkUnreachable = 40,
-    NoDevice = 43,
-    NoEntry = 44,
-    NoOption = 50,
-    NoSpace = 51,
-    NotSupported = 52,
-    NotConnected = 53,
-    NotFolder = 54,
-    NotEmpty = 55,
-    NotSocket = 57,
-    WrongOperation = 58,
-    NoAddress = 60,
-    NotPermitted = 63,
-    BrokenPipe = 64,
-    NoProtocol = 66,
-    WrongType = 67,
-    IllegalSeek = 70,
-    NoProcess = 71,
-    TimedOut = 73,
+/// Defines [`Errno`] from the number of each error in WASI and in Linux.
+macro_rules! errors {
+    ($($name:ident: wasi $wasi:literal, linux $linux:literal;)*) => {
+        /// An error code of WASI preview 1.
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        #[repr(u32)]
+        pub(crate) enum Errno {
+            $($name = $wasi,)*
+        }
+
+        impl Errno {
+            /// Returns the number that Linux has for it.
+            pub(crate) fn of_linux(self) -> u32 {
+                match self {
+                    $(Self::$name => $linux,)*
+                }
+            }
+        }
+    };
 }
 
-impl Errno {
-    /// Returns the number that Linux has for it.
-    pub(crate) fn of_linux(self) -> u32 {
-        match self {
-            Self::NotPermitted => 1,
-            Self::NoEntry => 2,
-            Self::NoProcess => 3,
-            Self::Interrupted => 4,
-            Self::Io => 5,
-            Self::NoAddress => 6,
-            Self::BadDescriptor => 9,
-            Self::NoChild => 10,
-            Self::Again => 11,
-            Self::Access => 13,
-            Self::Fault => 14,
-            Self::Busy => 16,
-            Self::Exists => 17,
-            Self::NoDevice => 19,
-            Self::NotFolder => 20,
-            Self::IsFolder => 21,
-            Self::Invalid => 22,
-            Self::NoSpace => 28,
-            Self::IllegalSeek => 29,
-            Self::BrokenPipe => 32,
-            Self::NameTooLong => 36,
-            Self::NotSupported => 38,
-            Self::NotEmpty => 39,
-            Self::TooManyLinks => 40,
-            Self::IllegalBytes => 84,
-            Self::NotSocket => 88,
-            Self::NoDestination => 89,
-            Self::MessageSize => 90,
-            Self::WrongType => 91,
-            Self::NoOption => 92,
-            Self::NoProtocol => 93,
-            Self::WrongOperation => 95,
-            Self::WrongFamily => 97,
-            Self::AddressInUse => 98,
-            Self::AddressNotAvailable => 99,
-            Self::NetworkUnreachable => 101,
-            Self::Reset => 104,
-            Self::IsConnected => 106,
-            Self::NotConnected => 107,
-            Self::TimedOut => 110,
-            Self::Refused => 111,
-            Self::Unreachable => 113,
-            Self::Already => 114,
-            Self::InProgress => 115,
-        }
-    }
+errors! {
+    Access: wasi 2, linux 13;
+    AddressInUse: wasi 3, linux 98;
+    AddressNotAvailable: wasi 4, linux 99;
+    WrongFamily: wasi 5, linux 97;
+    Again: wasi 6, linux 11;
+    Already: wasi 7, linux 114;
+    BadDescriptor: wasi 8, linux 9;
+    Busy: wasi 10, linux 16;
+    NoChild: wasi 12, linux 10;
+    Refused: wasi 14, linux 111;
+    Reset: wasi 15, linux 104;
+    NoDestination: wasi 17, linux 89;
+    Exists: wasi 20, linux 17;
+    Fault: wasi 21, linux 14;
+    Unreachable: wasi 23, linux 113;
+    IllegalBytes: wasi 25, linux 84;
+    InProgress: wasi 26, linux 115;
+    Interrupted: wasi 27, linux 4;
+    Invalid: wasi 28, linux 22;
+    Io: wasi 29, linux 5;
+    IsConnected: wasi 30, linux 106;
+    IsFolder: wasi 31, linux 21;
+    TooManyLinks: wasi 32, linux 40;
+    MessageSize: wasi 35, linux 90;
+    NameTooLong: wasi 37, linux 36;
+    NetworkUnreachable: wasi 40, linux 101;
+    NoDevice: wasi 43, linux 19;
+    NoEntry: wasi 44, linux 2;
+    NoOption: wasi 50, linux 92;
+    NoSpace: wasi 51, linux 28;
+    NotSupported: wasi 52, linux 38;
+    NotConnected: wasi 53, linux 107;
+    NotFolder: wasi 54, linux 20;
+    NotEmpty: wasi 55, linux 39;
+    NotSocket: wasi 57, linux 88;
+    WrongOperation: wasi 58, linux 95;
+    NoAddress: wasi 60, linux 6;
+    NotPermitted: wasi 63, linux 1;
+    BrokenPipe: wasi 64, linux 32;
+    NoProtocol: wasi 66, linux 93;
+    WrongType: wasi 67, linux 91;
+    IllegalSeek: wasi 70, linux 29;
+    NoProcess: wasi 71, linux 3;
+    TimedOut: wasi 73, linux 110;
 }
 
 /// The reason why a call does not return normally.
