@@ -45,7 +45,7 @@ mod yielding;
 use crate::errno::{Answer, Errno, Stop};
 use crate::files::Descriptor;
 use crate::process::Process;
-use abi::{Caller, RAFTBOX, WASI, finish, finish_opening, finish_sync, parts, record_stack, running_test};
+use abi::{Caller, RAFTBOX, WASI, finish, finish_sync, parts, record_stack, running_test, with_memory, with_process};
 use raftbox_sim::stacks::CallKind;
 use waiting::answered;
 use wasmtime::Linker;
@@ -153,8 +153,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     children::define(linker)?;
     monitor::define(linker)?;
     taps::define(linker)?;
-    sockets::define_unix(linker)?;
-    sockets::define_udp(linker)?;
+    sockets::define(linker)?;
     socket_calls::define(linker)?;
     define_for_go(linker)
 }
@@ -249,46 +248,8 @@ fn define_for_go(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker
         .func_wrap(RAFTBOX, "reorder", |mut caller: Caller<'_>, ready: u32| caller.data_mut().choices.reorder(ready))?;
     linker.func_wrap(RAFTBOX, "in_cluster", |caller: Caller<'_>| u32::from(caller.data().kernel.machine.is_some()))?;
-    linker.func_wrap(RAFTBOX, "listen", |mut caller: Caller<'_>, port: u32| {
-        let answer = sockets::listen(caller.data_mut(), 0, port);
-        finish_opening(answer, caller.data_mut())
-    })?;
-    linker.func_wrap(RAFTBOX, "listen_at", |mut caller: Caller<'_>, ip: u32, port: u32| {
-        let answer = sockets::listen(caller.data_mut(), ip, port);
-        finish_opening(answer, caller.data_mut())
-    })?;
-    linker.func_wrap(RAFTBOX, "dial", |mut caller: Caller<'_>, ip: u32, port: u32| {
-        let answer = sockets::dial(caller.data_mut(), 0, 0, ip, port);
-        finish_opening(answer, caller.data_mut())
-    })?;
-    linker.func_wrap(
-        RAFTBOX,
-        "dial_from",
-        |mut caller: Caller<'_>, own_ip: u32, own_port: u32, ip: u32, port: u32| {
-            let answer = sockets::dial(caller.data_mut(), own_ip, own_port, ip, port);
-            finish_opening(answer, caller.data_mut())
-        },
-    )?;
-    linker.func_wrap(RAFTBOX, "connected", |mut caller: Caller<'_>, fd: u32| {
-        let answer = sockets::connected(caller.data_mut(), fd);
-        finish(answer, caller.data_mut())
-    })?;
-    linker.func_wrap(RAFTBOX, "address", |mut caller: Caller<'_>, fd: u32, is_remote: u32| {
-        sockets::address(caller.data_mut(), fd, is_remote != 0).unwrap_or_default()
-    })?;
-    linker.func_wrap(RAFTBOX, "option", |mut caller: Caller<'_>, fd: u32, option: u32, value: u64| {
-        let answer = sockets::option(caller.data_mut(), fd, option, value);
-        finish(answer, caller.data_mut())
-    })?;
-    linker.func_wrap(RAFTBOX, "sync", |mut caller: Caller<'_>, fd: u32| {
-        let (mut memory, process) = parts(&mut caller);
-        let number = files::sync(process, &mut memory, fd);
-        finish_sync(number, process)
-    })?;
-    linker.func_wrap(RAFTBOX, "synced", |mut caller: Caller<'_>, fd: u32| {
-        let answer = end_sync(caller.data_mut(), fd);
-        finish(answer, caller.data_mut())
-    })?;
+    with_memory!(linker, |process, memory| finish_sync sync(fd: u32) => files::sync(process, memory, fd););
+    with_process!(linker, |process| finish synced(fd: u32) => end_sync(process, fd););
     Ok(())
 }
 

@@ -100,3 +100,15 @@ macro_rules! with_memory {
     )*};
 }
 pub(super) use with_memory;
+
+/// Does the same for functions that need no memory. Their stacks are not recorded.
+macro_rules! with_process {
+    ($linker:expr, |$process:ident| $($finish:ident $name:ident($($arg:ident: $kind:ty),*) => $answer:expr;)*) => {$(
+        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
+            let $process = caller.data_mut();
+            let answer = $answer;
+            $finish(answer, $process)
+        })?;
+    )*};
+}
+pub(super) use with_process;

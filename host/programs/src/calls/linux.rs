@@ -1,6 +1,8 @@
 //! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, signals, locks, mappings and watches.
 
-use super::abi::{Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, with_memory};
+use super::abi::{
+    Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, with_memory, with_process,
+};
 use crate::corrections::Addition;
 use crate::errno::{Answer, Errno};
 use crate::files::pipes::PipeEnd;
@@ -151,10 +153,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let process = caller.data();
         find_inode(process, inode).map_or(0o600, |inode| u32::from(process.kernel.files.inode(inode).mode))
     })?;
-    linker.func_wrap(RAFTBOX, "set_mode", |mut caller: Caller<'_>, inode: u64, mode: u32| {
-        let answer = set_mode(caller.data_mut(), inode, mode);
-        finish(answer, caller.data_mut())
-    })?;
+    with_process!(linker, |process| finish set_mode(inode: u64, mode: u32) => set_mode(process, inode, mode););
     linker.func_wrap(RAFTBOX, "create_mode", |mut caller: Caller<'_>, mode: u32| {
         caller.data_mut().runtime.create_mode = Some(bits(mode));
     })?;

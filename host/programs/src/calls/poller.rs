@@ -1,6 +1,6 @@
 //! The functions by which Go waits for many descriptors.
 
-use super::abi::{Caller, RAFTBOX, finish, parts};
+use super::abi::{Caller, RAFTBOX, finish, parts, with_process};
 use super::yielding::wait_until;
 use crate::clock::MONOTONIC;
 use crate::errno::Errno;
@@ -15,10 +15,7 @@ fn ready(process: &mut Process, most: usize) -> Vec<Interest> {
 
 /// Defines the functions of `netpoll.go`.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(RAFTBOX, "poll_add", |mut caller: Caller<'_>, fd: u32| {
-        let process = caller.data_mut();
-        finish(process.poller.add(&mut process.descriptors, fd), process)
-    })?;
+    with_process!(linker, |process| finish poll_add(fd: u32) => process.poller.add(&mut process.descriptors, fd););
     linker.func_wrap(RAFTBOX, "poll_arm", |mut caller: Caller<'_>, fd: u32, writes: u32, token: u32| {
         let Process { poller, descriptors, .. } = caller.data_mut();
         poller.arm(descriptors, Interest { fd, writes: writes != 0 }, token);

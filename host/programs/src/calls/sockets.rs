@@ -1,6 +1,6 @@
 //! Sockets: TCP, UDP, and Unix sockets between the programs of a test.
 
-use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts};
+use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts, with_memory, with_process};
 use crate::errno::{Answer, Errno};
 use crate::files::Descriptor;
 use crate::memory::{Buffer, Memory};
@@ -23,13 +23,13 @@ fn address_of(ip: u32, port: u32) -> Answer<Address> {
 }
 
 /// Listens at a port of an address; 0 stands for all addresses.
-pub(super) fn listen(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
+fn listen(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
     let socket = network(process).listen(address_of(ip, port)?)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
 
 /// Connects to a port of another program, or of this one. 0 for its own address or port means any.
-pub(super) fn dial(process: &mut Process, own_ip: u32, own_port: u32, ip: u32, port: u32) -> Answer<u32> {
+fn dial(process: &mut Process, own_ip: u32, own_port: u32, ip: u32, port: u32) -> Answer<u32> {
     let (now, from, to) = (process.kernel.clock.now, address_of(own_ip, own_port)?, address_of(ip, port)?);
     let socket = network(process).dial(from, to, now)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
@@ -43,19 +43,19 @@ fn socket(process: &mut Process, fd: u32) -> Answer<SocketId> {
 }
 
 /// Returns the error number of a new connection.
-pub(super) fn connected(process: &mut Process, fd: u32) -> Answer {
+fn connected(process: &mut Process, fd: u32) -> Answer {
     let socket = socket(process, fd)?;
     network(process).connected(socket)
 }
 
 /// Returns the address of one end of a connection.
-pub(super) fn address(process: &mut Process, fd: u32, is_remote: bool) -> Answer<u64> {
+fn address(process: &mut Process, fd: u32, is_remote: bool) -> Answer<u64> {
     let socket = socket(process, fd)?;
     network(process).address(socket, is_remote).map(packed)
 }
 
 /// Sets an option of a connection.
-pub(super) fn option(process: &mut Process, fd: u32, option: u32, value: u64) -> Answer {
+fn option(process: &mut Process, fd: u32, option: u32, value: u64) -> Answer {
     let socket = socket(process, fd)?;
     network(process).set_option(socket, option, value)
 }
@@ -119,29 +119,6 @@ fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Bu
     memory.scatter(&[room], &data)
 }
 
-/// Defines the functions for UDP.
-pub(super) fn define_udp(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    linker.func_wrap(RAFTBOX, "udp_open", |mut caller: Caller<'_>, ip: u32, port: u32| {
-        finish_opening(udp_open(caller.data_mut(), ip, port), caller.data_mut())
-    })?;
-    linker.func_wrap(RAFTBOX, "udp_connect", |mut caller: Caller<'_>, fd: u32, ip: u32, port: u32| {
-        finish(udp_connect(caller.data_mut(), fd, ip, port), caller.data_mut())
-    })?;
-    linker.func_wrap(
-        RAFTBOX,
-        "udp_send",
-        |mut caller: Caller<'_>, fd: u32, ip: u32, port: u32, at: u32, len: u32| {
-            let (memory, process) = parts(&mut caller);
-            finish(memory.read(at, len).and_then(|data| udp_send(process, fd, ip, port, data)), process)
-        },
-    )?;
-    linker.func_wrap(RAFTBOX, "udp_receive", |mut caller: Caller<'_>, fd: u32, at: u32, len: u32, from: u32| {
-        let (mut memory, process) = parts(&mut caller);
-        finish_opening(udp_receive(process, &mut memory, fd, Buffer { at, len }, from), process)
-    })?;
-    Ok(())
-}
-
 /// The address at which ports of TCP stand for Unix sockets: 127.255.255.7.
 const UNIX: u32 = 0x7fff_ff07;
 
@@ -158,14 +135,31 @@ fn open_unix(process: &mut Process, path: &str, listens: bool) -> Answer<u32> {
     Ok(fd)
 }
 
-/// Defines the functions for Unix sockets.
-pub(super) fn define_unix(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+/// Defines the functions that raftbox adds.
+pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    with_process!(linker, |process|
+        finish_opening listen(port: u32) => listen(process, 0, port);
+        finish_opening listen_at(ip: u32, port: u32) => listen(process, ip, port);
+        finish_opening dial(ip: u32, port: u32) => dial(process, 0, 0, ip, port);
+        finish_opening dial_from(own_ip: u32, own_port: u32, ip: u32, port: u32) => dial(process, own_ip, own_port, ip, port);
+        finish connected(fd: u32) => connected(process, fd);
+        finish option(fd: u32, number: u32, value: u64) => option(process, fd, number, value);
+        finish_opening udp_open(ip: u32, port: u32) => udp_open(process, ip, port);
+        finish udp_connect(fd: u32, ip: u32, port: u32) => udp_connect(process, fd, ip, port);
+    );
+    with_memory!(linker, |process, memory|
+        finish udp_send(fd: u32, ip: u32, port: u32, at: u32, len: u32) =>
+            memory.read(at, len).and_then(|data| udp_send(process, fd, ip, port, data));
+        finish_opening udp_receive(fd: u32, at: u32, len: u32, from: u32) =>
+            udp_receive(process, memory, fd, Buffer { at, len }, from);
+        finish_opening open_unix(at: u32, len: u32, listens: u32) =>
+            memory.text(at, len).and_then(|path| open_unix(process, path, listens != 0));
+    );
+    linker.func_wrap(RAFTBOX, "address", |mut caller: Caller<'_>, fd: u32, is_remote: u32| {
+        address(caller.data_mut(), fd, is_remote != 0).unwrap_or_default()
+    })?;
     linker.func_wrap(RAFTBOX, "shares_unix", |caller: Caller<'_>| {
         u32::from(caller.data().kernel.executables.has_others())
-    })?;
-    linker.func_wrap(RAFTBOX, "open_unix", |mut caller: Caller<'_>, at: u32, len: u32, listens: u32| {
-        let (memory, process) = parts(&mut caller);
-        finish_opening(memory.text(at, len).and_then(|path| open_unix(process, path, listens != 0)), process)
     })?;
     Ok(())
 }
