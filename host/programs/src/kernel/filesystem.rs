@@ -84,9 +84,9 @@ impl Kernel {
         self.machine.as_mut().map_or(Ok(()), |machine| machine.begin_rename(&mut self.clock))
     }
 
-    fn renamed(&mut self, change: impl FnOnce() -> NameChange) -> Answer {
+    fn renamed(&mut self, change: NameChange) -> Answer {
         match &mut self.machine {
-            Some(machine) => machine.renamed(&mut self.files, change()),
+            Some(machine) => machine.renamed(&mut self.files, change),
             None => Ok(()),
         }
     }
@@ -94,16 +94,14 @@ impl Kernel {
     /// Creates an empty file.
     pub(crate) fn create_file(&mut self, place: &Place) -> Answer<InodeId> {
         let inode = self.files.create_file(place, self.date())?;
-        let path = self.files.path_of(place);
-        self.renamed(|| NameChange::File(path, 0))?;
+        self.renamed(NameChange::File(self.files.path_of(place), 0))?;
         Ok(inode)
     }
 
     /// Creates a folder.
     pub(crate) fn create_folder(&mut self, place: &Place) -> Answer<InodeId> {
         let inode = self.files.create_folder(place, self.date())?;
-        let path = self.files.path_of(place);
-        self.renamed(|| NameChange::Folder(path))?;
+        self.renamed(NameChange::Folder(self.files.path_of(place)))?;
         Ok(inode)
     }
 
@@ -117,45 +115,40 @@ impl Kernel {
             return Ok(());
         }
         let path = place.map(|place| self.files.path_of(place)).or_else(|| self.files.path_to(inode));
-        path.map_or(Ok(()), |path| self.renamed(|| NameChange::Mode(path, mode)))
+        path.map_or(Ok(()), |path| self.renamed(NameChange::Mode(path, mode)))
     }
 
     /// Creates a symbolic link.
     pub(crate) fn create_link(&mut self, place: &Place, target: &str) -> Answer {
         self.files.create_link(place, target, self.date())?;
-        let path = self.files.path_of(place);
-        self.renamed(|| NameChange::Link(path, target.to_owned()))
+        self.renamed(NameChange::Link(self.files.path_of(place), target.to_owned()))
     }
 
     /// Creates a pipe with a name.
     pub(crate) fn create_pipe(&mut self, place: &Place) -> Answer<InodeId> {
         let inode = self.files.create_pipe(place, self.date())?;
-        let path = self.files.path_of(place);
-        self.renamed(|| NameChange::Pipe(path))?;
+        self.renamed(NameChange::Pipe(self.files.path_of(place)))?;
         Ok(inode)
     }
 
     /// Gives a file a second name.
     pub(crate) fn create_name(&mut self, old: &Place, new: &Place) -> Answer {
         self.files.create_name(old, new, self.date())?;
-        let paths = (self.files.path_of(old), self.files.path_of(new));
-        self.renamed(|| NameChange::Name(paths.0, paths.1))
+        self.renamed(NameChange::Name(self.files.path_of(old), self.files.path_of(new)))
     }
 
     /// Removes a name. `is_folder` says whether it must be the name of a folder.
     pub(crate) fn remove(&mut self, place: &Place, is_folder: bool) -> Answer {
         self.kept.iter_mut().for_each(|kept| kept.remove(&mut self.files, place));
         self.files.remove(place, is_folder, self.date())?;
-        let path = self.files.path_of(place);
-        self.renamed(|| NameChange::Remove(path, is_folder))
+        self.renamed(NameChange::Remove(self.files.path_of(place), is_folder))
     }
 
     /// Replaces a name.
     pub(crate) fn rename(&mut self, old: &Place, new: &Place) -> Answer {
         let old_path = self.files.path_of(old);
         self.files.rename(old, new, self.date())?;
-        let new_path = self.files.path_of(new);
-        self.renamed(|| NameChange::Move(old_path, new_path))
+        self.renamed(NameChange::Move(old_path, self.files.path_of(new)))
     }
 
     /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
