@@ -228,8 +228,7 @@ impl Simulated {
                 }
             }
             Some(Input::Synced(number, is_done)) => {
-                let (storage, turn) = self.storage();
-                let is_done = storage.synced(turn, number, is_done);
+                let is_done = self.storage.synced(running(&mut self.turn), number, is_done);
                 let earlier = self.answers.insert(number, is_done);
                 assert_eq!(earlier, None, "a disk answers a sync once");
             }
@@ -251,10 +250,11 @@ impl Simulated {
     pub(crate) fn return_turn(&mut self) {
         self.exchange.lock().turn = self.turn.take();
     }
+}
 
-    fn storage(&mut self) -> (&mut Storage, &mut Turn) {
-        (&mut self.storage, self.turn.as_deref_mut().expect("it is there during a turn"))
-    }
+/// Returns the turn of a machine that is running.
+fn running(turn: &mut Option<Box<Turn>>) -> &mut Turn {
+    turn.as_deref_mut().expect("it is there during a turn")
 }
 
 impl Machine for Simulated {
@@ -291,53 +291,43 @@ impl Machine for Simulated {
     }
 
     fn read(&mut self, files: &Files, inode: InodeId, bytes: Range<u64>) {
-        let (storage, turn) = self.storage();
-        storage.read(turn, files, inode, &bytes);
+        self.storage.read(running(&mut self.turn), files, inode, &bytes);
     }
 
     fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {
-        let (storage, turn) = self.storage();
-        storage.write(turn, files, inode, at, bytes)
+        self.storage.write(running(&mut self.turn), files, inode, at, bytes)
     }
 
     fn write_page(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8]) -> Answer {
-        let (storage, turn) = self.storage();
-        storage.write_page(turn, files, inode, at, bytes)
+        self.storage.write_page(running(&mut self.turn), files, inode, at, bytes)
     }
 
     fn may_be_dirty(&mut self, files: &Files, part: &Mapping) {
-        let (storage, turn) = self.storage();
-        storage.may_be_dirty(turn, files, part);
+        self.storage.may_be_dirty(running(&mut self.turn), files, part);
     }
 
     fn room(&mut self, files: &mut Files) -> Option<[u64; 2]> {
-        let (storage, turn) = self.storage();
-        Some(storage.room(turn, files))
+        Some(self.storage.room(running(&mut self.turn), files))
     }
 
     fn resize(&mut self, files: &mut Files, inode: InodeId, len: u64) -> Answer {
-        let (storage, turn) = self.storage();
-        storage.resize(turn, files, inode, len)
+        self.storage.resize(running(&mut self.turn), files, inode, len)
     }
 
     fn reserve(&mut self, files: &mut Files, inode: InodeId, bytes: Range<u64>) -> Answer {
-        let (storage, turn) = self.storage();
-        storage.reserve(turn, files, inode, &bytes)
+        self.storage.reserve(running(&mut self.turn), files, inode, &bytes)
     }
 
     fn touched(&mut self, files: &Files, inode: InodeId) {
-        let (storage, turn) = self.storage();
-        storage.keep_time(turn, files, inode);
+        self.storage.keep_time(running(&mut self.turn), files, inode);
     }
 
     fn renamed(&mut self, files: &mut Files, change: NameChange) -> Answer {
-        let (storage, turn) = self.storage();
-        storage.renamed(turn, files, change)
+        self.storage.renamed(running(&mut self.turn), files, change)
     }
 
     fn sync(&mut self, files: &mut Files, syncer: Syncer, _: &mut Clock) -> Answer<Option<u64>> {
-        let (storage, turn) = self.storage();
-        storage.sync(turn, files, syncer).map(Some)
+        self.storage.sync(running(&mut self.turn), files, syncer).map(Some)
     }
 
     fn synced(&mut self, number: u64) -> Option<Answer> {
