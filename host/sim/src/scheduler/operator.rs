@@ -37,7 +37,7 @@ use std::collections::{BTreeMap, VecDeque};
 /// The time between two looks of a busy operator.
 const LOOK: Micros = 10_000;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Operator {
     table: raftbox_scenario::Operator,
     /// The machine that sends its requests.
@@ -99,22 +99,10 @@ impl Operator {
                 timeouts: [timeout, timeout.max(scenario.settle.0 / 8)],
                 healed: scenario.duration.0,
                 announces_faults,
-                roster: Roster::default(),
                 progress,
                 reports: Reports::new(first),
-                jobs: VecDeque::new(),
-                step: Number::default(),
                 node: 1,
-                moves: VecDeque::new(),
-                wait: None,
-                errands: VecDeque::new(),
-                call: None,
-                asked: 0,
-                asked_leader: None,
-                next_call: 0,
-                agreeing: NodeSet::EMPTY,
-                abandoned: None,
-                next_look: None,
+                ..Self::default()
             })
         })
     }

@@ -30,7 +30,7 @@ use raftbox_scenario::step::{Ask, READ_MODES};
 use std::collections::VecDeque;
 
 /// An operation that awaits its answer.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Asked {
     body: Vec<u8>,
     /// The attempt that was sent last.
@@ -54,24 +54,11 @@ struct Asked {
 
 impl Asked {
     fn new(body: Vec<u8>, to: NodeId, of: Of, step: Option<u32>) -> Self {
-        let refused = Set::default();
-        Self {
-            body,
-            attempt: 0,
-            to,
-            sent: 0,
-            refused,
-            refusals: 0,
-            redirects: 0,
-            waiting: false,
-            deadline: 0,
-            of,
-            step,
-        }
+        Self { body, to, of, step, ..Self::default() }
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 struct Client {
     id: ClientId,
     /// The number of its next or outstanding operation.
@@ -109,9 +96,7 @@ impl Client {
     fn drawn(&self) -> u64 {
         self.operation - self.extra
     }
-}
 
-impl Client {
     /// Moves to the next node in the rotation, and skips the node that was just asked.
     fn try_next_node(&mut self, nodes: NodeId) {
         let just = self.asked.as_ref().map(|asked| asked.to);
@@ -152,17 +137,10 @@ impl Workload {
     pub fn new(seed: u64, spec: &Clients, nodes: NodeId) -> Self {
         let client = |id: ClientId| Client {
             id,
-            operation: 0,
-            session: None,
-            sequence: 0,
-            asked: None,
-            timed: false,
             to: (id - 1) % nodes + 1,
             round: (id - 1) % nodes + 1,
             seen: vec![None; spec.keys as usize],
-            audited: 0,
-            wanted: VecDeque::new(),
-            extra: 0,
+            ..Client::default()
         };
         let clients = (1..=spec.count + 1).map(client).collect();
         Self {

@@ -36,7 +36,7 @@ impl Old {
 }
 
 /// The old messages.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct History {
     pub(super) old: Vec<Old>,
     /// The messages that steps of the scenario name.
@@ -56,14 +56,7 @@ impl History {
             Act::Large(Large::Redeliver(message, _)) => Some(message),
             _ => None,
         });
-        Self {
-            old: Vec::new(),
-            named: named.collect(),
-            keeps_all: false,
-            bytes: 0,
-            links: Vec::new(),
-            absent: NodeSet::EMPTY,
-        }
+        Self { named: named.collect(), ..Self::default() }
     }
 
     pub(super) fn begin_step(&mut self) {

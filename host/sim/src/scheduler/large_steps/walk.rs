@@ -58,7 +58,7 @@ const KINDS: [(Kind, Option<FaultKind>, usize); 14] = [
 ];
 
 /// The state of a walk.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Walk {
     /// The kinds of this seed, each as often as its weight.
     kinds: Vec<Kind>,
@@ -123,16 +123,8 @@ impl Walk {
             keeps_all: Dice::new(plan.seed, u64::MAX - 1).chance(1, 2),
             replaces: is_on(FaultKind::Replace),
             crashes: is_on(FaultKind::Crash),
-            damaged: NodeSet::EMPTY,
-            side: NodeSet::EMPTY,
-            elected: NodeSet::EMPTY,
-            changed: NodeSet::EMPTY,
-            actor: NodeSet::EMPTY,
-            planned: Vec::new(),
-            to_flood: NodeSet::EMPTY,
-            episode: Episode::default(),
-            drawn: 0,
             counts: vec![("lead", 0), ("write", 0)],
+            ..Self::default()
         }
     }
 

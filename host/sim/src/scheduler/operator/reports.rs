@@ -28,7 +28,7 @@ impl Place {
     }
 }
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Reports(BTreeMap<NodeId, Place>);
 
 impl Reports {

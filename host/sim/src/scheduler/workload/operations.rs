@@ -8,9 +8,10 @@ use raftbox_event::draw::Draw;
 use raftbox_scenario::step::{Ask, Question};
 
 /// The node to which an operation is sent.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Of {
     /// The leader, which the client must find. A success identifies the leader.
+    #[default]
     Leader,
     /// Any node. A reply does not identify the leader.
     Any,
