@@ -3,7 +3,7 @@
 //! A step names a message, which need not be sent yet. The first step about a message in flight finds it in the queue. From then on
 //! [`message_overrides`](super::message_overrides) has it.
 
-use super::message_overrides::Link;
+use super::message_overrides::{Link, Overridden};
 use super::node_steps::Done;
 use super::queue::{Due, Item};
 use super::{Action, Scheduler};
@@ -30,6 +30,12 @@ impl Scheduler {
         items
     }
 
+    /// Finds a message that was sent, so that a step can decide its fate.
+    fn overridden(&mut self, name: MessageName) -> Result<&mut Overridden, String> {
+        let items = self.items(name);
+        self.message_overrides.message(name, &items)
+    }
+
     /// Whether a message was sent. If not, the current step is saved and performed when the message is sent.
     fn is_sent(&mut self, name: MessageName) -> bool {
         let sent = name.n < self.network.sent(name.from, name.to);
@@ -44,8 +50,7 @@ impl Scheduler {
         match messages {
             Mail::One(name) => {
                 if self.is_sent(*name) {
-                    let items = self.items(*name);
-                    self.message_overrides.message(*name, &items)?.hold(step);
+                    self.overridden(*name)?.hold(step);
                 }
                 Ok(())
             }
@@ -98,8 +103,7 @@ impl Scheduler {
 
     /// Schedules a message for the time `at`, and cancels its other deliveries.
     fn arrive_at(&mut self, name: MessageName, at: Micros) {
-        let items = self.items(name);
-        if let Ok(message) = self.message_overrides.message(name, &items) {
+        if let Ok(message) = self.overridden(name) {
             message.void();
             let item = message.release(name);
             self.queue.push(at, item);
@@ -107,8 +111,7 @@ impl Scheduler {
     }
 
     fn arrive_now(&mut self, name: MessageName) {
-        let items = self.items(name);
-        if let Ok(message) = self.message_overrides.message(name, &items) {
+        if let Ok(message) = self.overridden(name) {
             message.void();
             let item = message.release(name);
             self.take_now(item);
@@ -126,8 +129,7 @@ impl Scheduler {
         if !self.is_sent(name) {
             return Ok(());
         }
-        let items = self.items(name);
-        self.message_overrides.message(name, &items)?;
+        self.overridden(name)?;
         if !self.network.is_up(name.from, name.to) {
             return Err("the link is cut, so the message stays in flight".into());
         }
@@ -142,8 +144,7 @@ impl Scheduler {
 
     pub(super) fn lose(&mut self, name: MessageName) -> Done {
         if self.is_sent(name) {
-            let items = self.items(name);
-            self.message_overrides.message(name, &items)?;
+            self.overridden(name)?;
             self.message_overrides.lose(name);
             self.apply(Cause::Lose { message: name, keep: false });
         }
@@ -181,8 +182,7 @@ impl Scheduler {
             Later::By(by) => self.now + by.0,
             Later::Until(until) => until.0.max(self.now),
         };
-        let items = self.items(name);
-        let item = self.message_overrides.message(name, &items)?.release(name);
+        let item = self.overridden(name)?.release(name);
         if at > self.now {
             self.queue.push(at, item);
         } else {
@@ -193,16 +193,14 @@ impl Scheduler {
 
     pub(super) fn alter(&mut self, name: MessageName, alteration: Alteration) -> Done {
         if self.is_sent(name) {
-            let items = self.items(name);
-            self.message_overrides.message(name, &items)?.alter(alteration);
+            self.overridden(name)?.alter(alteration);
         }
         Ok(())
     }
 
     /// Alters a message that was just sent.
     pub(super) fn corrupt(&mut self, name: MessageName, alteration: Alteration) {
-        let items = self.items(name);
-        if let Ok(message) = self.message_overrides.message(name, &items) {
+        if let Ok(message) = self.overridden(name) {
             message.alter(alteration);
         }
     }
