@@ -36,7 +36,7 @@ impl Scheduler {
             }
         }
         let voters: Vec<NodeId> =
-            (1..=self.count()).filter(|node| self.nodes[*node as usize - 1].up && !candidates.contains(node)).collect();
+            (1..=self.servers).filter(|node| self.nodes[*node as usize - 1].up && !candidates.contains(node)).collect();
         let (votes, majority) = (1 + voters.len().div_ceil(candidates.len()), self.nodes.len() / 2 + 1);
         if votes >= majority {
             let first = candidates[0];
@@ -63,7 +63,7 @@ impl Scheduler {
 
     /// Keeps the alarms of all other nodes from ringing for the time `long`, unless they are set again.
     fn make_wait(&mut self, except: &[NodeId], long: Micros) {
-        for node in (1..=self.count()).filter(|node| !except.contains(node)) {
+        for node in (1..=self.servers).filter(|node| !except.contains(node)) {
             let now = self.now;
             let tracker = self.node(node);
             let Some((alarm, _)) = tracker.alarm else { continue };

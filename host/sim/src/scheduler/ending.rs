@@ -42,7 +42,7 @@ pub(super) struct Ending {
     /// The earliest end of the run.
     earliest: Micros,
     /// The end of a run that makes no more progress.
-    deadline: Micros,
+    pub(super) deadline: Micros,
     /// The latest end of the run, however slow the cluster is.
     latest: Micros,
     /// How long the run continues after the last read.
@@ -54,9 +54,9 @@ pub(super) struct Ending {
     /// When a large message was last sent to a node.
     last_large_send: Micros,
     /// Whether the audit always waits for all clients and progress does not move the deadline, as in releases up to 0.1.1.
-    is_rigid: bool,
-    /// Whether the run waits for a member that is behind and gets much data.
-    awaits_members: bool,
+    pub(super) is_rigid: bool,
+    /// Whether the run waits for a member that is behind and gets much data. Releases up to 0.1.4 did not.
+    pub(super) awaits_members: bool,
 }
 
 impl Ending {
@@ -75,21 +75,6 @@ impl Ending {
             is_rigid: false,
             awaits_members: true,
         }
-    }
-
-    /// The time at which a run ends that makes no more progress.
-    pub(super) fn deadline(&self) -> Micros {
-        self.deadline
-    }
-
-    /// Makes the run end as in releases up to 0.1.1.
-    pub(super) fn as_0_1_1(&mut self) {
-        self.is_rigid = true;
-    }
-
-    /// Makes the run end as in releases up to 0.1.4.
-    pub(super) fn as_0_1_4(&mut self) {
-        self.awaits_members = false;
     }
 
     /// Notes that the auditor got a value.
@@ -270,7 +255,7 @@ mod tests {
         let (mut ending, mut now) = (ending(), 18 * SECOND);
         ending.observe_read(now);
         let mut old = ending.clone();
-        old.as_0_1_1();
+        old.is_rigid = true;
         assert_eq!(old.next_check(now), None);
         while let Some(next) = ending.next_check(now) {
             now = next;

@@ -26,7 +26,7 @@ impl Scheduler {
         let (seed, never) = (self.seed, Ratio::NEVER);
         self.inject(Injection::Sites(Sites { seed, active: never, fires: never }));
         self.heal_links(both);
-        for node in 1..=self.count() {
+        for node in 1..=self.servers {
             self.disarm(node);
             (self.node(node).waits, self.node(node).slow) = (None, 0);
             if core.contains(&node) { self.heal_node(node) } else { self.leave_unhealed(node, &core) }

@@ -328,7 +328,7 @@ impl Scheduler {
             return;
         }
         let now = self.now;
-        for node in 1..=self.count() {
+        for node in 1..=self.servers {
             let alarm = self.node(node).alarm.map(|(alarm, due)| (alarm, due.moved(due.at.max(now))));
             self.set_alarm(node, alarm);
         }
@@ -360,7 +360,7 @@ impl Scheduler {
         let node = step.target().map_or(0, |target| self.target(target));
         let talk = step.talk().copied().unwrap_or_default();
         let among = if let Large::Calm(among) = step { among } else { talk.among };
-        let among = if among.is_empty() { NodeSet::first(self.count()) } else { among | NodeSet::only(node) };
+        let among = if among.is_empty() { NodeSet::first(self.servers) } else { among | NodeSet::only(node) };
         if step.talk().is_some() && node != 0 && !self.node(node).takes_turns() {
             return Progress::Ended(Err(format!("S{node} is not running")));
         }

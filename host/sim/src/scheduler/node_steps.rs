@@ -228,7 +228,7 @@ impl Scheduler {
     }
 
     fn isolate(&mut self, first: NodeId, with: u32) -> Done {
-        let groups = isolated(first, with, self.count());
+        let groups = isolated(first, with, self.servers);
         changes(!groups[1].is_empty(), "no node is left on the other side")?;
         changes(self.separate(&groups), "these nodes are already separated")
     }
@@ -260,7 +260,7 @@ impl Scheduler {
             let why = self.script.waited_for(step);
             self.script.skip(step, &why);
         }
-        (1..=self.count()).for_each(|node| self.report_missed_crash(node));
+        (1..=self.servers).for_each(|node| self.report_missed_crash(node));
         for step in self.message_overrides.ahead() {
             self.script.ignore(step, "no such message was sent");
         }

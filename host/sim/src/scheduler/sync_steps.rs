@@ -9,7 +9,7 @@ use super::script::EARLIER_SYNC;
 use super::{Action, Scheduler};
 use raftbox_abi::boundary::status;
 use raftbox_event::{Cause, NodeId};
-use raftbox_scenario::step::{Sync, Syncs, Target};
+use raftbox_scenario::step::{Sync, Syncs};
 
 /// The state of a sync.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,7 +53,7 @@ impl Scheduler {
                 self.sync_overrides.stall(sync, step, state != SyncState::Ahead);
             }
             Syncs::Of(target) => {
-                let node = self.one(target);
+                let node = self.target(target);
                 if !self.sync_overrides.stall_node(node, step) {
                     return Err(format!("the disk of S{node} already stalls"));
                 }
@@ -84,7 +84,7 @@ impl Scheduler {
                 }
             },
             Syncs::Of(target) => {
-                let node = self.one(target);
+                let node = self.target(target);
                 let stalled = self.sync_overrides.unstall_node(node);
                 if !stalled && self.sync_overrides.oldest(node).is_none() {
                     return Err(format!("no sync of S{node} stalls"));
@@ -106,7 +106,7 @@ impl Scheduler {
                 }
             }
             Syncs::Of(target) => {
-                let node = self.one(target);
+                let node = self.target(target);
                 self.is_up(node)?;
                 match self.sync_overrides.oldest(node) {
                     Some(sync) => {
@@ -118,10 +118,6 @@ impl Scheduler {
             }
         }
         Ok(())
-    }
-
-    fn one(&self, target: Target) -> NodeId {
-        self.targets(&[target])[0]
     }
 
     /// Answers a parked sync, and then the syncs that waited behind it.

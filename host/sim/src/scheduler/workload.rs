@@ -119,7 +119,8 @@ pub struct Workload {
     stopped: bool,
     leader: Option<NodeId>,
     as_0_1_0: bool,
-    as_0_1_2: bool,
+    /// Whether clients follow every redirect at once, as in releases up to 0.1.2.
+    pub(super) as_0_1_2: bool,
 }
 
 /// The families of keys, in the order in which the auditor reads them.
@@ -165,11 +166,6 @@ impl Workload {
     /// Counts refusals as release 0.1.0 did: it counted replies, and compared their number with that of the next attempt.
     pub fn counts_as_0_1_0(&mut self) {
         self.as_0_1_0 = true;
-    }
-
-    /// Follows every redirect at once, as releases up to 0.1.2 did.
-    pub(super) fn follows_as_0_1_2(&mut self) {
-        self.as_0_1_2 = true;
     }
 
     /// Schedules the first operation of each client except the auditor.

@@ -216,7 +216,7 @@ impl<'a> Chooser<'a> {
 
     /// Does the same for a node with these members.
     fn talk_under(&mut self, members: Members, node: NodeId) -> Talk {
-        let (all, own) = (NodeSet::first(self.scheduler.count()), NodeSet::only(node));
+        let (all, own) = (NodeSet::first(self.scheduler.servers), NodeSet::only(node));
         let majority = |mut among: NodeSet, dice: &mut Dice| {
             while let Some(next) = dice.node(members.voting() - among).filter(|_| !members.is_quorum(among)) {
                 among = among | NodeSet::only(next);
@@ -244,7 +244,7 @@ impl<'a> Chooser<'a> {
 
     /// Draws another place for one or two nodes.
     fn members(&mut self, leader: NodeId) -> Option<Act> {
-        let (members, all) = (self.large().members(leader), NodeSet::first(self.scheduler.count()));
+        let (members, all) = (self.large().members(leader), NodeSet::first(self.scheduler.servers));
         let (mut changed, mut left) = ([NodeSet::EMPTY; 3], all);
         let favoured = match self.walk.episode.victim {
             NodeSet::EMPTY if members.voters.len() < 4 => all - members.voters,
