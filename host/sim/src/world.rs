@@ -106,7 +106,7 @@ pub struct World<E: Engine<Turn>> {
     was_ignored: bool,
 }
 
-type NodeImage<E> = <<E as Engine<Turn>>::Node as crate::engine::Node<Turn>>::Image;
+pub(crate) type NodeImage<E> = <<E as Engine<Turn>>::Node as crate::engine::Node<Turn>>::Image;
 
 impl<E: Engine<Turn>> World<E> {
     /// A world at time 0, all of whose nodes are down.

@@ -443,11 +443,6 @@ impl Scheduler {
             }
     }
 
-    /// Returns the steps that the walk has drawn so far.
-    pub(crate) fn walked(&self) -> &[Step] {
-        self.script.walked()
-    }
-
     /// Returns the number of steps of each kind in the walk that had an effect.
     pub(crate) fn walk_counts(&self) -> &[(&'static str, u64)] {
         self.large.walk.as_ref().map_or(&[], |walk| &walk.counts)
