@@ -153,18 +153,10 @@ fn matches(has: &FuncType, meant: &Function) -> bool {
     same(has.params(), meant.parameters) && same(has.results(), meant.result.as_slice())
 }
 
-fn value(kind: Type) -> ValType {
+pub(super) fn value(kind: Type) -> ValType {
     match kind {
         Type::I32 => ValType::I32,
         Type::I64 => ValType::I64,
-    }
-}
-
-/// Returns the name of a type in WebAssembly.
-pub(super) fn type_name(kind: Type) -> &'static str {
-    match kind {
-        Type::I32 => "i32",
-        Type::I64 => "i64",
     }
 }
 

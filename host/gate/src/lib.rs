@@ -271,7 +271,7 @@ impl fmt::Display for Admitted {
             .globals
             .iter()
             .filter(|global| !global.name.starts_with(rewrite::OWN))
-            .map(|Global { name, kind }| format!("{}: {}", line(name, NAME_CHARS_MAX), boundary::type_name(*kind)))
+            .map(|Global { name, kind }| format!("{}: {}", line(name, NAME_CHARS_MAX), boundary::value(*kind)))
             .collect();
         let globals: Vec<&str> = globals.iter().map(String::as_str).collect();
         let exports: Vec<&str> = [MEMORY].into_iter().chain(EXPORTS.iter().map(|export| export.name)).collect();

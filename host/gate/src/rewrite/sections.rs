@@ -36,11 +36,10 @@ impl Writer<'_> {
         for payload in Parser::new(0).parse_all(self.bytes) {
             match payload? {
                 Payload::MemorySection(_) => {
-                    let limits = (self.pages, Some(self.pages));
                     let mut memories = MemorySection::new();
                     memories.memory(MemoryType {
-                        minimum: limits.0,
-                        maximum: limits.1,
+                        minimum: self.pages,
+                        maximum: Some(self.pages),
                         memory64: false,
                         shared: false,
                         page_size_log2: None,
