@@ -595,15 +595,7 @@ mod tests {
     fn a_split_has_two_sides_or_more() {
         for nodes in 2..=9 {
             let scenario = Scenario { nodes, ..Scenario::default() };
-            let schedule = Schedule {
-                scenario: &scenario,
-                seed: 0,
-                damaged: Vec::new(),
-                bursts: Vec::new(),
-                steps: Vec::new(),
-                starts: Vec::new(),
-                faults: Vec::new(),
-            };
+            let schedule = schedule(&scenario, 0, 0);
             let mut most = 0;
             for n in 0..200 {
                 let mut draw = Draw::new(0, Concern::Fault, [0, n, 0]);
