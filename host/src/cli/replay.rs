@@ -22,10 +22,8 @@ use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::{self, first_breach};
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release;
-use raftbox_sim::engine::Engine;
 use raftbox_sim::simulation::Record;
 use raftbox_sim::stacks;
-use raftbox_sim::world::turn::Turn;
 use raftbox_tools::run_file::{Body, PackedGuest, RunFile};
 use raftbox_tools::search::{Conclusion, examples};
 use raftbox_tools::share_link::Written;
@@ -59,32 +57,27 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
         false => Nodes::recorded(&args.run, file, args.guest.as_deref(), environment)?,
     };
     let (engine, now) = (nodes.engine()?, args.current.then(|| nodes.header(header.plan.clone())));
-    let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
-    let mut watch = Watch::new(header, &args.show, environment, out).with_own_guest(has_own_guest);
-    watch.title(header)?;
+    let mut watch = Watch::new(&nodes, now.as_ref().unwrap_or(header), &args.show, environment, out);
+    watch.title()?;
     let diverged = if args.current { None } else { divergence(file, &nodes)? };
     let (record, turns) = with_engine!(engine.clone(), |engine| match &now {
         None if diverged.is_some() => watch.recorded(file),
-        Some(header) => watch.live(engine, header, &header.bytes(), Keep::All),
-        None => again(&mut watch, engine, file),
+        Some(header) => watch.live(engine, &header.bytes(), Keep::All),
+        None => watch.again(engine, file),
     })?;
-    let seen = watch.end(&record)?;
-    seen.refuses_settings()?;
-    let report = seen.report(now.as_ref().unwrap_or(header), &record, turns);
+    let report = watch.end(record, turns)?;
+    report.refuses_settings()?;
     let release = plan::recorder(release::of(header), file.head.raftbox_run);
     let recorded = file.head.digest;
-    let same = diverged.is_none() && recorded.is_none_or(|digest| digest == report.digest);
-    let failures = if args.show.has_account() || args.bug_report.report.is_some() {
-        report.outcome().failures
-    } else {
-        Vec::new()
-    };
-    let accounts = &explain(file, diverged.is_some(), &record, &failures, &nodes, environment)?;
+    let same = diverged.is_none() && recorded.is_none_or(|digest| digest == report.digest());
+    let failures =
+        if args.show.has_account() || args.bug_report.report.is_some() { report.failures() } else { Vec::new() };
+    let accounts = &explain(file, diverged.is_some(), &report.record, &failures, &nodes, environment)?;
     let difference = match &now {
         None if let Some(diverged) = &diverged => Some(diverged.parting.clone()),
-        Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &record, &engine)?,
+        Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &report.record, &engine)?,
         None if same => None,
-        None => Some(first_difference(file, &record, &engine)?),
+        None => Some(first_difference(file, &report.record, &engine)?),
     };
     let conclusion = report.compared(same || args.current);
     if args.show.format.is_json() {
@@ -98,7 +91,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
             corrections: correction.iter().map(Correction::to_string).collect(),
             program: header.plan.scenario.has_programs().then(|| header.plan.scenario.name.clone()),
         });
-        seen.write_json(&json, out)?;
+        report.write_json(&json, out)?;
     } else {
         tell(&report, accounts, &args.show, environment, out)?;
         let (verdict, style) = match recorded {
@@ -109,7 +102,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
             Some(_) => ("✗ not as recorded", BAD),
             None => ("(no digest was recorded)", FAINT),
         };
-        writeln!(out, "{FAINT}digest      {FAINT:#}{}  {style}{verdict}{style:#}", report.digest)?;
+        writeln!(out, "{FAINT}digest      {FAINT:#}{}  {style}{verdict}{style:#}", report.digest())?;
         if let (Some(recorded), false) = (recorded, same || diverged.is_some()) {
             writeln!(out, "{FAINT}recorded    {FAINT:#}{recorded}")?;
         }
@@ -272,16 +265,6 @@ fn parting(then: &Events, record: &Record, engine: &cluster::Engine) -> Result<O
     let (before, recorded) = lines(then.iter(), event, engine)?;
     let (_, now) = lines(record.trace.iter(), event, engine)?;
     Ok(Some(Parting { event, among: 1, before, there: Some([recorded, now]) }))
-}
-
-/// Runs a run file again. It replays the causes, or runs the plan if the file has no causes.
-fn again<E: Engine<Turn>>(watch: &mut Watch<'_>, engine: Rc<E>, file: &RunFile) -> Result<(Record, u64), Error> {
-    let (header, identity) = (&file.header(), file.identity());
-    if file.head.body == Body::Plan {
-        return watch.live(engine, header, identity, Keep::Nothing);
-    }
-    let keep = if file.head.body == Body::Events { Keep::All } else { Keep::Nothing };
-    watch.again(engine, header, identity, &trace::causes(file.events()), keep)
 }
 
 /// The first difference between two runs.

@@ -1,27 +1,31 @@
 //! The report at the end of a run: the table of nodes, the verdicts and the statistics, as text or as JSON.
 
 use super::account::Explained;
+use super::events::List;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
 use super::state::State;
 use super::{Environment, Error, json, scope};
 use crate::cluster::Built;
 use anstyle::Style;
-use raftbox_check::needs::{Need, NoteKinds};
+use raftbox_check::needs::Need;
 use raftbox_check::{Breach, Ruling, Status, TRAP, is_seen_by_clients};
-use raftbox_event::names;
 use raftbox_event::trace::Digest;
+use raftbox_event::{Endpoint, names, one_line};
 use raftbox_explain::event_lines::printable;
+use raftbox_explain::summary::Summary;
 use raftbox_explain::timeline::{Tally, seconds};
-use raftbox_observe::nodes::{Node, Nodes, State as Power};
+use raftbox_observe::nodes::{Node, State as Power};
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::judgement::{Failure, failures};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::scheduler::script::Remark;
+use raftbox_sim::simulation::Record;
+use raftbox_sim::world::turn::LogLine;
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::{Outcome, tally};
 use raftbox_tools::scope::{Gap, Scope};
 use raftbox_tools::search::Conclusion;
-use std::io::Write;
+use std::io::{self, Write};
 
 /// Returns the hint for nodes that do not write all notes: which one to write next, and the properties that raftbox can check then.
 /// `unjudged` is the number of properties that wait for notes; `None` if it is unknown.
@@ -49,32 +53,30 @@ fn native_hint(seed: u64) -> String {
 /// The report of a run.
 pub(super) struct Report<'a> {
     pub(super) header: &'a Header,
-    pub(super) digest: Digest,
-    pub(super) events: u64,
+    pub(super) record: Record,
     pub(super) turns: u64,
-    pub(super) sim_us: u64,
     pub(super) wall_us: u64,
-    pub(super) rulings: &'a [Ruling],
-    pub(super) nodes: &'a Nodes,
-    pub(super) tally: Tally,
+    pub(super) rulings: Vec<Ruling>,
+    pub(super) summary: Summary,
     /// The counts for a search.
-    pub(super) counts: &'a tally::Tally,
+    pub(super) counts: tally::Tally,
     pub(super) scope: Scope,
     /// Whether gaps in the scope prevent a pass. A replay, a link and a lesson only repeat a run.
     pub(super) is_test: bool,
     /// The remarks about steps. `None` in a replay, which performs no steps.
-    pub(super) remarks: Option<&'a [Remark]>,
+    pub(super) remarks: Option<Vec<Remark>>,
     /// The expectations of the scenario and its steps. `None` in a replay.
-    pub(super) expectations: Option<&'a Expectations>,
-    /// The kinds of notes that nodes wrote.
-    pub(super) notes: NoteKinds,
-    /// The errors that guests logged, each with its node.
-    pub(super) errors: Vec<String>,
+    pub(super) expectations: Option<Expectations>,
     /// Whether the user runs a guest of their own.
     pub(super) has_own_guest: bool,
     /// The states of nodes that belong to a violation, or that the user asked for.
-    pub(super) states: &'a [State],
+    pub(super) states: Vec<State>,
+    /// The events that are printed as the start of its JSON, if the user asked for that.
+    pub(super) list: Option<List>,
 }
+
+/// The maximum number of guest errors to print.
+const ERRORS_SHOWN: usize = 5;
 
 const HEADS: [&str; 11] =
     ["node", "role", "term", "vote", "leader", "log", "durable", "commit", "applied", "boots", "crashes"];
@@ -145,14 +147,38 @@ impl Report<'_> {
     }
 
     /// Returns the violated properties and the inconclusive ones.
-    fn failures(&self) -> Vec<Failure> {
-        let expectations = self.expectations.map(|all| all.results.as_slice());
-        failures(&self.header.plan.scenario, expectations, self.rulings, self.events.saturating_sub(1))
+    pub(super) fn failures(&self) -> Vec<Failure> {
+        let expectations = self.expectations.as_ref().map(|all| all.results.as_slice());
+        failures(&self.header.plan.scenario, expectations, &self.rulings, self.record.trace.events().saturating_sub(1))
+    }
+
+    /// Returns the errors that guests logged, each with its node.
+    fn errors(&self) -> impl Iterator<Item = String> {
+        // The verdict has the reason of the first trap already.
+        let is_new = |line: &LogLine| line.level == 1 && self.record.trap() != Some(line.line.as_str());
+        let errors = self.record.log.iter().filter(move |(_, line)| is_new(line)).take(ERRORS_SHOWN);
+        errors
+            .map(|(event, line)| format!("{} at event {event}: {}", Endpoint::of_node(line.node), one_line(&line.line)))
+    }
+
+    /// Returns an error if every node halted at its first boot. The guest then rejected its settings.
+    pub(super) fn refuses_settings(&self) -> Result<(), Error> {
+        let refuses = |node: &Node| node.state == Power::Halted && node.durable == 0 && node.term == 0;
+        match &self.summary.halted {
+            Some(reason) if self.summary.timeline.nodes().iter().all(|(_, node)| refuses(node)) => {
+                Err(Built::refusal(reason))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    pub(super) fn digest(&self) -> Digest {
+        self.record.trace.digest()
     }
 
     /// Returns the outcome.
     pub(super) fn outcome(&self) -> Outcome {
-        let (seed, digest, events) = (self.header.plan.seed, self.digest, self.events);
+        let (seed, digest, events) = (self.header.plan.seed, self.digest(), self.record.trace.events());
         Outcome { seed, digest, events, failures: self.failures(), tally: self.counts.clone() }
     }
 
@@ -168,7 +194,7 @@ impl Report<'_> {
 
     pub(super) fn json(&self, accounts: &[Explained], conclusion: Conclusion) -> json::Run {
         let Plan { scenario, seed, .. } = &self.header.plan;
-        let Tally { acknowledged, failed, unknown } = self.tally;
+        let Tally { acknowledged, failed, unknown } = self.summary.timeline.tally();
         json::Run {
             ok: conclusion == Conclusion::Pass,
             result: conclusion,
@@ -177,20 +203,20 @@ impl Report<'_> {
             nodes: scenario.nodes,
             seed: *seed,
             seed_text: seed.to_string(),
-            digest: self.digest.to_string(),
+            digest: self.digest().to_string(),
             guest_sha256: self.header.guests.first().cloned(),
-            events: self.events,
+            events: self.record.trace.events(),
             turns: self.turns,
-            sim_us: self.sim_us,
+            sim_us: self.record.trace.at(),
             wall_us: self.wall_us,
             operations: serde_json::json!({ "acknowledged": acknowledged, "failed": failed, "unknown": unknown }),
             // Of several violations of a property, the map gets the first one.
             verdicts: self.rulings.iter().rev().map(Ruling::verdict).collect(),
             failures: json::Failure::all(&self.failures(), Tested::of(scenario)),
             accounts: accounts.to_vec(),
-            expectations: self.expectations.map(Expectations::store),
-            remarks: self.remarks.map(<[Remark]>::to_vec),
-            errors: self.errors.clone(),
+            expectations: self.expectations.as_ref().map(Expectations::store),
+            remarks: self.remarks.clone(),
+            errors: self.errors().collect(),
             states: self.states.iter().map(State::json).collect(),
             started: None,
             replayed: None,
@@ -198,8 +224,18 @@ impl Report<'_> {
         }
     }
 
+    /// Writes it as one JSON object. The events come first, if the user requested them.
+    pub(super) fn write_json(&self, run: &json::Run, out: &mut dyn Write) -> io::Result<()> {
+        let report = &serde_json::json!(run);
+        match &self.list {
+            Some(list) => list.end(report, out),
+            None => writeln!(out, "{report:#}"),
+        }
+    }
+
     pub(super) fn table(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
-        let rows: Vec<_> = self.nodes.iter().map(|(number, node)| row(number, node)).collect();
+        let nodes = self.summary.timeline.nodes();
+        let rows: Vec<_> = nodes.iter().map(|(number, node)| row(number, node)).collect();
         let width = |column: usize| {
             let cells = rows.iter().map(|row| row[column].len());
             cells.chain([HEADS[column].len()]).max().unwrap_or(0)
@@ -212,7 +248,7 @@ impl Report<'_> {
             padded.collect::<Vec<_>>().join(gap).trim_end().to_owned()
         };
         writeln!(out, "\n{BOLD}{}{BOLD:#}", line(&HEADS.map(String::from)))?;
-        for ((_, node), row) in self.nodes.iter().zip(&rows) {
+        for ((_, node), row) in nodes.iter().zip(&rows) {
             let style = if node.state.is_up() { term(node.term) } else { BAD };
             writeln!(out, "{style}{}{style:#}", line(row))?;
         }
@@ -237,7 +273,7 @@ impl Report<'_> {
         let (passed, others): (Vec<_>, Vec<_>) = self.rulings.iter().partition(|ruling| ruling.status == Status::Held);
         let inconclusive = |ruling: &Ruling| format!("inconclusive: {}", ruling.inconclusive().unwrap_or_default());
         writeln!(out)?;
-        let lacking = if self.header.plan.scenario.has_programs() { &[] } else { self.notes.lacking() };
+        let lacking = if self.header.plan.scenario.has_programs() { &[] } else { self.summary.notes.lacking() };
         let needs_notes = |Ruling { property, status }: &&Ruling| {
             matches!(status, Status::Unobserved(_)) && lacking.iter().any(|need| need.properties.contains(property))
         };
@@ -277,7 +313,7 @@ impl Report<'_> {
 
     pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         self.properties(environment, out)?;
-        let Expectations { results, not_applicable } = self.expectations.cloned().unwrap_or_default();
+        let Expectations { results, not_applicable } = self.expectations.clone().unwrap_or_default();
         if let Some(remark) = not_applicable {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
         }
@@ -294,14 +330,14 @@ impl Report<'_> {
             let text = format!("not as expected: {expectation}");
             writeln!(out, "{BAD}✗{BAD:#} {}", wrap(&printable(&text), 2, environment.width))?;
         }
-        for remark in remarks(self.remarks.unwrap_or_default()) {
+        for remark in remarks(self.remarks.as_deref().unwrap_or_default()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
         }
         let tells_gaps = self.is_test && self.failures().is_empty();
         let lacks = |gap: &Gap| gap.is_observation() || tells_gaps && gap.concerns_one_run();
         scope::tell(&self.scope, &lacks, environment, out)?;
-        for error in &self.errors {
-            writeln!(out, "{BAD}!{BAD:#} {}", wrap(&printable(error), 2, environment.width))?;
+        for error in self.errors() {
+            writeln!(out, "{BAD}!{BAD:#} {}", wrap(&printable(&error), 2, environment.width))?;
         }
         if self.has_own_guest && self.rulings.iter().any(|ruling| ruling.property == TRAP && ruling.is_violated()) {
             let hint = native_hint(self.header.plan.seed);
@@ -311,29 +347,22 @@ impl Report<'_> {
     }
 
     pub(super) fn numbers(&self, out: &mut dyn Write) -> Result<(), Error> {
-        let Tally { acknowledged, failed, unknown } = self.tally;
+        let Tally { acknowledged, failed, unknown } = self.summary.timeline.tally();
         let mut label = |name: &str, text: String| writeln!(out, "{FAINT}{name:<12}{FAINT:#}{text}");
         let unknown_why = if unknown > 0 { " (no reply in time; they may have taken effect or not)" } else { "" };
         label(
             "operations",
             format!("{} acknowledged, {failed} failed, {unknown} unknown{unknown_why}", grouped(acknowledged)),
         )?;
-        label(
-            "run",
-            format!(
-                "{} turns, {} events, {} simulated",
-                grouped(self.turns),
-                grouped(self.events),
-                seconds(self.sim_us)
-            ),
-        )?;
+        let (events, sim_us) = (grouped(self.record.trace.events()), self.record.trace.at());
+        label("run", format!("{} turns, {events} events, {} simulated", grouped(self.turns), seconds(sim_us)))?;
         label(
             "speed",
             format!(
                 "{} wall time, {} turns/s, {} simulated seconds per second",
                 seconds(self.wall_us),
                 grouped(self.rate(self.turns)),
-                grouped(self.rate(self.sim_us) / 1_000_000)
+                grouped(self.rate(sim_us) / 1_000_000)
             ),
         )?;
         Ok(())

@@ -6,10 +6,9 @@ use super::paint::{self, FAINT};
 use super::plan::{self, Opened, Source, reproduce};
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
-use super::watch::{Watch, Watched};
+use super::watch::Watch;
 use super::{Environment, Error, Run, Show, files, json, notes, scope, wrong};
 use crate::Summary;
-use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
@@ -46,23 +45,22 @@ pub(super) fn run(
     let recorded = link.as_ref().filter(|_| !args.current);
     let identity = recorded.map_or_else(|| header.bytes(), |written| header.identity(written.format));
     built.check_settings(header.plan.seed)?;
-    let has_own_guest = nodes.guests().is_some_and(Guests::has_own);
-    let watch = Watch::new(&header, &args.show, environment, out).with_own_guest(has_own_guest);
-    let Watched { seen, record, turns } = watch.run(nodes.engine_on(&disk)?, &header, &identity, kept(args))?;
-    let report = seen.report(&header, &record, turns);
+    let watch = Watch::new(nodes, &header, &args.show, environment, out);
+    let report = watch.run(nodes.engine_on(&disk)?, &identity, kept(args))?;
     // A link asks only for the run that it was made of.
     let report = if link.is_none() { report.asked_by(&built) } else { report };
-    let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest, args.current));
+    let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest(), args.current));
     let conclusion = report.compared(opened.as_ref().is_none_or(Opened::is_well));
-    let compare = |written| compared_with_link(written, &record, nodes, environment);
+    let compare = |written| compared_with_link(written, &report.record, nodes, environment);
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
     let (inquirer, is_wanted) =
         (&mut Inquirer { nodes, threads: cores(), environment, err }, args.bug_report.report.is_some());
     let accounts = &explain(&report, args.show.has_account() || is_wanted, &args.questions, inquirer)?;
     let drawn = &args.bug_report.complete(accounts, &built, &|seed| Some(reproduce(args, seed)));
-    let (private, written) = (files.private_parts(nodes, &disk), files.write(&header, drawn, &record, nodes, &disk));
+    let (private, written) =
+        (files.private_parts(nodes, &disk), files.write(&header, drawn, &report.record, nodes, &disk));
     let share = || match nodes.guests() {
-        Some(_) => plan::share(&header, report.digest, recorded).map_err(too_long),
+        Some(_) => plan::share(&header, report.digest(), recorded).map_err(too_long),
         None => link_of_programs(nodes, &header),
     };
     let shared = args.sharing.share.then(share).transpose()?.map(|link| in_site(link, args, &header));
@@ -72,13 +70,13 @@ pub(super) fn run(
         let reproduce = reproduce(args, header.plan.seed);
         json.started = Some(json::Started { reproduce, saved_contains: private, link: shared, opened });
         match nodes.guests().is_some() || args.show.lists_events() {
-            true => seen.write_json(&json, out)?,
+            true => report.write_json(&json, out)?,
             false => writeln!(out, "{}", as_search(&json, &built, &report))?,
         }
     } else {
         tell(&report, accounts, &args.show, environment, out)?;
         write!(out, "{}", plan::warnings(&header.plan.scenario, &built.changes, environment))?;
-        writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
+        writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
         if let (Some(file), Ok(Some(bytes))) = (&args.paths.out, &written) {
             let bytes = paint::grouped(*bytes);
             writeln!(out, "{FAINT}saved       {FAINT:#}{bytes} bytes in {}", file.display())?;
@@ -124,21 +122,19 @@ pub(super) fn show_seed(
     out: &mut dyn Write,
 ) -> Result<Shown, Error> {
     let (header, environment, mut held) = (&built.header(seed), inquirer.environment, Vec::new());
-    let watch = Watch::new(header, show, environment, if is_quiet { &mut held } else { &mut *out });
-    let Watched { seen, record, turns } =
-        watch.run(inquirer.nodes.engine()?, header, &header.bytes(), Keep::Nothing)?;
-    let report = seen.report(header, &record, turns).asked_by(built);
+    let watch = Watch::new(&built.nodes, header, show, environment, if is_quiet { &mut held } else { &mut *out });
+    let report = watch.run(inquirer.nodes.engine()?, &header.bytes(), Keep::Nothing)?.asked_by(built);
     if !report.is_well() {
         out.write_all(&held)?;
     }
     let accounts = explain(&report, show.has_account(), questions, inquirer)?;
     if show.format.is_json() {
-        seen.write_json(&report.json(&accounts, report.compared(true)), out)?;
+        report.write_json(&report.json(&accounts, report.compared(true)), out)?;
     } else {
         tell(&report, &accounts, show, environment, out)?;
-        writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest)?;
+        writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
     }
-    Ok(Shown { outcome: report.outcome(), time: report.sim_us, accounts })
+    Ok(Shown { outcome: report.outcome(), time: report.record.trace.at(), accounts })
 }
 
 /// Returns the accounts of a single run, if it fails and an output has a place for them.
@@ -148,7 +144,7 @@ fn explain(
     questions: &account::Questions,
     inquirer: &mut Inquirer<'_>,
 ) -> Result<Vec<Explained>, Error> {
-    let failures = if is_wanted || questions.likelihood { report.outcome().failures } else { Vec::new() };
+    let failures = if is_wanted || questions.likelihood { report.failures() } else { Vec::new() };
     inquirer.explain(report.header, &failures, questions)
 }
 

@@ -3,16 +3,14 @@
 use super::events::{self, List};
 use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
-use super::state::{Place, State as NodeState};
-use super::{Environment, Error, Show, json};
-use crate::cluster::{self, Built, with_engine};
-use raftbox_check::Ruling;
-use raftbox_event::trace::Keep;
-use raftbox_event::{Cause, Endpoint, Micros, one_line};
+use super::state::{Place, State};
+use super::{Environment, Error, Show};
+use crate::cluster::guests::Guests;
+use crate::cluster::{self, Nodes, with_engine};
+use raftbox_event::trace::{self, Keep};
 use raftbox_explain::event_lines::{Line, Text, printable};
 use raftbox_explain::summary::Summary;
 use raftbox_explain::timeline::{Entry, seconds, with_violations};
-use raftbox_observe::nodes::State;
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Engine, Node as _};
@@ -21,13 +19,10 @@ use raftbox_sim::scheduler::swarm;
 use raftbox_sim::simulation::{self, Record, Simulation};
 use raftbox_sim::world::turn::{LogLine, Turn};
 use raftbox_tools::hunt::tally::{ScriptResults, Tally};
-use raftbox_tools::run_file::RunFile;
+use raftbox_tools::run_file::{Body, RunFile};
 use std::io::{self, Write};
 use std::rc::Rc;
 use std::time::Instant;
-
-/// The maximum number of guest errors to print.
-const ERRORS_SHOWN: usize = 5;
 
 /// Returns a function that describes datagrams. It uses a node of its own.
 pub(super) fn describer<E: Engine<Turn>>(engine: &E) -> Result<impl FnMut(&[u8]) -> Option<String> + use<E>, Error> {
@@ -35,22 +30,16 @@ pub(super) fn describer<E: Engine<Turn>>(engine: &E) -> Result<impl FnMut(&[u8])
     Ok(move |datagram: &[u8]| node.describe(datagram))
 }
 
-/// The form in which the command prints events.
-enum Listing {
-    Text,
-    Json(List),
-}
-
 /// Prints a run while it runs, and collects the data for the report.
-pub(super) struct Watch<'a> {
-    plan: Plan,
+pub(super) struct Watch<'a, 'h> {
+    header: &'h Header,
     show: &'a Show,
     environment: &'a Environment,
     out: &'a mut dyn Write,
     summary: Summary,
     started: Instant,
-    /// `None` unless the user asked for events instead of the timeline.
-    listing: Option<Listing>,
+    /// The events so far, if the user asked for them as JSON.
+    list: Option<List>,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     remarks: Option<Vec<Remark>>,
     script: Option<ScriptResults>,
@@ -60,47 +49,44 @@ pub(super) struct Watch<'a> {
     /// Whether the user runs a guest of their own, and may want to know more about its failures.
     has_own_guest: bool,
     /// The states of nodes to print at the end.
-    states: Vec<NodeState>,
+    states: Vec<State>,
     /// The error of a failed write.
     failed: Option<io::Error>,
 }
 
-impl<'a> Watch<'a> {
+impl<'a, 'h> Watch<'a, 'h> {
     #[allow(clippy::disallowed_methods, reason = "the command prints the speed of a run")]
-    pub(super) fn new(header: &Header, show: &'a Show, environment: &'a Environment, out: &'a mut dyn Write) -> Self {
-        let listing = show
-            .lists_events()
-            .then(|| if show.format.is_text() { Listing::Text } else { Listing::Json(List::default()) });
+    pub(super) fn new(
+        nodes: &Nodes,
+        header: &'h Header,
+        show: &'a Show,
+        environment: &'a Environment,
+        out: &'a mut dyn Write,
+    ) -> Self {
         Self {
+            header,
             show,
             environment,
             out,
             summary: Summary::new(&header.plan.scenario, show.has_timeline()),
             started: Instant::now(),
-            listing,
+            list: (show.lists_events() && show.format.is_json()).then(List::default),
             remarks: None,
             script: None,
-            plan: header.plan.clone(),
             counts: Tally::for_plan(&header.plan),
             asked: Place { nodes: show.filter.nodes(), steps: 0, event: 0, at: 0 },
-            has_own_guest: false,
+            has_own_guest: nodes.guests().is_some_and(Guests::has_own),
             states: Vec::new(),
             failed: None,
         }
     }
 
-    /// Sets whether the user runs a guest of their own. The report then says more about its failures.
-    pub(super) fn with_own_guest(mut self, has_own_guest: bool) -> Self {
-        self.has_own_guest = has_own_guest;
-        self
-    }
-
     /// Prints a title with the scenario, the seed and the nodes.
-    pub(super) fn title(&mut self, header: &Header) -> Result<(), Error> {
+    pub(super) fn title(&mut self) -> Result<(), Error> {
         if !self.show.has_text() {
             return Ok(());
         }
-        let Plan { scenario, seed, interventions } = &header.plan;
+        let Plan { scenario, seed, interventions } = &self.header.plan;
         let (name, profile) = (printable(&scenario.name), printable(&scenario.profile));
         let nodes = if scenario.nodes == 1 { "1 node".into() } else { format!("{} nodes", scenario.nodes) };
         let more =
@@ -125,28 +111,21 @@ impl<'a> Watch<'a> {
     }
 
     /// Prints a whole run, from its title to its end.
-    pub(super) fn run(
-        mut self,
-        engine: cluster::Engine,
-        header: &Header,
-        identity: &[u8],
-        keep: Keep,
-    ) -> Result<Watched, Error> {
-        self.title(header)?;
-        let (record, turns) = with_engine!(engine, |engine| self.live(engine, header, identity, keep))?;
-        Ok(Watched { seen: self.end(&record)?, record, turns })
+    pub(super) fn run(mut self, engine: cluster::Engine, identity: &[u8], keep: Keep) -> Result<Report<'h>, Error> {
+        self.title()?;
+        let (record, turns) = with_engine!(engine, |engine| self.live(engine, identity, keep))?;
+        self.end(record, turns)
     }
 
     /// Runs a plan to its end. The digest starts with `identity`.
     pub(super) fn live<E: Engine<Turn>>(
         &mut self,
         engine: Rc<E>,
-        header: &Header,
         identity: &[u8],
         keep: Keep,
     ) -> Result<(Record, u64), Error> {
         let mut text = Text::new(describer(&*engine)?);
-        let mut simulation = Simulation::start_as(Rc::clone(&engine), header, identity, keep)?;
+        let mut simulation = Simulation::start_as(Rc::clone(&engine), self.header, identity, keep)?;
         let mut violation = None;
         loop {
             match simulation.step_with_log(|observed, lines| self.see(observed, lines, &mut text)) {
@@ -174,31 +153,30 @@ impl<'a> Watch<'a> {
         let violation = violation.flatten().filter(|_| !self.show.quiet);
         let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
         if let Some(place) = place {
-            self.states = place.in_plan(engine, header, identity)?;
+            self.states = place.in_plan(engine, self.header, identity)?;
         }
         Ok((simulation.record().clone(), turns))
     }
 
     /// Shows the events in a run file of programs, without running them.
     pub(super) fn recorded(&mut self, file: &RunFile) -> Result<(Record, u64), Error> {
-        let mut text = Text::new(|_: &[u8]| None);
+        let (header, mut text) = (self.header, Text::new(|_: &[u8]| None));
         let see = &mut |seen: &Observed<'_>| self.see(seen, &[], &mut text);
-        let record = Record::of_events(&file.header(), file.identity(), file.events(), see);
+        let record = Record::of_events(header, file.identity(), file.events(), see);
         self.check().map(|()| (record, 0))
     }
 
-    /// Replays recorded causes. The digest starts with the recorded identity.
-    pub(super) fn again<E: Engine<Turn>>(
-        &mut self,
-        engine: Rc<E>,
-        header: &Header,
-        identity: &[u8],
-        causes: &[(Micros, Cause)],
-        keep: Keep,
-    ) -> Result<(Record, u64), Error> {
+    /// Runs a run file again. It replays the causes, or runs the plan if the file has no causes.
+    pub(super) fn again<E: Engine<Turn>>(&mut self, engine: Rc<E>, file: &RunFile) -> Result<(Record, u64), Error> {
+        let keep = match file.head.body {
+            Body::Plan => return self.live(engine, file.identity(), Keep::Nothing),
+            Body::Causes => Keep::Nothing,
+            Body::Events => Keep::All,
+        };
+        let (header, causes) = (self.header, &trace::causes(file.events()));
         let mut text = Text::new(describer(&*engine)?);
         let see = |seen: &Observed<'_>, lines: &[LogLine]| self.see(seen, lines, &mut text);
-        let done = simulation::replay(Rc::clone(&engine), header, identity, causes, keep, see)?;
+        let done = simulation::replay(Rc::clone(&engine), header, file.identity(), causes, keep, see)?;
         if !self.asked.nodes.is_empty() {
             self.states = self.asked.in_causes(engine, header, causes)?;
         }
@@ -218,7 +196,7 @@ impl<'a> Watch<'a> {
         for LogLine { node, level, line } in lines {
             self.summary.log(*node, *level, line);
         }
-        if self.listing.is_none() {
+        if !self.show.lists_events() {
             return;
         }
         if self.show.filter.is_in_range(observed) {
@@ -239,9 +217,9 @@ impl<'a> Watch<'a> {
     /// Writes an event, or a log line after it.
     fn list(&mut self, event: u64, line: &Line) {
         if self.failed.is_none() {
-            let written = match &mut self.listing {
-                Some(Listing::Json(list)) => list.add(event, line, self.out),
-                _ => events::print(event, line, self.environment, self.out),
+            let written = match &mut self.list {
+                Some(list) => list.add(event, line, self.out),
+                None => events::print(event, line, self.environment, self.out),
             };
             self.failed = written.err();
         }
@@ -270,13 +248,13 @@ impl<'a> Watch<'a> {
         self.failed.take().map_or(Ok(()), |error| Err(error.into()))
     }
 
-    /// Ends the output of a run, and returns the data for the report.
-    pub(super) fn end(mut self, record: &Record) -> Result<Seen, Error> {
+    /// Ends the output of a run, and returns its report.
+    pub(super) fn end(mut self, record: Record, turns: u64) -> Result<Report<'h>, Error> {
         let rulings = record.rulings();
         let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
         let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
         self.summary.finish();
-        self.counts.conclude(&self.plan, &record.checkers, &rulings, self.script.as_ref());
+        self.counts.conclude(&self.header.plan, &record.checkers, &rulings, self.script.as_ref());
         let entries = std::mem::take(&mut self.summary.entries);
         for entry in with_violations(entries, &record.checkers, &rulings, last) {
             self.print(&entry);
@@ -292,91 +270,21 @@ impl<'a> Watch<'a> {
             )?;
         }
         self.check()?;
-        Ok(Seen {
-            summary: self.summary,
+        Ok(Report {
+            header: self.header,
+            record,
+            turns,
             wall_us,
             rulings,
-            listing: self.listing,
-            remarks: self.remarks,
-            script: self.script,
+            summary: self.summary,
+            scope: self.counts.scope(),
             counts: self.counts,
+            is_test: false,
+            remarks: self.remarks,
+            expectations: self.script.map(|script| script.expectations),
             has_own_guest: self.has_own_guest,
             states: self.states,
+            list: self.list,
         })
-    }
-}
-
-/// A run that has ended.
-pub(super) struct Watched {
-    pub(super) seen: Seen,
-    pub(super) record: Record,
-    pub(super) turns: u64,
-}
-
-/// The collected data of a run.
-pub(super) struct Seen {
-    summary: Summary,
-    wall_us: u64,
-    rulings: Vec<Ruling>,
-    listing: Option<Listing>,
-    remarks: Option<Vec<Remark>>,
-    script: Option<ScriptResults>,
-    counts: Tally,
-    has_own_guest: bool,
-    states: Vec<NodeState>,
-}
-
-impl Seen {
-    /// Returns an error if every node halted at its first boot. The guest then rejected its settings.
-    pub(super) fn refuses_settings(&self) -> Result<(), Error> {
-        let refuses =
-            |node: &raftbox_observe::nodes::Node| node.state == State::Halted && node.durable == 0 && node.term == 0;
-        match &self.summary.halted {
-            Some(reason) if self.summary.timeline.nodes().iter().all(|(_, node)| refuses(node)) => {
-                Err(Built::refusal(reason))
-            }
-            _ => Ok(()),
-        }
-    }
-
-    /// Writes the report as one JSON object. The events come first, if the user requested them.
-    pub(super) fn write_json(&self, run: &json::Run, out: &mut dyn Write) -> Result<(), Error> {
-        let report = &serde_json::json!(run);
-        match &self.listing {
-            Some(Listing::Json(list)) => list.end(report, out)?,
-            _ => writeln!(out, "{report:#}")?,
-        }
-        Ok(())
-    }
-
-    /// Returns the report of the run.
-    pub(super) fn report<'b>(&'b self, header: &'b Header, record: &Record, turns: u64) -> Report<'b> {
-        // The verdict has the reason of the first trap already.
-        let is_told = |line: &str| record.trap() == Some(line);
-        let errors = record.log.iter().filter(|(_, line)| line.level == 1 && !is_told(&line.line)).take(ERRORS_SHOWN);
-        Report {
-            header,
-            digest: record.trace.digest(),
-            events: record.trace.events(),
-            turns,
-            sim_us: record.trace.at(),
-            wall_us: self.wall_us,
-            rulings: &self.rulings,
-            nodes: self.summary.timeline.nodes(),
-            tally: self.summary.timeline.tally(),
-            remarks: self.remarks.as_deref(),
-            expectations: self.script.as_ref().map(|script| &script.expectations),
-            counts: &self.counts,
-            scope: self.counts.scope(),
-            is_test: false,
-            notes: self.summary.notes,
-            has_own_guest: self.has_own_guest,
-            states: &self.states,
-            errors: errors
-                .map(|(event, line)| {
-                    format!("{} at event {event}: {}", Endpoint::of_node(line.node), one_line(&line.line))
-                })
-                .collect(),
-        }
     }
 }
