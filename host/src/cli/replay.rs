@@ -75,7 +75,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
     let accounts = &explain(file, diverged.is_some(), &report.record, &failures, &nodes, environment)?;
     let difference = match &now {
         None if let Some(diverged) = &diverged => Some(diverged.parting.clone()),
-        Some(_) => parting(&Events::of(&args.run, file.clone(), None, environment)?, &report.record, &engine)?,
+        Some(_) => parting(&with_events(&args.run, file.clone(), None, environment)?, &report.record, &engine)?,
         None if same => None,
         None => Some(first_difference(file, &report.record, &engine)?),
     };
@@ -256,15 +256,12 @@ pub(super) fn compared_with_link(
     }
     let then = Nodes::of_guests(guests, &plan.scenario, environment)?;
     let then = then.run(&header, &header.bytes(), &then.disk(), Keep::All)?;
-    parting(&Events::Made(Box::new(then)), record, &nodes.engine()?)
+    parting(&RunFile::of(header.store(), &then.trace), record, &nodes.engine()?)
 }
 
-fn parting(then: &Events, record: &Record, engine: &cluster::Engine) -> Result<Option<Parting>, Error> {
-    let Some(difference) = trace::difference(then.iter(), record.trace.iter()) else { return Ok(None) };
-    let event = difference.event;
-    let (before, recorded) = lines(then.iter(), event, engine)?;
-    let (_, now) = lines(record.trace.iter(), event, engine)?;
-    Ok(Some(Parting { event, among: 1, before, there: Some([recorded, now]) }))
+fn parting(then: &RunFile, record: &Record, engine: &cluster::Engine) -> Result<Option<Parting>, Error> {
+    let Some(difference) = trace::difference(then.events(), record.trace.iter()) else { return Ok(None) };
+    parted_at(difference.event, then.events(), record.trace.iter(), engine).map(Some)
 }
 
 /// The first difference between two runs.
@@ -342,9 +339,7 @@ fn first_difference(file: &RunFile, record: &Record, engine: &cluster::Engine) -
     if file.head.body == Body::Events {
         let difference = trace::difference(file.events(), trace.iter());
         let event = difference.map_or(0, |difference| difference.event);
-        let (before, recorded) = lines(file.events(), event, engine)?;
-        let (_, now) = lines(trace.iter(), event, engine)?;
-        return Ok(Parting { event, among: 1, before, there: Some([recorded, now]) });
+        return parted_at(event, file.events(), trace.iter(), engine);
     }
     let (recorded, now) = (file.checkpoints(), trace.checkpoints());
     let common = recorded.iter().zip(now).take_while(|(recorded, now)| recorded == now).count() as u64;
@@ -353,33 +348,19 @@ fn first_difference(file: &RunFile, record: &Record, engine: &cluster::Engine) -
     Ok(Parting { event, among, before: Vec::new(), there: None })
 }
 
-/// All events of a run file. If the file does not contain them, raftbox runs it again.
-enum Events {
-    Kept(Box<RunFile>),
-    Made(Box<Record>),
-}
-
-impl Events {
-    fn of(name: &Path, file: RunFile, guest: Option<&Path>, environment: &Environment) -> Result<Self, Error> {
-        if file.head.body == Body::Events {
-            return Ok(Self::Kept(Box::new(file)));
-        }
-        let record = Nodes::recorded(name, &file, guest, environment)?.replay(&file, Keep::All)?;
-        match file.head.digest {
-            Some(digest) if digest != record.trace.digest() => Err(wrong(format!(
-                "{}: the replay of this file differs from the recorded run; see `raftbox replay {}`",
-                name.display(),
-                quoted(&name.to_string_lossy())
-            ))),
-            _ => Ok(Self::Made(Box::new(record))),
-        }
+/// Returns a run file with all events. If the file does not contain them, raftbox runs it again.
+fn with_events(name: &Path, file: RunFile, guest: Option<&Path>, environment: &Environment) -> Result<RunFile, Error> {
+    if file.head.body == Body::Events {
+        return Ok(file);
     }
-
-    fn iter(&self) -> Box<dyn Iterator<Item = (Micros, Event<'_>)> + '_> {
-        match self {
-            Self::Kept(file) => Box::new(file.events()),
-            Self::Made(record) => Box::new(record.trace.iter()),
-        }
+    let record = Nodes::recorded(name, &file, guest, environment)?.replay(&file, Keep::All)?;
+    match file.head.digest {
+        Some(digest) if digest != record.trace.digest() => Err(wrong(format!(
+            "{}: the replay of this file differs from the recorded run; see `raftbox replay {}`",
+            name.display(),
+            quoted(&name.to_string_lossy())
+        ))),
+        _ => Ok(RunFile::of(file.head.header, &record.trace)),
     }
 }
 
@@ -390,11 +371,11 @@ pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) 
     let plans = plans(&first.header(), &second.header());
     let is_of_programs = first.head.header.plan.scenario.has_programs();
     let [one, other] = [(&args.first, first), (&args.second, second)]
-        .map(|(name, file)| Events::of(name, file, args.guest.as_deref(), environment));
+        .map(|(name, file)| with_events(name, file, args.guest.as_deref(), environment));
     let (one, other) = (one?, other?);
-    let difference = trace::difference(one.iter(), other.iter()).map(|difference| difference.event);
+    let difference = trace::difference(one.events(), other.events()).map(|difference| difference.event);
     if plans.is_empty() && difference.is_none() {
-        writeln!(out, "{GOOD}✓{GOOD:#} the runs are the same: {} events", grouped(one.iter().count() as u64))?;
+        writeln!(out, "{GOOD}✓{GOOD:#} the runs are the same: {} events", grouped(one.events().count() as u64))?;
         return Ok(code::WELL);
     }
     if !plans.is_empty() {
@@ -404,7 +385,7 @@ pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) 
         }
     }
     let Some(event) = difference else {
-        writeln!(out, "every event is the same: {} events", grouped(one.iter().count() as u64))?;
+        writeln!(out, "every event is the same: {} events", grouped(one.events().count() as u64))?;
         return Ok(code::VIOLATED);
     };
     let engine = if is_of_programs {
@@ -414,15 +395,20 @@ pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) 
         let guests = Guests::read(&Scenario::default(), args.guest.as_deref(), environment)?;
         cluster::Engine::Guests(guests.engine(4 << 20, environment)?)
     };
-    let parting = parted_at(event, &one, &other, &engine)?;
+    let parting = parted_at(event, one.events(), other.events(), &engine)?;
     parting.tell([&names[0], &names[1]], environment, out)?;
     Ok(code::VIOLATED)
 }
 
 /// Describes the first difference between two runs.
-fn parted_at(event: u64, one: &Events, other: &Events, engine: &cluster::Engine) -> Result<Parting, Error> {
-    let (before, first) = lines(one.iter(), event, engine)?;
-    let (_, second) = lines(other.iter(), event, engine)?;
+fn parted_at<'a>(
+    event: u64,
+    one: impl Iterator<Item = (Micros, Event<'a>)>,
+    other: impl Iterator<Item = (Micros, Event<'a>)>,
+    engine: &cluster::Engine,
+) -> Result<Parting, Error> {
+    let (before, first) = lines(one, event, engine)?;
+    let (_, second) = lines(other, event, engine)?;
     Ok(Parting { event, among: 1, before, there: Some([first, second]) })
 }
 
