@@ -74,6 +74,5 @@ pub mod why;
 pub use frame::View;
 pub use raftbox_observe::EventRef;
 pub use recording::Recording;
-pub(crate) use seen::note;
-pub use seen::{Seen, in_order, lane};
+pub use seen::{Seen, in_order, lane, note};
 pub use tables::Tables;

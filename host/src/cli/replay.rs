@@ -10,10 +10,10 @@ use super::{Diff, Environment, Error, Replay, code, files, notes, plan, scope, w
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, Servers, with_engine};
 use crate::environment::quoted;
-use raftbox_abi::Note;
 use raftbox_event::trace::{self, CHECKPOINT_EVENTS, Keep};
-use raftbox_event::{Effect, Event, Micros};
+use raftbox_event::{Event, Micros};
 use raftbox_explain::event_lines::{Line, Text, printable, seconds};
+use raftbox_explain::view::note;
 use raftbox_observe::Observed;
 use raftbox_programs::corrections::{self, Correction, Version};
 use raftbox_programs::engine::Programs;
@@ -317,11 +317,7 @@ fn lines<'a>(
     let mut text = Text::new(with_engine!(engine, |engine| Box::new(describer(&**engine)?) as Describer));
     let mut before = VecDeque::new();
     for (index, (at, found)) in (0..).zip(events) {
-        let note = match &found {
-            Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
-            _ => None,
-        };
-        let line = text.line(&Observed { index, at, event: &found, note: note.as_ref() });
+        let line = text.line(&Observed { index, at, event: &found, note: note(&found).as_ref() });
         if index == event {
             return Ok((before.into(), Some(line)));
         }

@@ -20,12 +20,12 @@ pub mod ledger;
 pub mod settings;
 pub mod tally;
 
-use raftbox_abi::Note;
 use raftbox_check::{Ruling, Status};
 use raftbox_event::trace::{self, Digest, Keep};
-use raftbox_event::{Decoder, Effect, Event, Micros};
+use raftbox_event::{Decoder, Event, Micros};
 use raftbox_explain::event_lines::Text;
 use raftbox_explain::timeline::{Timeline, seconds, with_violations};
+use raftbox_explain::view::note;
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::expectation::Expectation;
 
@@ -279,11 +279,7 @@ fn first<E: Engine<Turn>>(event: u64, one: &mut Simulation<E>, other: &mut Simul
 }
 
 fn line(at: Micros, event: &Event<'_>) -> String {
-    let note = match event {
-        Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(*kind, body),
-        _ => None,
-    };
-    let line = Text::new(|_: &[u8]| None).line(&Observed { index: 0, at, event, note: note.as_ref() });
+    let line = Text::new(|_: &[u8]| None).line(&Observed { index: 0, at, event, note: note(event).as_ref() });
     line.to_string().trim().to_owned()
 }
 

@@ -29,7 +29,8 @@ impl<'a> Seen<'a> {
 }
 
 /// Decodes the note in an event, if it has a readable one.
-pub(crate) fn note(event: &Event<'_>) -> Option<Note> {
+#[must_use]
+pub fn note(event: &Event<'_>) -> Option<Note> {
     let Event::Effect(Effect::Note { kind, body, .. }) = event else { return None };
     Note::decode(*kind, body)
 }
