@@ -2,7 +2,7 @@
 //!
 //! A [`Hunt`] runs seeds on several threads. Each seed is a separate run, so its result does not depend on the number
 //! of threads. A hunt starts seeds in order, and finishes each seed that it has started. So a stopped hunt has run a
-//! complete range. [`judge`] runs one seed. [`twice`] runs a seed twice, and compares every event and the memory of the
+//! complete range. [`judge`] runs one seed. [`judge_twice_until`] runs it twice, and compares every event and the memory of the
 //! guests.
 //!
 //! | file | contents |
@@ -104,13 +104,6 @@ pub fn judge_until<E: Engine<Turn>>(
     judge_and_observe(engine, header, ends, |_| ())
 }
 
-/// Compiles the loop of a seed here, as `host/sim/src/instances.rs` explains.
-#[cfg(feature = "wasmtime")]
-#[used]
-static SEED_OF_GUESTS: Seed<raftbox_sim::engine::wasmtime::Wasmtime<Turn>> = judge_until;
-#[cfg(feature = "wasmtime")]
-type Seed<E> = fn(Rc<E>, &Header, &AtomicBool) -> Result<Option<Outcome>, Abort>;
-
 /// Does the same as [`judge_until`], and passes each event to `observe`.
 ///
 /// # Errors
@@ -185,15 +178,9 @@ const LOOK_EVERY: u64 = 4_096;
 /// Runs the plan of a header twice in parallel, and compares every event. It also compares the memory of the guests at
 /// intervals and at the end. The runs differ if a guest reads its environment, or keeps state over a restart.
 ///
-/// # Errors
-/// If an engine failed.
-pub fn twice<E: Engine<Turn>>(engines: [Rc<E>; 2], header: &Header) -> Result<Option<Difference>, Abort> {
-    Ok(twice_until(engines, header, &AtomicBool::new(false))?.err())
-}
-
-/// Does the same as [`twice`], but ends the runs as soon as `ends` is true. Equal runs that end by themselves have an outcome.
+/// It ends the runs as soon as `ends` is true. Equal runs that end by themselves have an outcome.
 #[inline(never)]
-fn twice_until<E: Engine<Turn>>(
+pub(crate) fn twice_until<E: Engine<Turn>>(
     engines: [Rc<E>; 2],
     header: &Header,
     ends: &AtomicBool,
@@ -229,15 +216,7 @@ fn twice_until<E: Engine<Turn>>(
 /// The name of the property that fails if two runs of a seed differ.
 pub const DETERMINISM: &str = "determinism";
 
-/// Does the same as [`judge`], and also runs the plan [`twice`].
-///
-/// # Errors
-/// If an engine failed.
-pub fn judge_twice<E: Engine<Turn>>(engines: &[Rc<E>; 2], header: &Header) -> Result<Outcome, Abort> {
-    Ok(judge_twice_until(engines, header, &AtomicBool::new(false))?.expect("nobody ends it"))
-}
-
-/// Does the same as [`judge_twice`], but ends the runs without a result as soon as `ends` is true.
+/// Does the same as [`judge_until`], and also compares two runs of the plan.
 ///
 /// # Errors
 /// If an engine failed.
@@ -377,13 +356,16 @@ impl Hunt<'_> {
 /// Compiles the loops of a hunt here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
 #[cfg(feature = "wasmtime")]
 mod instances {
-    use super::{Abort, AtomicBool, Header, Outcome, Rc, Turn, judge_twice_until};
+    use super::{Abort, AtomicBool, Header, Outcome, Rc, Turn, judge_twice_until, judge_until};
     use raftbox_sim::engine::wasmtime::Wasmtime;
 
-    type Judge = fn(&[Rc<Wasmtime<Turn>>; 2], &Header, &AtomicBool) -> Result<Option<Outcome>, Abort>;
+    type Guests = Rc<Wasmtime<Turn>>;
+    type Judged = Result<Option<Outcome>, Abort>;
 
     #[used]
-    static JUDGE: Judge = judge_twice_until;
+    static ONCE: fn(Guests, &Header, &AtomicBool) -> Judged = judge_until;
+    #[used]
+    static TWICE: fn(&[Guests; 2], &Header, &AtomicBool) -> Judged = judge_twice_until;
 }
 
 #[cfg(test)]

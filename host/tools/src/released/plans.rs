@@ -52,7 +52,7 @@ pub fn judge_and_observe<E: Engine<Turn>>(
 /// # Errors
 /// If an engine failed.
 pub fn twice<E: Engine<Turn>>(engines: [Rc<E>; 2], header: &Header) -> Result<Option<Difference>, Abort> {
-    hunt::twice(engines, &header.load())
+    Ok(hunt::twice_until(engines, &header.load(), &AtomicBool::new(false))?.err())
 }
 
 /// Does the same as [`judge`], and also runs the plan [`twice`].
@@ -60,7 +60,7 @@ pub fn twice<E: Engine<Turn>>(engines: [Rc<E>; 2], header: &Header) -> Result<Op
 /// # Errors
 /// If an engine failed.
 pub fn judge_twice<E: Engine<Turn>>(engines: &[Rc<E>; 2], header: &Header) -> Result<Outcome, Abort> {
-    hunt::judge_twice(engines, &header.load()).map(hunt::Outcome::store)
+    Ok(judge_twice_until(engines, header, &AtomicBool::new(false))?.expect("nobody ends it"))
 }
 
 /// Does the same as [`judge_twice`], but ends the runs without a result as soon as `ends` is true.
