@@ -4,6 +4,7 @@ use super::Shrunk;
 use raftbox_event::Endpoint;
 use raftbox_explain::event_lines::{names, printable};
 use raftbox_scenario::plan::Plan;
+use raftbox_scenario::release::strip;
 use raftbox_scenario::step::{Act, Step};
 use raftbox_scenario::{Program, Scenario, seed};
 use raftbox_sim::scheduler::healed_majority::{Fate, core, fate};
@@ -31,7 +32,7 @@ pub fn told(shrunk: &Shrunk, title: &str) -> String {
     }
     let table = |scenario| Table::try_from(scenario).expect("every field has a TOML form");
     let mut whole = table(Scenario { step: Vec::new(), ..own });
-    subtract(&mut whole, &table(calm));
+    strip(&mut whole, &table(calm));
     if scenario.has_programs() {
         // Programs have their own clients.
         whole.remove("clients");
@@ -104,17 +105,6 @@ fn is_table(value: &Value) -> bool {
         Value::Array(items) => items.iter().any(Value::is_table),
         _ => false,
     }
-}
-
-/// Removes the values from a table that another table has, too.
-fn subtract(table: &mut Table, other: &Table) {
-    table.retain(|key, value| match (value, other.get(key)) {
-        (Value::Table(inner), Some(Value::Table(theirs))) => {
-            subtract(inner, theirs);
-            !inner.is_empty()
-        }
-        (value, theirs) => Some(&*value) != theirs,
-    });
 }
 
 #[cfg(test)]
