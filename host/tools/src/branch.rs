@@ -47,7 +47,7 @@ pub struct Branch {
 
 /// All branches of a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(try_from = "Raw", into = "Raw")]
+#[serde(try_from = "Raw")]
 pub struct Tree {
     scenario: Scenario,
     seed: u64,
@@ -55,7 +55,7 @@ pub struct Tree {
 }
 
 /// A stored tree before its check.
-#[derive(Clone, Serialize, Deserialize)]
+#[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Raw {
     scenario: Scenario,
@@ -224,12 +224,6 @@ fn flaw<'a>(name: &str, mut others: impl Iterator<Item = &'a str>) -> Option<&'s
         Some("it has invisible characters")
     } else {
         others.any(|other| other == name).then_some("another branch has this name")
-    }
-}
-
-impl From<Tree> for Raw {
-    fn from(Tree { scenario, seed, branches }: Tree) -> Self {
-        Self { scenario, seed, branches }
     }
 }
 
