@@ -19,7 +19,7 @@
 mod guests;
 
 use raftbox_event::codec::Decoder;
-use raftbox_event::trace::{Checkpoint, Digest, Keep, Trace};
+use raftbox_event::trace::{CHECKPOINT_EVENTS, Checkpoint, Digest, Keep, Trace};
 use raftbox_event::{Event, Micros};
 use raftbox_scenario::plan::{Header, sha256};
 use raftbox_scenario::release::gzip;
@@ -330,15 +330,12 @@ impl RunFile {
             if head.body == Body::Causes && !matches!(event, Event::Cause(_)) {
                 return Err(Broken::Effect(found - 1));
             }
-            let checkpoint = usize::try_from(found / raftbox_event::trace::CHECKPOINT_EVENTS).unwrap_or(usize::MAX);
-            if head.body == Body::Events && found.is_multiple_of(raftbox_event::trace::CHECKPOINT_EVENTS) {
+            let checkpoint = usize::try_from(found / CHECKPOINT_EVENTS).unwrap_or(usize::MAX);
+            if head.body == Body::Events && found.is_multiple_of(CHECKPOINT_EVENTS) {
                 hasher.update(&self.body[hashed..decoder.place()]);
                 hashed = decoder.place();
                 if head.checkpoints.get(checkpoint - 1) != Some(&Digest(hasher.digest128())) {
-                    return Err(Broken::Altered {
-                        from: found - raftbox_event::trace::CHECKPOINT_EVENTS,
-                        to: found - 1,
-                    });
+                    return Err(Broken::Altered { from: found - CHECKPOINT_EVENTS, to: found - 1 });
                 }
             }
         }
@@ -350,7 +347,7 @@ impl RunFile {
         }
         hasher.update(&self.body[hashed..]);
         if head.digest != Some(Digest(hasher.digest128())) {
-            let from = found / raftbox_event::trace::CHECKPOINT_EVENTS * raftbox_event::trace::CHECKPOINT_EVENTS;
+            let from = found / CHECKPOINT_EVENTS * CHECKPOINT_EVENTS;
             return Err(Broken::Altered { from, to: found.saturating_sub(1) });
         }
         Ok(())
@@ -370,9 +367,6 @@ impl RunFile {
     /// Returns the digests after every 1,024 events.
     #[must_use]
     pub fn checkpoints(&self) -> Vec<Checkpoint> {
-        (1..)
-            .zip(&self.head.checkpoints)
-            .map(|(n, digest)| (n * raftbox_event::trace::CHECKPOINT_EVENTS, *digest))
-            .collect()
+        (1..).zip(&self.head.checkpoints).map(|(n, digest)| (n * CHECKPOINT_EVENTS, *digest)).collect()
     }
 }
