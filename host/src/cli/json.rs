@@ -168,7 +168,7 @@ pub(super) struct Search {
     wanted: u64,
     /// `null`, or why not all seeds ran: `interrupted`, `budget`, `fail-fast`, `error`, `unread` (a closed pipe), or `incomplete`
     /// (in a merge).
-    stopped: Option<&'static str>,
+    stopped: Option<Stop>,
     /// For each cause, a failure with the number of its `seeds`, the `seed` and `command` of its shortest run, and the properties
     /// that failed `later`.
     causes: Vec<Value>,
@@ -227,7 +227,7 @@ pub(super) fn search(summary: &Summary, accounts: &[Explained]) -> Value {
         seeds: summary.seeds,
         failed: summary.failures.len(),
         wanted: summary.wanted,
-        stopped: summary.stopped.map(stop_name),
+        stopped: summary.stopped,
         causes: summary.by_cause().into_iter().map(cause).collect(),
         accounts: accounts.to_vec(),
         events: summary.events,
@@ -236,17 +236,6 @@ pub(super) fn search(summary: &Summary, accounts: &[Explained]) -> Value {
         totals: (about.tested != Tested::Test).then(totals),
         coverage: (about.tested != Tested::Guests).then(|| tally.coverage.summary()),
     })
-}
-
-fn stop_name(reason: Stop) -> &'static str {
-    match reason {
-        Stop::Interrupted => "interrupted",
-        Stop::Budget => "budget",
-        Stop::FailFast => "fail-fast",
-        Stop::Error => "error",
-        Stop::Unread => "unread",
-        Stop::Incomplete => "incomplete",
-    }
 }
 
 /// The lines of a search other than its summary.

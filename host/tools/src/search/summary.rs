@@ -14,7 +14,8 @@ use std::fmt;
 use std::time::Duration;
 
 /// The reason why a search stopped before its last seed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "kebab-case")]
 pub enum Stop {
     /// The process got a signal.
     Interrupted,
