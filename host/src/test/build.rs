@@ -81,6 +81,21 @@ pub(crate) struct Binary {
 }
 
 impl Binary {
+    /// Returns a program whose tests run together and print their output.
+    fn new(name: String, language: Language, module: Vec<u8>, settings: Settings) -> Self {
+        Self {
+            name,
+            language,
+            module,
+            settings,
+            is_verbose: true,
+            runs_apart: false,
+            also_together: false,
+            repeats: false,
+            left_out: Vec::new(),
+        }
+    }
+
     /// Returns its name, unless that is a path. Its first argument is the name of the file then.
     pub(super) fn package(&self) -> String {
         if self.language == Language::Wasi { String::new() } else { self.name.clone() }
@@ -104,17 +119,7 @@ pub(crate) fn command(
         }
         let mut settings = Settings::new(name.rsplit(['/', '\\']).next().unwrap_or(&name).to_owned());
         settings.mounts = vec![("/".into(), root.to_owned())];
-        vec![Binary {
-            name,
-            language: Language::Wasi,
-            module,
-            settings,
-            is_verbose: true,
-            runs_apart: false,
-            also_together: false,
-            repeats: false,
-            left_out: Vec::new(),
-        }]
+        vec![Binary::new(name, Language::Wasi, module, settings)]
     };
     for Binary { settings, .. } in &mut binaries {
         settings.args.extend(args.iter().cloned());
@@ -167,21 +172,8 @@ pub(crate) fn go_package(
         harness::install(&mut settings);
         harness::allow_overlap(&mut settings, &module);
     }
-    let language = Language::Go;
-    Ok((
-        Binary {
-            name,
-            language,
-            module,
-            settings,
-            is_verbose,
-            runs_apart,
-            also_together,
-            repeats: flags.repeats(),
-            left_out,
-        },
-        uncompiled,
-    ))
+    let binary = Binary::new(name, Language::Go, module, settings);
+    Ok((Binary { is_verbose, runs_apart, also_together, repeats: flags.repeats(), left_out, ..binary }, uncompiled))
 }
 
 /// Builds the tests of all Go packages in some flags.
@@ -254,17 +246,7 @@ pub(crate) fn cargo_tests(
         let mut settings = cargo.settings(&artifact, &variables());
         settings.args.extend(args.iter().cloned());
         let name = artifact.source.to_string_lossy().into_owned();
-        Binary {
-            name,
-            language: Language::Rust,
-            module: artifact.module,
-            settings,
-            is_verbose: true,
-            runs_apart: false,
-            also_together: false,
-            repeats: false,
-            left_out: artifact.left_out,
-        }
+        Binary { left_out: artifact.left_out, ..Binary::new(name, Language::Rust, artifact.module, settings) }
     };
     let artifacts = cargo.build(true, environment.progress).map_err(|failure| Error::Build(failure.0))?;
     Ok(artifacts.into_iter().map(binary).collect())
