@@ -133,9 +133,3 @@ impl Explained {
 pub(super) fn tell_each(all: &[Explained], environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
     all.iter().try_for_each(|one| one.tell(&format!("Account of seed {}", one.seed), environment, out))
 }
-
-/// The same, with an empty line after them.
-pub(super) fn tell_all(all: &[Explained], environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    tell_each(all, environment, out)?;
-    if all.is_empty() { Ok(()) } else { writeln!(out) }
-}

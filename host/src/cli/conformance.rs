@@ -3,10 +3,11 @@
 use super::deferred::DeferredErrors;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, wrap};
 use super::plan::command;
-use super::report::exit_code;
+use super::scope::exit_code;
 use super::seeds::Jobs;
 use super::{EXIT_CODES, Environment, Error, Format, What, code, interrupts, number_range, quantity, wrong};
 use crate::cluster::guests::{Guests, declaration};
+use crate::environment::ENDS_SEEDS;
 use clap::ValueHint;
 use indicatif::{ProgressBar, ProgressStyle};
 use raftbox_event::units::Size;
@@ -19,6 +20,8 @@ use raftbox_sim::engine::wasmtime::{Compiled, Wasmtime};
 use raftbox_sim::world::turn::Turn;
 use raftbox_tools::conformance::{Case, GROUPS, Verdict, cases};
 use raftbox_tools::hunt::Hunt;
+use raftbox_tools::scope::Scope;
+use raftbox_tools::search::Conclusion;
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
@@ -120,8 +123,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErro
     let one = |engines: &mut BTreeMap<u64, Rc<Wasmtime<Turn>>>, number: u64| {
         let number = usize::try_from(number).expect("it is the number of a case");
         let case = &cases[number];
-        let verdict =
-            case.judge(&engines[&case.scenario.arena.0], &guest, Some(&declaration), interrupts::ends_seeds())?;
+        let verdict = case.judge(&engines[&case.scenario.arena.0], &guest, Some(&declaration), &ENDS_SEEDS)?;
         Ok(verdict.map(|verdict| (number, verdict)))
     };
     let mut results = Results { args, environment, cases: &cases, verdicts: vec![None; cases.len()], told: 0 };
@@ -134,7 +136,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErro
         _ => None,
     });
     let is_complete = results.verdicts.iter().all(Option::is_some);
-    Ok(match (exit_code(broken.flatten()), interrupts::received()) {
+    Ok(match (exit_code(Conclusion::of(broken.flatten(), &Scope::default(), None)), interrupts::received()) {
         (code::WELL, Some(signal)) if !is_complete => signal.code(),
         (code::WELL, _) if !is_complete || results.has_tested_nothing() => code::ABORTED,
         (code, _) => code,

@@ -83,13 +83,3 @@ pub(super) fn ends_search() -> &'static AtomicBool {
 pub(super) fn ends_seeds_at_once() {
     [&IS_HANDLED, &IS_IMPATIENT].into_iter().for_each(|flag| flag.store(true, Ordering::Relaxed));
 }
-
-/// Ends the running seeds.
-pub(super) fn end_seeds() {
-    ENDS_SEEDS.store(true, Ordering::Relaxed);
-}
-
-/// Returns the flag that ends the running seeds.
-pub(super) fn ends_seeds() -> &'static AtomicBool {
-    &ENDS_SEEDS
-}

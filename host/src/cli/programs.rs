@@ -8,7 +8,7 @@ use super::schedules::Shrink;
 use super::scope::Sign;
 use super::seeds::Execution;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
-use crate::environment::{quoted, spaced};
+use crate::environment::{ENDS_SEEDS, quoted, spaced};
 use crate::test::{Binary, Compiled, Language, Need, Runner, Scheduling, See, build, count};
 use crate::{Summary, pack};
 use clap::{ValueEnum, ValueHint};
@@ -210,8 +210,8 @@ impl<'a> Session<'a> {
         messages: String,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
-        let about = About { seeds: self.options.range(), ..self.about(name, command) };
-        self.report(self.options.execution.failed_build(about, messages)?, "", out)
+        let about = About { seeds: self.options.range(), build: Some(messages), ..self.about(name, command) };
+        self.report(self.options.execution.without_program(about)?, "", out)
     }
 
     /// Reports a program that has no test to run.
@@ -253,7 +253,7 @@ impl<'a> Session<'a> {
         let is_live = is_text && runner.binary.is_verbose && !execution.twice && execution.is_plain();
         let watched = options.single().filter(|_| is_text && !execution.twice && execution.is_plain());
         if let Some(outcome) = watched.map(|seed| watch(&runner, seed, is_live, &keep, out)).transpose()? {
-            subject.reuse(Some(outcome).filter(|_| !interrupts::ends_seeds().load(Ordering::Relaxed)));
+            subject.reuse(Some(outcome).filter(|_| !ENDS_SEEDS.load(Ordering::Relaxed)));
         }
         let (about, shows_run) = (&subject.about.clone(), options.single().is_some());
         let printer = Printer { shows_run, ..Printer::new(about, &execution.reports, environment) };

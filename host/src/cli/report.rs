@@ -124,11 +124,6 @@ fn remarks(remarks: &[Remark]) -> Vec<String> {
     firsts.map(line).collect()
 }
 
-/// Returns the exit code for runs with these failures.
-pub(super) fn exit_code<'a>(failures: impl IntoIterator<Item = &'a Failure>) -> u8 {
-    scope::exit_code(Conclusion::of(failures, &Scope::default(), None))
-}
-
 impl Report<'_> {
     /// Makes this the report of a new test, which passes only if it has the faults and checks of its file.
     pub(super) fn asked_by(mut self, built: &Built) -> Self {

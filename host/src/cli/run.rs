@@ -315,12 +315,9 @@ pub(super) fn tell(
         report.table(environment, out)?;
     }
     report.verdicts(environment, out)?;
-    account::tell_all(accounts, environment, out)?;
-    if has_programs {
-        return Ok(());
-    }
-    if accounts.is_empty() {
+    account::tell_each(accounts, environment, out)?;
+    if !accounts.is_empty() || !has_programs {
         writeln!(out)?;
     }
-    report.numbers(out)
+    if has_programs { Ok(()) } else { report.numbers(out) }
 }

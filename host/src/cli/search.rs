@@ -86,7 +86,7 @@ impl ClusterSearch<'_> {
     /// Writes a failed build into all outputs but the text, which gets the error. Otherwise they could show an earlier pass.
     fn report_failed_build(&self, execution: &Execution, messages: &str, out: &mut dyn Write) -> Result<(), Error> {
         let about = About { seeds: self.seeds.clone().unwrap_or(0..1), ..self.changes.about(self.tool(), self.name) };
-        let summary = execution.failed_build(about, messages.to_owned())?;
+        let summary = execution.without_program(About { build: Some(messages.to_owned()), ..about })?;
         writeln!(notes(!self.is_text(), out), "{}", json::search(&summary, &[]))?;
         execution.reports.write_junit(self.tool(), &[summary])
     }

@@ -4,6 +4,7 @@ use super::deferred::DeferredErrors;
 use super::findings::{Printer, counted};
 use super::paint::grouped;
 use super::{Environment, Error, Format, files, interrupts, junit, quantity};
+use crate::environment::ENDS_SEEDS;
 use crate::{Search, Summary, pack};
 use clap::ValueHint;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -119,12 +120,7 @@ impl Execution {
         self.shard.is_none_or(|(index, _)| index == 1)
     }
 
-    /// Returns the summary of a search whose programs do not build, and adds it to the ledger.
-    pub(super) fn failed_build(&self, about: About, messages: String) -> Result<Summary, Error> {
-        self.without_program(About { build: Some(messages), ..about })
-    }
-
-    /// Does the same for any search that has no program to run.
+    /// Returns the summary of a search that has no program to run, and adds it to the ledger.
     pub(super) fn without_program(&self, about: About) -> Result<Summary, Error> {
         without_program(About { shard: self.shard.unwrap_or((1, 1)), ..about }, self.ledger.clone())
     }
@@ -226,8 +222,8 @@ impl Observer for Progress<'_, '_> {
         // After an interrupt the command waits for the running seeds. A single seed ends at once.
         if has_waited && summary.stopped.is_some() && !std::mem::replace(&mut self.is_waiting, true) {
             if *wanted == 1 {
-                interrupts::end_seeds();
-            } else if !interrupts::ends_seeds().load(Ordering::Relaxed) {
+                ENDS_SEEDS.store(true, Ordering::Relaxed);
+            } else if !ENDS_SEEDS.load(Ordering::Relaxed) {
                 let text = "interrupted; waiting for the running seeds (press Ctrl-C again to end them)";
                 self.bar.suspend(|| drop(writeln!(self.err, "{text}")));
             }
