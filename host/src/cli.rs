@@ -541,43 +541,40 @@ impl Cli {
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<u8, Error> {
-        match self.command {
-            None => match Self::parse_from(["raftbox", "run"]).command {
-                Some(Command::Run(run)) => {
-                    let ended = run::run(&run, environment, out, err)?;
-                    if ended == code::WELL {
-                        writeln!(out, "\n{NEXT}")?;
-                    }
-                    Ok(ended)
-                }
-                _ => unreachable!("`raftbox run` is the command run"),
-            },
-            Some(Command::Run(run)) => run::run(&run, environment, out, err),
-            Some(Command::Replay(replay)) => replay::replay(&replay, environment, out),
-            Some(Command::Diff(diff)) => replay::diff(&diff, environment, out),
-            Some(Command::Hunt(args)) => hunt::hunt(&args, environment, out, err),
-            Some(Command::Merge(args)) => merge::run(&args, environment, out, err),
-            Some(Command::Conformance(args)) => conformance::run(&args, environment, out),
-            Some(Command::Shrink(args)) => shrink::run(&args, environment, out, err),
-            Some(Command::Check(args)) => check::run(&args, environment, out),
-            Some(Command::Test(args)) => programs::test(&args, environment, out, err),
-            Some(Command::Cargo(args)) => cargo::run(&args, environment, out, err),
-            Some(Command::Go(args)) => go::run(&args, environment, out, err),
-            Some(Command::Cluster(args)) => cluster::run(&args, environment, out, err),
-            Some(Command::New(args)) => new::run(&args, out),
-            Some(Command::Lint(lint)) => lint::lint(&lint.guest, lint.arena, out),
-            Some(Command::Lesson(args)) => lesson::lesson(&args, environment, out),
-            Some(Command::Site(args)) => site::site(&args, environment, out),
-            Some(Command::Serve(args)) => serve::serve(&args, environment, out),
-            Some(Command::Cache(args)) => cache::run(&args, environment, out),
-            Some(Command::Completions(args)) => completions::print(&args, out),
-            Some(Command::Scenarios(Scenarios { guide: true, .. })) => {
+        let Some(command) = self.command else {
+            let ended = Self::parse_from(["raftbox", "run"]).execute(environment, out, err)?;
+            if ended == code::WELL {
+                writeln!(out, "\n{NEXT}")?;
+            }
+            return Ok(ended);
+        };
+        match command {
+            Command::Run(run) => run::run(&run, environment, out, err),
+            Command::Replay(replay) => replay::replay(&replay, environment, out),
+            Command::Diff(diff) => replay::diff(&diff, environment, out),
+            Command::Hunt(args) => hunt::hunt(&args, environment, out, err),
+            Command::Merge(args) => merge::run(&args, environment, out, err),
+            Command::Conformance(args) => conformance::run(&args, environment, out),
+            Command::Shrink(args) => shrink::run(&args, environment, out, err),
+            Command::Check(args) => check::run(&args, environment, out),
+            Command::Test(args) => programs::test(&args, environment, out, err),
+            Command::Cargo(args) => cargo::run(&args, environment, out, err),
+            Command::Go(args) => go::run(&args, environment, out, err),
+            Command::Cluster(args) => cluster::run(&args, environment, out, err),
+            Command::New(args) => new::run(&args, out),
+            Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, out),
+            Command::Lesson(args) => lesson::lesson(&args, environment, out),
+            Command::Site(args) => site::site(&args, environment, out),
+            Command::Serve(args) => serve::serve(&args, environment, out),
+            Command::Cache(args) => cache::run(&args, environment, out),
+            Command::Completions(args) => completions::print(&args, out),
+            Command::Scenarios(Scenarios { guide: true, .. }) => {
                 // The comments around the generated tables would only disturb in a terminal.
                 let mut paragraphs = GUIDE.split_inclusive("\n\n").filter(|text| !text.starts_with("<!--"));
                 paragraphs.try_for_each(|text| out.write_all(text.as_bytes()))?;
                 Ok(code::WELL)
             }
-            Some(Command::Scenarios(Scenarios { name, .. })) => scenarios::list(name.as_deref(), environment, out),
+            Command::Scenarios(Scenarios { name, .. }) => scenarios::list(name.as_deref(), environment, out),
         }
     }
 }
