@@ -5,7 +5,7 @@ mod json;
 mod scope;
 
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD};
-use super::{Environment, Error, Format, code, files, quantity, wrong};
+use super::{Environment, Error, Format, code, files, notes, quantity, wrong};
 use clap::ValueHint;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::drawing::{self, PAGE_MARK, PICTURE_MARK};
@@ -203,9 +203,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let options = Options { by_key: !args.together, memory: args.memory.0 };
     let (mut outcomes, mut bytes, started) = (Vec::new(), 0, Instant::now());
     let is_text = args.format.is_text();
-    // In JSON output every line is an object, so it has no notes about files.
-    let mut nowhere = std::io::sink();
-    let mut pictures = Pictures::new(args)?;
+    let mut pictures = Picture::wanted(args)?;
     for path in &args.histories {
         let file = &locate(path)?;
         let source = read(file)?;
@@ -221,7 +219,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
         if !is_text && is_shown {
             writeln!(out, "{}", json::object(file, &source, &judgement, why.as_deref(), *initial == Initial::Unknown))?;
         }
-        let notes: &mut dyn Write = if is_text { &mut *out } else { &mut nowhere };
+        let notes = &mut notes(is_text, out);
         if let Some(warning) = &source.warning {
             writeln!(notes, "{DOUBT}!{DOUBT:#} {}: {}", file.display(), printable(warning))?;
         }
@@ -236,14 +234,17 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
                 let line = "Knossos lets a read of nil match any value. Without those reads, this history has no contradiction.";
                 writeln!(notes, "  {}", paint::wrap(line, 2, environment.width))?;
             }
-            pictures.draw(&source, found, notes)?;
+            // Only the first counterexample is drawn.
+            pictures.drain(..).try_for_each(|picture| picture.draw(&source, found, notes))?;
         }
         if outcome == Outcome::Linearizable && !args.quiet && *initial == Initial::Unknown {
             show_first_values(&judgement.first_values, environment, notes)?;
         }
     }
-    let notes: &mut dyn Write = if is_text { &mut *out } else { &mut nowhere };
-    pictures.miss(notes)?;
+    let notes = &mut notes(is_text, out);
+    for Picture { flag, file, .. } in pictures {
+        writeln!(notes, "{flag} {}: not written, because no history failed", file.display())?;
+    }
     let count = |wanted| outcomes.iter().filter(|outcome| **outcome == wanted).count();
     let [well, not, unclear] = [Outcome::Linearizable, Outcome::Not, Outcome::Inconclusive].map(count);
     if outcomes.len() > 1 {
@@ -287,11 +288,6 @@ fn inconclusive(source: &Source, judgement: &Judgement<'_>, args: &Args, is_over
     Some(format!("{limit}{reached}{decided}; raise {more}"))
 }
 
-/// The drawings that are not written yet.
-struct Pictures<'a> {
-    wanted: Vec<Picture<'a>>,
-}
-
 /// A requested drawing.
 struct Picture<'a> {
     flag: &'static str,
@@ -300,41 +296,27 @@ struct Picture<'a> {
     is_page: bool,
 }
 
-impl<'a> Pictures<'a> {
+impl<'a> Picture<'a> {
     /// Returns the requested drawings, if their files can be written.
-    fn new(args: &'a Args) -> Result<Self, Error> {
+    fn wanted(args: &'a Args) -> Result<Vec<Self>, Error> {
         let mut wanted = Vec::new();
         if let Some(file) = &args.svg {
             files::check_new("--svg", file, PICTURE_MARK, "drawing by raftbox")?;
-            wanted.push(Picture { flag: "--svg", file, is_page: false });
+            wanted.push(Self { flag: "--svg", file, is_page: false });
         }
         if let Some(file) = &args.html {
             files::check_new("--html", file, PAGE_MARK, "drawing by raftbox")?;
-            wanted.push(Picture { flag: "--html", file, is_page: true });
+            wanted.push(Self { flag: "--html", file, is_page: true });
         }
-        Ok(Self { wanted })
+        Ok(wanted)
     }
 
-    /// Draws this counterexample if it is the first one.
-    fn draw(&mut self, source: &Source, found: &Counterexample, out: &mut dyn Write) -> Result<(), Error> {
-        for Picture { flag, file, is_page } in self.wanted.drain(..) {
-            let draw = if is_page { drawing::page } else { drawing::draw };
-            files::write_new(
-                flag,
-                file,
-                draw(&source.recorded.history, found, &|place| source.place(place)).as_bytes(),
-            )?;
-            writeln!(out, "  drawing written to {}", file.display())?;
-        }
-        Ok(())
-    }
-
-    /// Prints which files were not written.
-    fn miss(&self, out: &mut dyn Write) -> Result<(), Error> {
-        for Picture { flag, file, .. } in &self.wanted {
-            writeln!(out, "{flag} {}: not written, because no history failed", file.display())?;
-        }
-        Ok(())
+    /// Draws a counterexample.
+    fn draw(&self, source: &Source, found: &Counterexample, out: &mut dyn Write) -> Result<(), Error> {
+        let draw = if self.is_page { drawing::page } else { drawing::draw };
+        let text = draw(&source.recorded.history, found, &|place| source.place(place));
+        files::write_new(self.flag, self.file, text.as_bytes())?;
+        Ok(writeln!(out, "  drawing written to {}", self.file.display())?)
     }
 }
 
