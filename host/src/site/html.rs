@@ -5,6 +5,8 @@
 //! events. It cannot run programs, so a run of these has all its events.
 
 use crate::Error;
+#[cfg(feature = "cli")]
+use crate::checked_lesson::Checked;
 use crate::cluster::Nodes;
 use crate::cluster::guests::Guests;
 use crate::environment::Environment;
@@ -112,56 +114,49 @@ impl<'a> Page<'a> {
         };
         more.extend(findings.map(|findings| (FINDINGS.to_owned(), findings)));
         let title = format!("raftbox: {}, seed {}", header.plan.scenario.name, header.plan.seed);
-        files::write_new("--html", self.file, document(&self.folder, &title, &[], more)?.as_bytes()).map(drop)
+        self.save(&title, &[], more)
     }
 
     /// Writes the document with a lesson.
     #[cfg(feature = "cli")]
-    pub(crate) fn write_lesson(&self, lesson: &crate::checked_lesson::Checked) -> Result<(), Error> {
-        let text = document(&self.folder, &lesson.lesson.about.title, &["lesson.css"], self.lesson(lesson)?)?;
-        files::write_new("--html", self.file, text.as_bytes()).map(drop)
+    pub(crate) fn write_lesson(&self, lesson: &Checked) -> Result<(), Error> {
+        self.save(&lesson.lesson.about.title, &["lesson.css"], self.lesson(lesson)?)
     }
 
     /// Writes the document with a run that cannot run again, and with the lesson on its failure.
     #[cfg(feature = "cli")]
-    pub(crate) fn write_recorded(
-        &self,
-        run: &RunFile,
-        lesson: Option<&crate::checked_lesson::Checked>,
-    ) -> Result<(), Error> {
+    pub(crate) fn write_recorded(&self, run: &RunFile, lesson: Option<&Checked>) -> Result<(), Error> {
         let mut more = lesson.map(|lesson| self.lesson(lesson)).transpose()?.unwrap_or_default();
         more.push((RUN.to_owned(), run.write()));
         let title = format!("raftbox: {}, seed {}", run.head.header.plan.scenario.name, run.head.header.plan.seed);
-        files::write_new("--html", self.file, document(&self.folder, &title, &["lesson.css"], more)?.as_bytes())
-            .map(drop)
+        self.save(&title, &["lesson.css"], more)
     }
 
     /// Returns the files and the scripts of a lesson.
     #[cfg(feature = "cli")]
-    fn lesson(&self, lesson: &crate::checked_lesson::Checked) -> Result<Vec<(String, Vec<u8>)>, Error> {
+    fn lesson(&self, lesson: &Checked) -> Result<Vec<(String, Vec<u8>)>, Error> {
         let mut all = lesson_files(lesson, self.environment);
         for name in LESSON_FILES {
             all.push((name.to_owned(), page_text(&self.folder, name)?.into()));
         }
         Ok(all)
     }
+
+    /// Writes the page with more styles and files.
+    fn save(&self, title: &str, styles: &[&str], more: Vec<(String, Vec<u8>)>) -> Result<(), Error> {
+        files::write_new("--html", self.file, document(&self.folder, title, styles, more)?.as_bytes()).map(drop)
+    }
 }
 
 /// Returns the files by which the page shows a lesson in place of the built-in ones.
 #[cfg(feature = "cli")]
-pub(crate) fn lesson_files(
-    lesson: &crate::checked_lesson::Checked,
-    environment: &Environment,
-) -> Vec<(String, Vec<u8>)> {
+pub(crate) fn lesson_files(lesson: &Checked, environment: &Environment) -> Vec<(String, Vec<u8>)> {
     super::lessons::alone(lesson).into_iter().chain(runs_of_lesson(lesson, environment)).collect()
 }
 
 /// Returns the runs of a lesson with their guests, which the sandbox needs.
 #[cfg(feature = "cli")]
-pub(super) fn runs_of_lesson(
-    lesson: &crate::checked_lesson::Checked,
-    environment: &Environment,
-) -> Vec<(String, Vec<u8>)> {
+pub(super) fn runs_of_lesson(lesson: &Checked, environment: &Environment) -> Vec<(String, Vec<u8>)> {
     let mut all = Vec::new();
     let mut add = |path: String, header: &Header, guests: &Guests| {
         let files = run_and_guests(header, &header.bytes(), guests, environment).into_iter();
@@ -181,15 +176,10 @@ fn page_text(folder: &Path, name: &str) -> Result<String, Error> {
 }
 
 /// Returns the page in `folder` as a document with more styles and files. It opens the lesson or the run among these.
-fn document(
-    folder: &Path,
-    title: &str,
-    styles: &[&str],
-    more: impl IntoIterator<Item = (String, Vec<u8>)>,
-) -> Result<String, Error> {
+fn document(folder: &Path, title: &str, styles: &[&str], more: Vec<(String, Vec<u8>)>) -> Result<String, Error> {
     let text = |name: &str| page_text(folder, name);
     let files = site::read(folder, &APART)?.into_iter().chain(more);
-    let files = Map::from_iter(files.map(|(path, bytes)| (path, packed(&bytes).into())));
+    let files = Map::from_iter(files.map(|(path, bytes)| (path, STANDARD.encode(gzip::pack(&bytes)).into())));
     let title = escaped(title);
     let style: String = STYLES.into_iter().chain(styles.iter().copied()).map(text).collect::<Result<_, _>>()?;
     let (script, files) = (text("whole.js")?, Value::from(files));
@@ -243,8 +233,4 @@ fn run_and_guests(
     let run = RunFile::of(header.store(), &Trace::new(identity, Keep::Nothing)).with_guests(held);
     files.push((RUN.into(), run.write()));
     files
-}
-
-fn packed(bytes: &[u8]) -> String {
-    STANDARD.encode(gzip::pack(bytes))
 }
