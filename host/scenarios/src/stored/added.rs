@@ -8,34 +8,6 @@ use raftbox_event::units::Size;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The keys that [`Scenario`](super::Scenario) has no field for, in the shape that they have in a file. `docs/clusters.md` in the
-/// repository describes them.
-///
-/// ```
-/// # mod raftbox { pub use raftbox_scenario::stored as scenario; }
-/// use raftbox::scenario::Scenario;
-///
-/// let text = "program.go = './server'\nfaults.kill = { every = '3s', lasts = '1s' }";
-/// let mut scenario = Scenario::read("cluster.toml", text, None).unwrap();
-/// let mut added = scenario.added();
-/// added.faults.terminate = added.faults.kill.take();
-/// scenario.set_added(&added);
-/// assert!(scenario.added().faults.has("terminate"));
-/// ```
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
-pub struct AddedKeys {
-    #[serde(skip_serializing_if = "is_default")]
-    pub faults: AddedFaults,
-    #[serde(skip_serializing_if = "is_default")]
-    pub disk: AddedDisk,
-    #[serde(skip_serializing_if = "is_default")]
-    pub clock: AddedClock,
-    #[serde(skip_serializing_if = "is_default")]
-    pub client: AddedClient,
-}
-
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
@@ -54,6 +26,37 @@ macro_rules! tables {
 }
 
 tables! {
+    /// The keys that [`Scenario`](super::Scenario) has no field for, in the shape that they have in a file. `docs/clusters.md` in the
+    /// repository describes them.
+    ///
+    /// ```
+    /// # mod raftbox { pub use raftbox_scenario::stored as scenario; }
+    /// use raftbox::scenario::Scenario;
+    ///
+    /// let text = "program.go = './server'\nfaults.kill = { every = '3s', lasts = '1s' }";
+    /// let mut scenario = Scenario::read("cluster.toml", text, None).unwrap();
+    /// let mut added = scenario.added();
+    /// added.faults.terminate = added.faults.kill.take();
+    /// scenario.set_added(&added);
+    /// assert!(scenario.added().faults.has("terminate"));
+    /// ```
+    AddedKeys {
+        faults: AddedFaults,
+        disk: AddedDisk,
+        clock: AddedClock,
+        client: AddedClient,
+    }
+    /// The kinds of random faults that [`Faults`](super::Faults) has no field for. A file has them in the same table.
+    ///
+    /// Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
+    AddedFaults {
+        kill: Option<Recurring>,
+        terminate: Option<Recurring>,
+        blackout: Option<Recurring>,
+        bridge: Option<Recurring>,
+        leader: Option<Recurring>,
+        after: Option<AfterLines>,
+    }
     /// The added keys of `[disk]`.
     AddedDisk {
         names: Option<String>,
@@ -78,27 +81,6 @@ tables! {
         state: Option<String>,
         admin: Vec<Admin>,
     }
-}
-
-/// The kinds of random faults that [`Faults`](super::Faults) has no field for. A file has them in the same table.
-///
-/// Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default, deny_unknown_fields)]
-#[non_exhaustive]
-pub struct AddedFaults {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub kill: Option<Recurring>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub terminate: Option<Recurring>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub blackout: Option<Recurring>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub bridge: Option<Recurring>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub leader: Option<Recurring>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub after: Option<AfterLines>,
 }
 
 impl AddedFaults {
