@@ -15,6 +15,7 @@
 //! is specific to that node. What a user's own file says stays.
 
 use super::mistake::{Mistake, find, unknown};
+use super::swarm::SNAPSHOT_BYTES;
 use super::{Scenario, Setting, version};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -22,9 +23,6 @@ use std::collections::BTreeMap;
 /// The random faults that only nodes with a declaration get. `replace` brings a member back under its old number, with an
 /// empty disk, which many Rafts forbid. The claim has a condition: [`raftbox_check::assumptions::NUMBERS`].
 const DECLARED: &[&str] = &["replace"];
-
-/// The setting that seeds also draw with `at` of the random fault `compact`.
-const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 
 /// The switches that a walk draws for any guest.
 pub const SWITCHES: [&str; 5] = ["no_op", "pre_vote", "sticky_leader", "check_quorum", "lease"];

@@ -104,16 +104,10 @@ impl Header {
         match format {
             1 => self.bytes_of_format_1(),
             2 => self.bytes_of_format_2(),
-            3 => self.bytes_of_format_3(),
+            3 => [RULES_OF_FORMAT_3, &self.bytes_of_format_2()[1..]].concat(),
             4 => [RULES_OF_FORMAT_4, &self.bytes_of_format_2()[1..]].concat(),
             _ => self.bytes(),
         }
-    }
-
-    /// The identity in format 3, with the rules of release 0.1.2.
-    #[must_use]
-    pub fn bytes_of_format_3(&self) -> Vec<u8> {
-        [RULES_OF_FORMAT_3, &self.bytes_of_format_2()[1..]].concat()
     }
 
     /// The identity in format 2, of release 0.1.1, which does not name the rules of the scheduler.

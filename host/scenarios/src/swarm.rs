@@ -29,8 +29,8 @@ const CHANGES_IF_QUIET: u64 = 4;
 /// The share of the quiet seeds in which the operator gives up a change. A restart or a snapshot would wipe out the traces of that.
 const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
 
-/// The setting that says how long a log gets before a node takes a snapshot.
-const SNAPSHOT_BYTES: &str = "snapshot_bytes";
+/// The setting that says how long a log gets before a node takes a snapshot. Seeds also draw it with `at` of the random fault `compact`.
+pub(crate) const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 
 /// The random faults that ask a Raft guest for something. Programs have only `members` and `replace`, with an operator.
 pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "transfer"];

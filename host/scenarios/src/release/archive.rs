@@ -15,10 +15,5 @@ pub fn unpack(packed: &[u8]) -> Option<Vec<(String, Vec<u8>)>> {
     let end = bytes.iter().position(|byte| *byte == b'\n')?;
     let index: Vec<(String, usize)> = serde_json::from_slice(&bytes[..end]).ok()?;
     let mut rest = &bytes[end + 1..];
-    let mut file = |(name, length): (String, usize)| {
-        let (file, after) = rest.split_at_checked(length)?;
-        rest = after;
-        Some((name, file.to_vec()))
-    };
-    index.into_iter().map(&mut file).collect()
+    index.into_iter().map(|(name, length)| Some((name, rest.split_off(..length)?.to_vec()))).collect()
 }

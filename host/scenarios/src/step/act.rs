@@ -421,9 +421,7 @@ impl Act {
             }
         }
     }
-}
 
-impl Act {
     /// Checks that the operator of programs can perform it.
     #[cfg(not(target_family = "wasm"))]
     pub(super) fn check_operator(&self, scenario: &Scenario) -> Result<(), String> {

@@ -17,13 +17,9 @@ impl Name {
     /// # Errors
     /// If there is no such node or client.
     pub(crate) fn check(self, nodes: NodeId, clients: ClientId) -> Result<(), String> {
-        let (number, most) = match self.0 {
-            Endpoint::Node(node) => (node, nodes),
-            Endpoint::Client(client) => (client, clients),
-        };
-        let last = match self.0 {
-            Endpoint::Node(_) => Endpoint::Node(nodes),
-            Endpoint::Client(_) => Endpoint::Client(clients),
+        let (number, most, last) = match self.0 {
+            Endpoint::Node(node) => (node, nodes, Endpoint::Node(nodes)),
+            Endpoint::Client(client) => (client, clients, Endpoint::Client(clients)),
         };
         if (1..=most).contains(&number) { Ok(()) } else { Err(format!("there is no {self}; the last is {last}")) }
     }

@@ -241,7 +241,7 @@ impl Header {
     /// The identity in format 3, with the rules of release 0.1.2.
     #[must_use]
     pub fn bytes_of_format_3(&self) -> Vec<u8> {
-        self.load().bytes_of_format_3()
+        self.load().identity(3)
     }
 
     /// The identity in format 2, of release 0.1.1, which does not name the rules of the scheduler.
