@@ -13,7 +13,7 @@ use raftbox_scenario::plan::{Header, Plan, sha256};
 use raftbox_scenario::release::RELEASES;
 use raftbox_scenario::step::Step;
 use raftbox_scenario::teaching::{LESSONS, Lesson};
-use raftbox_scenario::{LIBRARY, Mistake, Scenario, Variant, parted, variants};
+use raftbox_scenario::{LIBRARY, Mistake, Scenario, Variant, variants};
 use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
 use std::collections::{BTreeMap, BTreeSet};
@@ -82,8 +82,7 @@ fn scenarios(folder: &Path, guests: &Path, broken: impl FnOnce(&[&str]) -> Resul
             json!({ "name": name, "about": about, "broken": wrong, "guests": guests })
         };
         let variants: Vec<_> = variants.iter().map(variant).collect();
-        let shows = |lesson: &Lesson| lesson.sides.iter().flatten().any(|beat| parted(&beat.run).0 == *name);
-        let lesson = taught.iter().any(|(known, lesson)| known == name || shows(lesson));
+        let lesson = taught.iter().any(|(known, lesson)| known == name || lesson.shows(name));
         json!({ "name": name, "about": scenario.about, "lesson": lesson, "variants": variants })
     });
     let list: Vec<Value> = list.collect();

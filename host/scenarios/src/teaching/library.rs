@@ -40,9 +40,14 @@ impl Lesson {
         if let Some((name, text)) = LESSONS.iter().find(|(known, _)| *known == name) {
             return Ok((name, Self::read(name, text, Some(name))?));
         }
-        let shows = |(_, lesson): &(&str, Self)| lesson.sides.iter().flatten().any(|beat| parted(&beat.run).0 == name);
         let what = "there is no lesson with this name; `raftbox lesson` lists them";
-        Self::all().find(shows).ok_or_else(|| Mistake::at(name, "", None, what.into()))
+        Self::all().find(|(_, lesson)| lesson.shows(name)).ok_or_else(|| Mistake::at(name, "", None, what.into()))
+    }
+
+    /// Whether a beat outside its exercise shows a scenario, or a variant of it.
+    #[must_use]
+    pub fn shows(&self, scenario: &str) -> bool {
+        self.sides.iter().flatten().any(|beat| parted(&beat.run).0 == scenario)
     }
 }
 
