@@ -53,8 +53,11 @@ pub fn pack(file: &Path) -> Result<()> {
     fs::write(file, fs::read(packed)?).with_context(|| format!("{} cannot be written", file.display()))
 }
 
-/// The files below a folder, in the order of their paths.
-fn gather(folder: &Path, prefix: &str, files: &mut Vec<(String, Vec<u8>)>) -> Result<()> {
+/// Adds the files below a folder, in the order of their paths.
+///
+/// # Errors
+/// If one cannot be read.
+pub fn gather(folder: &Path, prefix: &str, files: &mut Vec<(String, Vec<u8>)>) -> Result<()> {
     let mut entries = fs::read_dir(folder)?.collect::<Result<Vec<_>, _>>()?;
     entries.sort_by_key(fs::DirEntry::file_name);
     for entry in entries {

@@ -17,21 +17,17 @@ const SMALL: usize = 500;
 ///
 /// # Errors
 /// If a file cannot be read or written.
-pub(crate) fn all(folder: &Path, prefix: &str, files: &mut Vec<File>) -> Result<()> {
-    let entries = fs::read_dir(folder)?.collect::<Result<Vec<_>, _>>()?;
-    for entry in entries {
-        let path = format!("{prefix}{}", entry.file_name().to_string_lossy());
-        if entry.file_type()?.is_dir() {
-            all(&entry.path(), &format!("{path}/"), files)?;
-            continue;
-        }
-        let content = fs::read(entry.path())?;
+pub(crate) fn all(folder: &Path) -> Result<Vec<File>> {
+    let (mut contents, mut files) = (Vec::new(), Vec::new());
+    archive::gather(folder, "", &mut contents)?;
+    for (path, content) in contents {
         let packs = path.rsplit_once('.').is_some_and(|(_, end)| PACKS.contains(&end)) && content.len() > SMALL;
         // Broken nodes are many, and few people load one.
-        let sent = if packs && !path.starts_with("guests/") { copies(&entry.path(), &content)? } else { content.len() };
+        let sent =
+            if packs && !path.starts_with("guests/") { copies(&folder.join(&path), &content)? } else { content.len() };
         files.push(File { path, bytes: content.len() as u64, sent: sent as u64 });
     }
-    Ok(())
+    Ok(files)
 }
 
 /// Writes both copies, and returns the size of the smaller one.

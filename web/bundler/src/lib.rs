@@ -96,8 +96,7 @@ fn page(folder: &Path) -> Result<Vec<File>> {
     raftbox_web_build::code(folder)?;
     page_data::write(folder, |names| broken_nodes(Some(names)), gzip::pack)?;
     page_data::write_beats(folder, &Environment { checkout: Some(workspace()), ..Environment::of_this_process() })?;
-    let mut files = Vec::new();
-    compress::all(folder, "", &mut files)?;
+    let mut files = compress::all(folder)?;
     files.sort_by(|a, b| a.path.cmp(&b.path));
     Ok(files)
 }
