@@ -38,7 +38,8 @@ const SETTINGS: &str = "arena=1048576\nheartbeat=1500000\nelection_min=300000000
                         check_quorum=false\nsticky_leader=false\ndisk_stall=0\nsnapshot_bytes=0\n";
 
 /// The reader's request.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Receipt {
     /// It was not sent yet.
     Hand,
@@ -70,7 +71,7 @@ pub struct Cluster<E: Engine<Turn>> {
     world: World<E>,
     /// A node that only describes messages.
     reader: E::Node,
-    scene: Scene,
+    pub(crate) scene: Scene,
     /// Scheduled items, with their times. Those of equal times keep their order.
     queue: BTreeMap<(Micros, u64), Due>,
     scheduled: u64,
@@ -216,12 +217,6 @@ impl<E: Engine<Turn>> Cluster<E> {
         if self.other == 0 { None } else { node.find(self.other).map(|(index, _)| index) }
     }
 
-    /// The word of the other client.
-    #[must_use]
-    pub fn other_word(&self) -> &'static str {
-        self.scene.other
-    }
-
     /// The term of the write that counts: that of the leader, or else the latest.
     fn current(&self) -> u64 {
         let term = |node: &Computer| self.word_of(node).map(|(_, term)| term);
@@ -313,7 +308,7 @@ impl<E: Engine<Turn>> Cluster<E> {
             Due::Ring(node, until) => {
                 let computer = self.computer(node);
                 if computer.is_up && computer.ring.is_some_and(|(_, ends)| ends == until) {
-                    self.campaign(node)?;
+                    self.wake(node)?;
                 }
             }
             Due::Heartbeat(node, boot, alarm) => {
@@ -457,16 +452,8 @@ impl<E: Engine<Turn>> Cluster<E> {
         self.apply(&Cause::Boot { node, survivors: Vec::new() })
     }
 
-    /// A node asks for votes.
-    ///
-    /// # Errors
-    /// If the engine failed.
-    pub fn campaign(&mut self, node: NodeId) -> Result<(), Abort> {
-        self.wake(node)
-    }
-
     /// The alarm of a node rings: a leader sends heartbeats, and any other node asks for votes.
-    fn wake(&mut self, node: NodeId) -> Result<(), Abort> {
+    pub(crate) fn wake(&mut self, node: NodeId) -> Result<(), Abort> {
         let Computer { boot, alarm, .. } = *self.computer(node);
         self.apply(&Cause::Wake { node, boot, alarm })
     }

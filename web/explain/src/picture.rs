@@ -61,7 +61,7 @@ pub struct World {
     side: Vec<NodeId>,
     copies: usize,
     /// The state of the reader's request: `hand`, `asked` or `done`.
-    receipt: &'static str,
+    receipt: Receipt,
     /// The word of that request.
     word: String,
     /// The word of the other client.
@@ -121,7 +121,7 @@ impl Node {
         if let Some(index) = cluster.other_of(node) {
             log.insert(
                 if own < Some(index) { log.len() } else { 0 },
-                entry(index, "other", Some(cluster.other_word().into())),
+                entry(index, "other", Some(cluster.scene.other.into())),
             );
         }
         let role = match node.role {
@@ -167,19 +167,14 @@ impl Message {
 impl World {
     fn of<E: Engine<Turn>>(cluster: &Cluster<E>, name: Option<String>) -> Self {
         let lost = cluster.is_lost();
-        let receipt = match cluster.receipt {
-            Receipt::Hand => "hand",
-            Receipt::Asked => "asked",
-            Receipt::Done => "done",
-        };
         Self {
             nodes: cluster.nodes.iter().map(|node| Node::of(cluster, node)).collect(),
             messages: cluster.flights.iter().filter_map(|flight| Message::of(flight, cluster.now)).collect(),
             side: cluster.side.clone(),
             copies: cluster.copies(),
-            receipt,
+            receipt: cluster.receipt,
             word: cluster.words.last().map(|(_, word)| word.clone()).unwrap_or_default(),
-            other: cluster.other_word(),
+            other: cluster.scene.other,
             lost,
             numbered: cluster.cuts > 0,
             kept: !lost && cluster.receipt == Receipt::Done && cluster.is_safe && cluster.leader().is_some(),
@@ -192,9 +187,9 @@ impl Picture {
     /// The picture of a chapter.
     #[must_use]
     pub fn of<E: Engine<Turn>>(tale: &Tale<E>) -> Self {
-        let names = if tale.clusters.len() == 2 { tale.chapter().names() } else { None };
+        let names = if tale.clusters.len() == 2 { tale.chapter.names() } else { None };
         let name = |place: usize| {
-            let is_own = tale.own_vote() == Some(place == 1);
+            let is_own = tale.vote == Some(place == 1);
             names.map(|names| format!("{}{}", names[place], if is_own { ", like you" } else { "" }))
         };
         let worlds = tale.clusters.iter().enumerate().map(|(place, cluster)| World::of(cluster, name(place)));
@@ -205,7 +200,7 @@ impl Picture {
             answer: tale.answer(),
             ready: tale.is_ready(),
             held: tale.is_held,
-            free: tale.chapter().is_free() && tale.clusters.len() == 1,
+            free: tale.chapter.is_free() && tale.clusters.len() == 1,
         }
     }
 }

@@ -106,7 +106,7 @@ fn stuck<E: Engine<Turn>>(cluster: &Cluster<E>) -> Option<String> {
     Some(format!(
         "S{} has the next word, “{}”, on only {} of 5: no “done”.",
         leader.node,
-        cluster.other_word(),
+        cluster.scene.other,
         have().count()
     ))
 }

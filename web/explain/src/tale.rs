@@ -31,7 +31,7 @@ pub(crate) const fn act(text: &'static str, act: &'static str, style: &'static s
 /// One chapter under way.
 pub struct Tale<E: Engine<Turn>> {
     engine: Rc<E>,
-    chapter: Chapter,
+    pub(crate) chapter: Chapter,
     word: String,
     has_word: bool,
     /// One cluster, or a correct and a broken one.
@@ -41,7 +41,7 @@ pub struct Tale<E: Engine<Turn>> {
     /// The number of copies at which time has stopped last.
     stopped_at: usize,
     /// The reader's vote in [`Chapter::OldLog`].
-    vote: Option<bool>,
+    pub(crate) vote: Option<bool>,
     /// The speed of time, in thousandths.
     speed: u64,
     /// For how long time nearly stands still, so that a change can be read.
@@ -293,7 +293,7 @@ impl<E: Engine<Turn>> Tale<E> {
                 self.clusters[0].start(node)?;
                 // Of two computers, the first one leads.
                 if self.clusters[0].nodes.len() == 2 {
-                    self.clusters[0].campaign(node)?;
+                    self.clusters[0].wake(node)?;
                 }
             }
             ("ask", _) => {
@@ -302,7 +302,7 @@ impl<E: Engine<Turn>> Tale<E> {
                 }
                 self.clusters[0].ask()?;
             }
-            ("campaign", Some(node)) if self.first().computer(node).is_up => self.clusters[0].campaign(node)?,
+            ("campaign", Some(node)) if self.first().computer(node).is_up => self.clusters[0].wake(node)?,
             ("cut", Some(_)) => self.clusters[0].cut(&nodes),
             ("cut-leader", _) => {
                 let leader = self.first().leader().map_or(1, |leader| leader.node);
@@ -350,17 +350,5 @@ impl<E: Engine<Turn>> Tale<E> {
     #[must_use]
     pub fn picture(&self) -> Picture {
         Picture::of(self)
-    }
-
-    /// The chapter.
-    #[must_use]
-    pub fn chapter(&self) -> Chapter {
-        self.chapter
-    }
-
-    /// The reader's vote, in the chapter about an old log.
-    #[must_use]
-    pub fn own_vote(&self) -> Option<bool> {
-        self.vote
     }
 }

@@ -79,7 +79,7 @@ impl<E: Engine<Turn>> Cluster<E> {
 
     /// A node becomes the leader, while the scene is prepared.
     fn elect(&mut self, node: NodeId) -> Result<(), Abort> {
-        self.campaign(node)?;
+        self.wake(node)?;
         self.settle()
     }
 }
