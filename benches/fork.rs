@@ -6,7 +6,7 @@ use criterion::{Criterion, criterion_group, criterion_main};
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Size, Span};
 use raftbox::sim::simulation::Simulation;
-use raftbox_benches::load;
+use raftbox_test_support::load;
 
 fn fork(criterion: &mut Criterion) {
     const MIB: Size = Size(1 << 20);

@@ -4,7 +4,7 @@
 //! it measures it prints what the run, three simulated seconds of the load, is made of; divide by the measured time for
 //! rates.
 
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use criterion::{Criterion, Throughput, criterion_group, criterion_main};
 use raftbox::event::trace::Keep;
 use raftbox::event::units::{Size, Span};
 use raftbox::event::{Effect, Event};
@@ -12,8 +12,11 @@ use raftbox::sim::engine::Engine;
 use raftbox::sim::simulation::Simulation;
 use raftbox::sim::world::turn::Turn;
 use raftbox_abi::client::Reply;
-use raftbox_benches::{ARENA, load};
+use raftbox_test_support::load;
 use std::rc::Rc;
+
+/// The memory of each guest under the load, in bytes: enough for some seconds of it, since nothing is compacted yet.
+const ARENA: u64 = 16 << 20;
 
 /// Runs the load; returns turns, events and acknowledged operations.
 fn run<E: Engine<Turn>>(engine: Rc<E>, keep: Keep) -> (u64, u64, u64) {
@@ -36,15 +39,9 @@ fn turns(criterion: &mut Criterion) {
     println!("one run: {turns} turns, {events} events, {acknowledged} acknowledged operations");
     let mut group = criterion.benchmark_group("turns");
     group.throughput(Throughput::Elements(turns)).sample_size(20);
-    group.bench_function("wasmtime", |bencher| {
-        bencher.iter_batched(|| Rc::clone(&wasmtime), |engine| run(engine, Keep::All), BatchSize::PerIteration);
-    });
-    group.bench_function("wasmtime, nothing kept", |bencher| {
-        bencher.iter_batched(|| Rc::clone(&wasmtime), |engine| run(engine, Keep::Nothing), BatchSize::PerIteration);
-    });
-    group.bench_function("native", |bencher| {
-        bencher.iter_batched(|| Rc::clone(&native), |engine| run(engine, Keep::All), BatchSize::PerIteration);
-    });
+    group.bench_function("wasmtime", |bencher| bencher.iter(|| run(Rc::clone(&wasmtime), Keep::All)));
+    group.bench_function("wasmtime, nothing kept", |bencher| bencher.iter(|| run(Rc::clone(&wasmtime), Keep::Nothing)));
+    group.bench_function("native", |bencher| bencher.iter(|| run(Rc::clone(&native), Keep::All)));
     group.finish();
 }
 

@@ -9,14 +9,8 @@ use raftbox::event::units::Span;
 use raftbox::explain::view::Recording;
 use raftbox::explain::view::diagram::Window;
 use raftbox::scenario::plan::Header;
-use raftbox::sim::simulation::Simulation;
+use raftbox_test_support::{native, run};
 use std::hint::black_box;
-
-fn trace(header: &Header) -> Trace {
-    let mut simulation = Simulation::new(raftbox_test_support::native(), header, Keep::All).expect("the engine works");
-    simulation.run().expect("the engine works");
-    simulation.record().trace.clone()
-}
 
 fn recording(header: &Header, trace: &Trace) -> Recording {
     let mut recording = Recording::new(&header.plan.scenario);
@@ -24,13 +18,8 @@ fn recording(header: &Header, trace: &Trace) -> Recording {
     recording
 }
 
-/// Numbers below a bound, all over it.
-fn spread(below: u64) -> impl Iterator<Item = u64> {
-    (1_u64..).map(move |n| n.wrapping_mul(0x9e37_79b9_7f4a_7c15) % below)
-}
-
 fn of(criterion: &mut Criterion, name: &str, header: &Header) {
-    let trace = trace(header);
+    let trace = run(native(), header, Keep::All).expect("the engine works").0.trace;
     let whole = recording(header, &trace);
     let events = whole.events();
     println!("{name}: {events} events, {} bytes of them", whole.bytes());
@@ -40,11 +29,11 @@ fn of(criterion: &mut Criterion, name: &str, header: &Header) {
         bencher.iter_batched(|| (), |()| recording(header, &trace), BatchSize::PerIteration);
     });
     group.throughput(Throughput::Elements(1));
-    let mut anywhere = spread(events);
+    // Numbers of events, from all over the run.
+    let mut spread = (1_u64..).map(|n| n.wrapping_mul(0x9e37_79b9_7f4a_7c15) % events);
+    let mut anywhere = || spread.next().expect("there is always one more");
     let mut view = whole.start().clone();
-    group.bench_function("seek", |bencher| {
-        bencher.iter(|| whole.seek(&mut view, anywhere.next().expect("there is always one more")));
-    });
+    group.bench_function("seek", |bencher| bencher.iter(|| whole.seek(&mut view, anywhere())));
     group.bench_function("step back", |bencher| {
         bencher.iter(|| {
             let event = view.after.map_or(0, |moment| moment.event);
@@ -57,21 +46,13 @@ fn of(criterion: &mut Criterion, name: &str, header: &Header) {
             whole.seek(&mut view, (event + 1) % events);
         });
     });
-    group.bench_function("sentence", |bencher| {
-        bencher.iter(|| whole.sentence(anywhere.next().expect("there is always one more")));
-    });
-    group.bench_function("why", |bencher| {
-        bencher.iter(|| whole.why(anywhere.next().expect("there is always one more")));
-    });
-    group.bench_function("why committed", |bencher| {
-        bencher.iter(|| whole.why_committed(anywhere.next().expect("there is always one more"), 100));
-    });
-    group.bench_function("cone", |bencher| {
-        bencher.iter(|| whole.cone(anywhere.next().expect("there is always one more")));
-    });
+    group.bench_function("sentence", |bencher| bencher.iter(|| whole.sentence(anywhere())));
+    group.bench_function("why", |bencher| bencher.iter(|| whole.why(anywhere())));
+    group.bench_function("why committed", |bencher| bencher.iter(|| whole.why_committed(anywhere(), 100)));
+    group.bench_function("cone", |bencher| bencher.iter(|| whole.cone(anywhere())));
     group.bench_function("diagram of a second", |bencher| {
         bencher.iter(|| {
-            let from = anywhere.next().expect("there is always one more") % whole.at();
+            let from = anywhere() % whole.at();
             whole.diagram(black_box(&Window { from, to: from + 1_000_000, most: 400, clients: true }))
         });
     });
