@@ -38,7 +38,7 @@ use super::phrases::{attempt, exchange, members, request};
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, DiskNote, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId,
+    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId,
     Survivor, SyncedBytes, one_line,
 };
 use raftbox_observe::Observed;
@@ -254,7 +254,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 None => format!("sync {sync}"),
             },
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("it {}", bytes.words()),
-            _ if let Some(note) = DiskNote::of(effect) => format!("it {}", note.words()),
+            _ if let Some(note) = DiskEncounter::of(effect) => format!("it {}", note.words()),
             _ if let Some((node, name)) = FileName::of(effect) => {
                 if let FileName::Found { file, path, .. } | FileName::Given { file, path, .. } = name {
                     self.paths.insert((node, file), path.to_owned());

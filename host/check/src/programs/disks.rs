@@ -4,7 +4,7 @@
 //! from then on, it works with its disk again.
 
 use crate::{Breach, Caveat, DiskTrouble};
-use raftbox_event::{Cause, Decision, DiskFault, DiskNote, Effect, Endpoint, Event, NodeId, Operation, SyncScope};
+use raftbox_event::{Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, NodeId, Operation, SyncScope};
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
 
@@ -116,10 +116,10 @@ impl Disks {
                 disk.is_posix |= effect.sync_scope().is_some_and(SyncScope::is_posix);
                 disk.next_sync = sync + 1;
             }
-            Event::Effect(effect) if let Some(note) = DiskNote::of(effect) => match note {
-                DiskNote::NothingRead => disk.met = None,
-                DiskNote::ReadsDamage => disk.read_damage(),
-                DiskNote::EarlierError => disk.meet(DiskTrouble::FailedSync),
+            Event::Effect(effect) if let Some(note) = DiskEncounter::of(effect) => match note {
+                DiskEncounter::NothingRead => disk.met = None,
+                DiskEncounter::ReadsDamage => disk.read_damage(),
+                DiskEncounter::EarlierError => disk.meet(DiskTrouble::FailedSync),
             },
             event if let Some((_, Operation::Installs { .. })) = Operation::of(event) => disk.has_lost = false,
             _ => {}

@@ -1,20 +1,20 @@
 //! Tests that a pass of programs is earned: excuses are narrow, no line is dropped, and a held property was tested.
 
 use super::*;
-use raftbox_event::{Decision, DiskFault, DiskNote, LINE_BYTES_MAX, SyncScope};
+use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, SyncScope};
 
 /// Returns the events of a step of a script. `begun` counts the syncs of its process. Any other text is a printed line.
 fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {
-    let note = |note: DiskNote| vec![Event::Effect(note.effect(node))];
+    let note = |note: DiskEncounter| vec![Event::Effect(note.effect(node))];
     let disk = |fault| Cause::Disk { node, fault };
     let cause = match step {
-        "boot" => return [events(node, "old boot", begun), note(DiskNote::NothingRead)].concat(),
+        "boot" => return [events(node, "old boot", begun), note(DiskEncounter::NothingRead)].concat(),
         "old boot" => {
             *begun = 0;
             Cause::Boot { node, survivors: Vec::new() }
         }
-        "read" => return note(DiskNote::ReadsDamage),
-        "earlier error" => return note(DiskNote::EarlierError),
+        "read" => return note(DiskEncounter::ReadsDamage),
+        "earlier error" => return note(DiskEncounter::EarlierError),
         "sigterm" => Cause::Terminate { node },
         "begin sync" => {
             *begun += 1;

@@ -15,7 +15,7 @@ use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, PropertyKind, Role};
 use raftbox_event::{
-    Cause, DATAGRAM, Decision, DiskNote, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId,
+    Cause, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, Event, FileName, Input, MessageName, Micros, NodeId,
     Survivor, SyncedBytes,
 };
 
@@ -243,7 +243,7 @@ impl Scene<'_> {
                 format!("{who} syncs its last {count} {writes}, {bytes} bytes (sync {sync})")
             }
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("{who} {}", bytes.words()),
-            _ if let Some(note) = DiskNote::of(effect) => format!("{who} {}", note.words()),
+            _ if let Some(note) = DiskEncounter::of(effect) => format!("{who} {}", note.words()),
             _ if let Some((_, name)) = FileName::of(effect) => format!("{who} {}", name.words()),
             _ if let Some((_, fact)) = raftbox_observe::facts::text(self.seen.observed.event) => {
                 format!("{who} reports: {fact}")

@@ -2,7 +2,7 @@
 //!
 //! A program keeps its files in memory, so it can only meet the damage that was there at its start.
 
-use raftbox_event::DiskNote;
+use raftbox_event::DiskEncounter;
 use raftbox_sim::world::metadata::{About, Holes, Metadata};
 use raftbox_sim::world::turn::Turn;
 use std::collections::BTreeMap;
@@ -63,7 +63,7 @@ impl Damage {
     fn record(&mut self, turn: &mut Turn) {
         if !self.is_recorded {
             self.is_recorded = true;
-            turn.note_disk(DiskNote::ReadsDamage);
+            turn.note_disk(DiskEncounter::ReadsDamage);
         }
     }
 }

@@ -14,7 +14,7 @@ use crate::corrections::{Addition, Version};
 use crate::errno::{Answer, Errno};
 use crate::files::mappings::{Mapping, small};
 use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT, Syncer};
-use raftbox_event::{DiskNote, FileName, NAMES_FILE, SyncScope};
+use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
 use raftbox_sim::world::metadata::Holes;
 use raftbox_sim::world::program::Written;
@@ -94,7 +94,7 @@ impl Storage {
             }
         }
         if damage.is_some() {
-            turn.note_disk(DiskNote::NothingRead);
+            turn.note_disk(DiskEncounter::NothingRead);
         }
         Self {
             rules,
@@ -404,7 +404,7 @@ impl Storage {
         self.settle_names(turn, number, succeeds);
         let call_succeeds = self.errors.end(number, succeeds);
         if succeeds && !call_succeeds && self.version.has(Addition::DiskNotes) {
-            turn.note_disk(DiskNote::EarlierError);
+            turn.note_disk(DiskEncounter::EarlierError);
         }
         call_succeeds
     }

@@ -7,8 +7,8 @@ use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, DiskNote, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX, SyncScope,
-    SyncedBytes,
+    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX,
+    SyncScope, SyncedBytes,
 };
 use raftbox_observe::roster::Roster;
 
@@ -192,7 +192,7 @@ impl Turn {
     }
 
     /// Records that the program meets a fault of its disk. No crash follows it either.
-    pub fn note_disk(&mut self, note: DiskNote) {
+    pub fn note_disk(&mut self, note: DiskEncounter) {
         let node = self.node();
         self.step.effect(&note.effect(node));
     }

@@ -7,9 +7,9 @@ use crate::{Effect, NodeId};
 /// The kind of the first note. Run files store the kinds.
 const FIRST_KIND: u32 = 0x4649_0101;
 
-/// A note of a machine about its disk.
+/// A note of a machine about a fault of its disk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum DiskNote {
+pub enum DiskEncounter {
     /// The program starts on a disk that had a fault, and has read nothing yet. Machines before 0.1.5 do not record reads.
     NothingRead,
     /// The program reads bytes that a fault can have changed, or that come from another machine.
@@ -18,7 +18,7 @@ pub enum DiskNote {
     EarlierError,
 }
 
-impl DiskNote {
+impl DiskEncounter {
     /// Returns the effect that records it.
     #[must_use]
     pub fn effect(self, node: NodeId) -> Effect<'static> {
