@@ -203,7 +203,9 @@ impl Scope {
             let why = never_happened(kind, &why);
             let own = if is_required(scenario, kind) { absence } else { Absence::Normal };
             self.add(Topic::Fault, kind.word(), Item::counted(count).or_else(own, &why));
-            reasons.push((absence, why));
+            // Fault points have no time of their own, so they do not make up for a run that is too short for all other kinds.
+            let is_extra = kind == FaultKind::Sites && !reasons.is_empty();
+            reasons.push((if is_extra { Absence::Certain } else { absence }, why));
         }
         // The lack of all kinds is bad luck if that of one kind can be.
         if self.total(Topic::Fault) == Some(0)
