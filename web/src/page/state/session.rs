@@ -239,7 +239,7 @@ fn awaits_harm(header: &Header) -> bool {
 pub(crate) fn in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<Ruling> {
     let expected = header.plan.scenario.expect.as_ref().map_or(&[][..], |expect| &expect.violates);
     let awaits_harm = awaits_harm(header);
-    rulings.retain(|ruling| ends_the_run(&ruling.property, expected, awaits_harm));
+    rulings.retain(|ruling| ends_the_run(ruling.property, expected, awaits_harm));
     rulings
 }
 
