@@ -7,7 +7,7 @@
 //! | `system` | arguments, environment, time, random numbers |
 //! | `linux` | what Linux has and WASI lacks |
 //! | `streams` | the same for descriptors: copies, pipes, blocking |
-//! | `points` | interruptions of goroutines, and of tasks in saved runs without threads |
+//! | `points` | the points where a goroutine can be interrupted; also those of tokio's tasks, for saved runs that have no threads |
 //! | `threads`, `io_points` | the threads of Rust, and their interruptions at files and sockets |
 //! | `steady` | a clock and random numbers that a logger does not disturb |
 //! | `loops` | pauses for goroutines that never wait |
@@ -158,7 +158,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     define_for_go(linker)
 }
 
-/// Defines the functions that look at the work of the program or end it.
+/// Defines `poll_oneoff` and `proc_exit`. They need the caller itself, for its fuel or its stack.
 fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap_async(WASI, "poll_oneoff", |mut caller: Caller<'_>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
@@ -243,7 +243,7 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
     Ok(())
 }
 
-/// Defines the functions for the changed copies of Go's files.
+/// Defines the functions that only raftbox's patched copies of Go's runtime and library call.
 fn define_for_go(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker
         .func_wrap(RAFTBOX, "reorder", |mut caller: Caller<'_>, ready: u32| caller.data_mut().choices.reorder(ready))?;

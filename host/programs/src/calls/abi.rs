@@ -17,7 +17,7 @@ pub(super) const WASI: &str = "wasi_snapshot_preview1";
 /// The module name of the functions that raftbox adds.
 pub(super) const RAFTBOX: &str = "raftbox";
 
-/// Records the stack of a call, if an account wants it.
+/// Records the stack of a call, if the explanation of a failure needs it. The process then has a `witness`, which records stacks.
 #[inline]
 pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
     #[cold]

@@ -16,7 +16,7 @@ fn start(
     streams: Buffer,
     folder: u32,
 ) -> Answer<u32> {
-    // A program that 0.1.3 has built passes other arguments, but it runs only in clusters.
+    // Clusters have no child processes. So it is harmless that servers built by release 0.1.3 pass other arguments.
     if process.kernel.machine.is_some() {
         return Err(Errno::NotSupported.into());
     }
@@ -27,7 +27,6 @@ fn start(
     process.start_child(folder, &path, arguments, &Vec::from_iter(streams.map(u32::from_le_bytes)))
 }
 
-/// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "process_id", |caller: Caller<'_>| caller.data().pid)?;
     linker.func_wrap(RAFTBOX, "has_program", |mut caller: Caller<'_>, at: u32, len: u32| {

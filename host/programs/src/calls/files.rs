@@ -215,7 +215,7 @@ pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [u64; 2], 
     Ok(())
 }
 
-/// Fails unless a descriptor is the root folder. A program looks for that one until a descriptor is bad.
+/// Fails unless a descriptor is the root folder. A WASI program looks for it from descriptor 3 upward, until it gets `BadDescriptor`.
 fn check_root(process: &Process, fd: u32) -> Answer {
     match process.descriptors.root {
         root if fd == root => Ok(()),
@@ -253,7 +253,6 @@ fn read_device(process: &mut Process, memory: &mut Memory<'_>, device: Device, b
     memory.scatter(buffers, &bytes)
 }
 
-/// Writes to a device.
 fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> Answer {
     match device {
         Device::Full => Err(Errno::NoSpace.into()),
@@ -399,7 +398,7 @@ pub(super) fn fd_pwrite(
     }
     let open = process.descriptors.open(fd)?;
     open.check_direct(at, &memory.buffers(buffers, count)?)?;
-    // Linux ignores the offset then, although POSIX does not.
+    // With `O_APPEND`, Linux ignores the offset of `pwrite`, although POSIX does not.
     let (inode, appends) = (open.inode, open.appends() && process.kernel.has(Addition::LinuxFiles));
     let at = if appends { process.kernel.files.size(inode) } else { at };
     let count = match process.kernel.files.inode(inode).content {

@@ -1,5 +1,5 @@
-//! The calls on files and sockets at which a thread of Rust can be interrupted. They have no atomic instruction, so the rewrite of a
-//! program does not make them points.
+//! Makes calls on files and sockets *points*: places where the scheduler can interrupt a thread of Rust. The rewrite of a program
+//! adds points only at atomic instructions, and these calls have none.
 
 use super::abi::{Caller, WASI, finish, parts};
 use super::{files, paths, sockets, threads};
@@ -13,7 +13,7 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// The bytes of a segment of TCP. A longer write can arrive in parts.
 const SEGMENT: usize = 1_460;
-/// The object of all these points. No atomic value has this address.
+/// All these points count as uses of one object with this address, as if it were a lock. No real atomic value has the address 1.
 const FILES: u64 = 1;
 
 /// Returns whether the running thread is interrupted at a call.
@@ -48,12 +48,13 @@ pub(super) async fn pass(caller: &mut Caller<'_>, action: &'static str) -> Resul
     if interrupts(caller, action) { threads::interrupt(caller).await } else { Ok(()) }
 }
 
-/// Passes the point of a write. Returns the number of bytes if it has written them: an interrupted thread has sent one segment of them.
+/// Lets the scheduler interrupt a write. A long write to a stream socket then sends one segment before the interruption, and the rest
+/// after it, and this returns the number of bytes. `None` means that the caller must still do the write.
 pub(super) async fn write(caller: &mut Caller<'_>, fd: u32, at: u32, count: u32) -> Result<Option<Answer<usize>>> {
     let Process { descriptors, threads, .. } = caller.data_mut();
     let socket = match descriptors.get(fd) {
         _ if !threads.are_used() => return Ok(None),
-        // Printing changes no run.
+        // A print is no point, so that added logging does not change the schedule of a seed.
         Err(_) | Ok(Descriptor::Output) => return Ok(None),
         Ok(Descriptor::Socket(socket)) => Some(*socket),
         Ok(_) => None,

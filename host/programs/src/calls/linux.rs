@@ -51,7 +51,7 @@ fn access(process: &mut Process, fd: u32) -> Answer<u32> {
     }
 }
 
-/// Sets the lock in a `struct flock`, or writes the one that is in its way there.
+/// Sets the lock that the `struct flock` at `at` describes. With `only_asks` (`F_GETLK`), writes the conflicting lock there instead.
 fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, only_asks: bool, at: u32) -> Answer {
     const READ: u8 = 0;
     const WRITE: u8 = 1;
@@ -98,7 +98,7 @@ fn watcher(process: &mut Process, fd: u32) -> Answer<Arc<PipeEnd>> {
     }
 }
 
-/// Defines the functions below Go's table of system calls.
+/// Defines the functions that raftbox's table of Linux system calls for Go is built on.
 fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     /// The bytes of the disk of a test, all of which are free.
     const DISK: u64 = 64 << 30;
@@ -146,7 +146,6 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     define_for_table(linker)?;
     linker.func_wrap(RAFTBOX, "mode", |caller: Caller<'_>, inode: u64| {

@@ -5,7 +5,7 @@ use crate::process::Process;
 use crate::schedule::loops::{Pause, Round};
 use wasmtime::Linker;
 
-/// The answer that asks for the stack, and then for the same question. `host/toolchain/go/loops.go` has the same number.
+/// Asks Go to describe the goroutine's stack, and then to call `loop_round` again. `host/toolchain/go/loops.go` has the same number.
 const DESCRIBE: i64 = -1;
 
 /// Whether a module imports these functions.
@@ -13,11 +13,11 @@ pub(crate) fn is_used_by(module: &[u8]) -> bool {
     memchr::memmem::find(module, b"\x07raftbox\x0aloop_round").is_some()
 }
 
-/// Returns the pause after a round.
+/// Returns the pause after a *round*, which is one counted step of a loop that never waits.
 pub(super) fn pause(caller: &mut Caller<'_>, round: Round) -> wasmtime::Result<Pause> {
     let unused = caller.get_fuel()?;
     let Process { kernel, loops, work, .. } = caller.data_mut();
-    // In a cluster, a message can arrive at any time.
+    // Only schedule 4 uses this time. It is 0 in a cluster, because a message can arrive at any moment.
     let until_event = if kernel.machine.is_some() { 0 } else { round.until_event };
     Ok(loops.pause(Round { until_event, ..round }, work.lap(unused), kernel.clock.now, kernel.schedule()))
 }
@@ -31,7 +31,6 @@ pub(super) fn resume(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
     Ok(())
 }
 
-/// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "loop_round", |mut caller: Caller<'_>, until_event: u64, reads_clock: u32| {
         let round = Round { is_slice: false, until_event, reads_clock: reads_clock != 0 };

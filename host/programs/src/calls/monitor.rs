@@ -17,7 +17,6 @@ pub fn has_reports(module: &[u8]) -> bool {
         .is_some_and(|all| all.into_imports().flatten().any(|import| (import.module, import.name) == (RAFTBOX, REPORT)))
 }
 
-/// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "printer", |mut caller: Caller<'_>, label: u64| {
         let Process { kernel, pid, .. } = caller.data_mut();

@@ -1,4 +1,4 @@
-//! The functions by which Go and tokio report their [points](crate::schedule::interrupt).
+//! The functions that Go and tokio call at [points](crate::schedule::interrupt): places where a goroutine or task can be interrupted.
 
 use super::abi::{Caller, RAFTBOX, parts, record_stack};
 use crate::process::Process;
@@ -19,7 +19,6 @@ fn function(caller: &Caller<'_>) -> String {
     names.find(is_own).unwrap_or_default().split("::{").next().unwrap_or_default().into()
 }
 
-/// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, HOOK, |mut caller: Caller<'_>| {
         record_stack(&mut caller, CallKind::Library);
@@ -45,7 +44,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
                 is_contended,
                 now,
             });
-            // The scheduler reads the clock at each switch. Many interruptions must not make the machine slow.
+            // Go's scheduler reads the clock at each switch. This makes that read free, or many interruptions would use up virtual time.
             process.runtime.is_switching = decision == Decision::Interrupt && !is_due;
             decision as u32
         },

@@ -43,7 +43,7 @@ const CONTROL_CLOEXEC: u32 = 0x4000_0000;
 const UNSUPPORTED: u32 = 1 | 0x100 | 0x2000 | 0x2000_0000;
 /// The bytes of a control message before its data: its length, `SOL_SOCKET` and `SCM_RIGHTS`.
 const HEAD: u32 = 16;
-/// More bytes than any buffer takes.
+/// The most bytes that one send copies. No socket buffer takes this many.
 const BYTES_MAX: usize = 8 << 20;
 
 fn encode(name: &Name) -> Vec<u8> {
@@ -224,7 +224,7 @@ impl Call<'_> {
         Ok((if flags & TRUNCATED == 0 { count } else { all }, count < all))
     }
 
-    /// Returns a parcel with the descriptors of a control message.
+    /// Hands the descriptors of an `SCM_RIGHTS` control message to the kernel. Returns the number of this *parcel* of descriptors.
     fn pack(&mut self, id: SocketId, control: Buffer) -> Answer<u64> {
         let is_unix = self.stack()?.socket(id)?.is_unix();
         let bytes = self.memory.read(control.at, control.len)?;

@@ -119,7 +119,7 @@ fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Bu
     memory.scatter(&[room], &data)
 }
 
-/// The address at which ports of TCP stand for Unix sockets: 127.255.255.7.
+/// `open_unix` emulates each Unix socket with a TCP port at this address, 127.255.255.7.
 const UNIX: u32 = 0x7fff_ff07;
 
 fn open_unix(process: &mut Process, path: &str, listens: bool) -> Answer<u32> {

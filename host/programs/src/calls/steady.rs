@@ -1,10 +1,12 @@
-//! The functions of schedule 3 for Go: reads of the clock and random numbers that change no later choice of the seed.
+//! Gives Go a clock and random numbers that logging does not disturb, so an added log line does not change the run of a seed.
+//! They exist since version 3 of the schedule. A `glance` returns the monotonic time, and does not move the clock.
 
 use super::abi::{Caller, RAFTBOX, finish, parts};
 use crate::process::Process;
 use wasmtime::{Linker, Module};
 
-/// The answers to a read of the clocks. `host/toolchain/go/steady.go` has the same numbers.
+/// The results of `read_clocks` that ask Go to try again. After `UNKNOWN_READER` Go first names the call site, and after `STALE` it
+/// first moves the clock. `host/toolchain/go/steady.go` has the same numbers.
 const UNKNOWN_READER: u32 = 1;
 const STALE: u32 = 2;
 
@@ -13,7 +15,6 @@ pub(crate) fn is_used_by(module: &Module) -> bool {
     module.imports().any(|import| (import.module(), import.name()) == (RAFTBOX, "glance"))
 }
 
-/// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "draw", |mut caller: Caller<'_>, stream: u64| caller.data_mut().choices.draw(stream))?;
     linker.func_wrap(RAFTBOX, "glance", |caller: Caller<'_>| {

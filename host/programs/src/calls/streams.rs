@@ -81,7 +81,6 @@ fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Bu
     Ok(u32::try_from(path.len()).map_err(|_| Errno::NameTooLong)?)
 }
 
-/// Defines the functions.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory|
         finish_opening duplicate(fd: u32, lowest: u32) => duplicate(process, fd, lowest);

@@ -4,7 +4,7 @@ use super::abi::{Caller, RAFTBOX, parts};
 use crate::process::Process;
 use wasmtime::Linker;
 
-/// Defines the functions. They cost no time, and no fault can come at them.
+/// Defines the functions. They take no virtual time, and no fault is injected during them.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "fact", |mut caller: Caller<'_>, at: u32, len: u32, data: u32, data_len: i32| {
         let (memory, process) = parts(&mut caller);

@@ -17,7 +17,8 @@ use raftbox_scenario::schedule::Variation;
 use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
 
-/// The nanoseconds that a slice of time takes, if a thread has not waited during it. So a loop that polls a value ends.
+/// The nanoseconds that a thread pauses after a *slice* of time without a wait. A slice is a fixed number of atomic operations and
+/// polls. So time passes while a loop polls a value. Versions of the schedule before 5 use the longer pause.
 const SLICE: u64 = 200_000;
 const SLICE_BEFORE_5: u64 = 1_000_000;
 
@@ -91,7 +92,7 @@ async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
     finish(answer, caller.data_mut())
 }
 
-/// Ends a [round](crate::schedule::loops) of the running thread.
+/// Ends a [round](crate::schedule::loops) of the running thread: a slice of time or a futex wait. Pauses the thread if it owes time.
 async fn end_round(caller: &mut Caller<'_>, is_slice: bool) -> Result<()> {
     let process = caller.data_mut();
     let (alarm, is_before_5) = (process.threads.own_alarm(), process.kernel.schedule().is_before_5);
@@ -141,7 +142,7 @@ fn point(caller: &mut Caller<'_>, object: u32, site: u32) -> Option<bool> {
     let is_after = site & AFTER != 0;
     let (site, task) = (places.site(site & !AFTER)?, process.threads.running());
     let (others_are_ready, is_contended) = (process.threads.has_ready(), process.threads.is_contended());
-    // A program whose own code runs on one thread has nobody to be late for.
+    // `now` lets the interrupter delay this thread while time passes. A delay is useless until a second thread has reached a point.
     let now = process.threads.reach_point().then_some(process.kernel.clock.now);
     let action = if is_after { RETURN } else { places.text(site.action) }.as_bytes();
     let key = site.key ^ u64::from(is_after);

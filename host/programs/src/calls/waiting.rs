@@ -46,7 +46,7 @@ impl Wait {
             let word =
                 |from: usize| bytes[from..from + 8].iter().rev().fold(0, |sum, byte| sum << 8 | u64::from(*byte));
             let (user, kind) = (word(0), bytes[8]);
-            // A clock or a descriptor.
+            // The id of the clock, or the number of the descriptor.
             let subject = bytes[16..20].iter().rev().fold(0, |sum, byte| sum << 8 | u32::from(*byte));
             if kind != CLOCK {
                 wait.descriptors.push((Interest { fd: subject, writes: kind == 2 }, Event { user, kind }));
