@@ -60,10 +60,10 @@ const MARK: &[u8] = b"raftbox client 1\n";
 const REPLY_BYTES_MAX: usize = 1 << 20;
 /// The values and the process numbers of a client begin at its number times this, so that no two clients share one.
 const RANGE: u64 = 1_000_000;
-/// The number of such ranges.
+/// The most clients, and so the number of such ranges.
 const SERVED_MAX: u64 = raftbox_scenario::CLIENTS_MAX as u64;
 
-/// The time between two looks at the operator or at the fault window, in nanoseconds.
+/// The interval at which the client polls, for example for the end of the operator's change, in nanoseconds.
 const LOOK: u64 = 100_000_000;
 
 /// The most attempts to delete a key with the default request.
@@ -120,7 +120,7 @@ impl Config {
         [MARK, json!(self).to_string().as_bytes()].concat()
     }
 
-    /// Whether it tries the default request to delete. Own requests can give a key another name, which that one would miss.
+    /// Whether the client tries the default delete request. Custom requests can rename a key, and the default delete would miss it.
     fn tries_to_delete(&self) -> bool {
         let has_default = match &self.protocol {
             Protocol::Redis(read, write, _) => [read, write] == Protocol::REDIS,
@@ -172,7 +172,7 @@ impl Plan {
         u64::from(self.client.saturating_sub(1)) * RANGE
     }
 
-    /// Returns the places of the servers that can be members, or all places if there are none.
+    /// Returns the *places* (indexes into `servers`) of the servers that can be members, or all places if there are none.
     fn places(&self) -> Vec<usize> {
         let all = 0..self.servers.len();
         let is_used = |place: &usize| {
@@ -190,7 +190,7 @@ impl Plan {
         places[usize::try_from(chance.below(places.len() as u64)).expect("there are few servers")]
     }
 
-    /// Returns the one after a place. So a worker leaves a removed server at its first error.
+    /// Returns the next such place, and wraps around. So a worker leaves a removed server at its first error.
     fn next_place(&self, place: usize) -> usize {
         let places = self.places();
         places.iter().copied().find(|next| *next > place).unwrap_or(places[0])
@@ -222,7 +222,7 @@ struct Client<'a> {
     unclear: Option<String>,
     /// The reason of the last failure.
     error: String,
-    /// That of each server, since the faults have ended.
+    /// The reason of the last failure at each server, since the faults have ended.
     errors: BTreeMap<u32, String>,
 }
 
@@ -305,7 +305,7 @@ impl Client<'_> {
         let mut workers =
             Vec::from_iter((self.plan.first_number()..).zip(all).map(|(process, job)| Worker::new(process, job)));
         self.processes = workers.len() as u64;
-        // The reason must be printed before the run ends.
+        // Stop at 99% of `settle`, so that the client can print the reason for a failure before the run ends.
         let end = START + self.plan.healed + self.plan.settle / 100 * 99;
         // The time at which the operations have ended.
         let mut idle = None;
@@ -378,7 +378,7 @@ impl Client<'_> {
             return Ok(());
         }
         let what = self.workload.awaited();
-        // Followers only refuse, so the reason is often that of another server.
+        // The last error is often only a follower's refusal. So the message also lists the errors of the other servers.
         let others = self.errors.iter().filter(|(_, text)| !self.error.ends_with(*text));
         let errors = others.fold(self.error.clone(), |all, (server, text)| format!("{all}; s{server}: {text}"));
         self.process

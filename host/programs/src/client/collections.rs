@@ -32,7 +32,7 @@ pub(super) struct Collections {
     is_careful: bool,
     lock: Lock,
     elements: Elements,
-    /// The first reply whose elements it could not tell.
+    /// The first reply in which the client could not identify the elements.
     unclear: Option<String>,
     /// One for each of its two operations.
     tallies: [Tally; 2],

@@ -6,7 +6,7 @@
 use super::{RANGE, SERVED_MAX};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The first element of a client, after its first number.
+/// A client's elements are above its `first_number` plus this, so they have at least six digits.
 pub(super) const FIRST: u64 = 100_000;
 
 /// Returns all numbers in a text that have the size of an element.

@@ -1,4 +1,4 @@
-//! The requests of the built-in client that are in no history: administration, and the question for the state of each server.
+//! The built-in client's requests outside the history (*errands*): those of `admin`, and the polling of each server's state.
 
 use super::protocol::excerpt;
 use super::rpc::Rpc;
@@ -83,7 +83,6 @@ impl Errands {
         Self { all, chance, progress, fresh: BTreeSet::new(), goal: None, error: String::new() }
     }
 
-    /// Draws the remaining requests with another seed.
     pub(super) fn reseed(&mut self, seed: u64) {
         self.chance = Chance::new(seed, Purpose::Member);
     }
@@ -212,7 +211,7 @@ impl Errands {
             }
             Job::State if self.progress.states().get(&server) == Some(&state(text)) => return Ok(()),
             Job::State => {
-                // The client sees no restarts, but the last reply is the true one.
+                // The client cannot see restarts, which can lower an index. So it treats each reply as the first after a restart.
                 if config.dialect.version.has(Addition::CarefulClient) {
                     self.progress.restart(server);
                 }

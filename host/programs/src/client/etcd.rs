@@ -24,7 +24,7 @@ use watch::Watch;
 
 pub(super) struct Etcd {
     record: Record,
-    /// The first watch follows all changes. The second one begins anew at each member, near the newest revision.
+    /// The first watch follows all changes. The second one restarts near the newest revision each time that it connects.
     watches: [Watch; 2],
     transactions: Transactions,
     chance: Chance,
@@ -43,7 +43,6 @@ impl Etcd {
         }
     }
 
-    /// Draws the remaining requests with another seed.
     pub(super) fn reseed(&mut self, seed: u64) {
         self.chance = Chance::new(seed, Purpose::Etcd);
     }
@@ -58,7 +57,7 @@ impl Etcd {
         self.watches.iter().map(Watch::until).fold(self.transactions.until(), u64::min)
     }
 
-    /// Takes the bytes that answer an operation, which began when `floor` was the highest revision.
+    /// Records the reply to an operation. `floor` is the highest revision that the client had seen when it sent the request.
     pub(super) fn reply(
         &mut self,
         server: u32,
@@ -115,7 +114,7 @@ impl Etcd {
             _ if !watch.has_worked => {
                 "no server has created a watch; one without watches must answer 404 or 501".into()
             }
-            // This is a violation.
+            // The watch had enough time, and still lacks changes. That is no doubt: `finish` reports it as a violation.
             _ if !self.is_done() && has_waited => return None,
             _ if !self.is_done() => "the run ended before the watch had all changes; set a longer `settle`".into(),
             (_, Some(revision)) if !compacts => format!(

@@ -1,4 +1,4 @@
-//! Follows the owners of a lock. At the end the client releases it for each possible owner, so it must be free.
+//! Tracks who may hold a lock. At the end the client releases the lock for each possible owner, so the lock must then be free.
 
 use super::protocol::{Action, Reply};
 use crate::chance::Chance;
@@ -12,7 +12,7 @@ pub(super) struct Lock {
     owners: Vec<(u64, bool)>,
     /// The number of acquisitions that wait for their replies.
     pending: u32,
-    /// The owner that has acquired it after the faults. From then on the client only releases it, for the other clients.
+    /// The owner that acquired the lock after the faults. From then on this client only releases it, so that other clients can acquire it.
     last_owner: Option<u64>,
     rejections: u32,
 }

@@ -18,7 +18,8 @@ pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan,
     if succeeds { Ok(()) } else { Err(Stop::Exit(1)) }
 }
 
-/// Sends the request of `[setup]` to the first server, as soon as that listens. It need not be repeatable, so any other failure is final.
+/// Sends the request of `[setup]` to the first server, and retries while the connection is refused. Any other failure is final,
+/// because the request may not be safe to repeat.
 pub(super) async fn set_up(process: &mut Process, config: &Config, plan: &Plan, request: &str) -> Answer {
     let config = Config { timeout: u64::MAX, ..config.clone() };
     loop {
@@ -44,7 +45,7 @@ async fn ask(
         if let Some(usual) = call.reply(process, config)? {
             let strict = usual.0.then(|| config.protocol.decode_strictly(&call.received, &config.dialect, is_list));
             let (succeeds, reply) = strict.flatten().unwrap_or(usual);
-            // The advice of the client does not fit: the operator also asks servers that are still starting.
+            // Omit the usual hint about the port: the operator also asks servers that are still starting.
             let reply = if call.end == Some(Errno::Refused) { "connection refused" } else { &reply };
             process.print(format!("{}\n", reply.trim_end()).as_bytes())?;
             return Ok((call, succeeds));

@@ -96,7 +96,7 @@ impl Dialect {
             (&self.missing, (action == Action::Read).then_some(Reply::Value(None))),
             (&self.missing, (action == Action::Delete).then_some(Reply::Rejected)),
         ];
-        // A server can have one status for a missing key and for its errors.
+        // A server can use one status for a missing key and for errors. So for a read, a text in `missing` wins over other matches.
         if action == Action::Read && self.missing.iter().filter(fits).any(|sign| as_status(sign).is_none()) {
             return Some(Reply::Value(None));
         }
@@ -276,7 +276,7 @@ impl Protocol {
         })
     }
 
-    /// Does the same for a whole reply to the operator. A success must also pass for the confirmation of a write, but a list can have any words.
+    /// Decodes a complete reply to the operator. The text of a success must not report a failure either, unless it is the list of members.
     pub(super) fn decode_strictly(&self, bytes: &[u8], dialect: &Dialect, is_list: bool) -> Option<(bool, String)> {
         let (succeeds, text) = self.decode(bytes, true)?;
         let status = http::response(bytes, true).ok().flatten().map(|(status, _)| status);
@@ -346,7 +346,6 @@ fn words<'a>(mut command: &'a str, dialect: &Dialect) -> impl Iterator<Item = &'
     })
 }
 
-/// Splits a text after its first word.
 fn first_word(text: &str) -> (&str, &str) {
     let text = text.trim();
     text.split_once(char::is_whitespace).map_or((text, ""), |(word, rest)| (word, rest.trim()))

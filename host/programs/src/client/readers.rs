@@ -1,4 +1,4 @@
-//! Decides when the readers ask. Each server has a reader, which never leaves it.
+//! Decides when the *readers* send their reads. A reader is a worker that only reads, always at the same server, to catch stale reads.
 //!
 //! A read can only be stale if it begins after a write has ended. So a reader keeps its connection open, and asks right after a write at
 //! any server. Such a request even reaches a paused leader together with the news of its successor. While the cluster does not work, a
@@ -8,11 +8,11 @@ use super::protocol::{Action, Operation};
 use super::workload::PAUSE;
 use crate::chance::{Chance, Purpose};
 
-/// One of this number of reads of the written key is followed by a read of any key.
+/// After one of this many successful reads, the reader also reads a random key.
 const OTHER_KEY: u64 = 4;
 /// A refused reader asks this many times as often as a worker.
 const HASTE: u64 = 4;
-/// A reader waits for a connection for the timeout, halved less than this many times. TCP itself repeats an attempt only after a second.
+/// A reader's connect timeout is `timeout`, halved up to four times. TCP itself would retry only after a second.
 const HALVINGS: u64 = 5;
 
 pub(super) struct Readers {

@@ -12,16 +12,16 @@ use std::collections::BTreeSet;
 
 /// The pause between two operations of a worker during a burst, in nanoseconds.
 const BURST_PAUSE: (u64, u64) = (0, 200_000);
-/// A burst begins after one of this number of replies.
+/// A *burst*, in which all workers use one key almost without pauses, begins after one of this many replies.
 const BURST_EVERY: u64 = 40;
 /// The number of operations in a burst, for each worker.
 const BURST: u32 = 4;
-/// A rush begins after one of this number of replies, and lasts for as many successes. Unlike a burst, it uses all keys and outlasts a
-/// fault. So servers form batches, a follower soon needs a snapshot, and a new leader gets writes at once.
+/// A *rush* is a phase of short pauses. It begins after one of this many replies, and lasts for as many successes. Unlike a burst, it
+/// uses all keys and outlasts a fault. So servers form batches, a follower soon needs a snapshot, and a new leader gets writes at once.
 const RUSH: u64 = 80;
-/// It divides the pauses after a success by the first number, and after a failure by the second.
+/// A rush divides the pauses after a success by the first number, and after a failure by the second.
 const RUSH_HASTE: [u64; 2] = [20, 2];
-/// The number of replies with each kind of value that must differ before the difference counts.
+/// The client suspects a misread reply only after this many compare-and-sets with a wrong old value have seemed to succeed.
 const SAMPLES: usize = 3;
 
 /// The number of failed writes in a row after which a key may be stuck.
@@ -31,7 +31,7 @@ const STUCK: u32 = 5;
 const KINDS: [&str; 4] = ["read", "write", "cas", "delete"];
 /// One of this number of operations is a delete, if the servers have that request.
 const DELETE_EVERY: u64 = 6;
-/// Then every third key is quiet: only one of this number of operations changes it. A later write would hide a wrong restore.
+/// With deletes, every third key is quiet: only one of this many operations changes it. Frequent writes would hide a wrong restore.
 const QUIET_EVERY: u64 = 12;
 
 /// The results of one kind of operation.
@@ -53,7 +53,7 @@ pub(super) struct Registers {
     has_cas: bool,
     has_delete: bool,
     is_careful: bool,
-    /// Whether it has read the key after the last one, which it never writes.
+    /// Whether it has read the extra key that no client writes, to learn how the servers report a missing key.
     has_probed: bool,
     padding: u64,
     /// The last number that was used.
@@ -121,12 +121,12 @@ impl Registers {
         RUSH_HASTE[usize::from(has_failed)]
     }
 
-    /// Returns the number of a value that is whole.
+    /// Returns the number in a value, or `None` if the value is no number or its padding is damaged.
     fn number(&self, text: &str) -> Option<u64> {
         text.trim_end_matches('x').parse().ok().filter(|number| !text.ends_with('x') || self.text(*number) == text)
     }
 
-    /// Describes a value that is not whole.
+    /// Describes a damaged value.
     fn damaged(&self, text: &str) -> String {
         match text.trim_end_matches('x').parse() {
             Ok(number) => format!("{number} with {} bytes instead of {}", text.len(), self.text(number).len()),
@@ -157,7 +157,7 @@ impl Registers {
         self.is_careful && self.tallies[0].empty == 0 && self.tallies[0].failed > 0
     }
 
-    /// Whether only a read of an unused key remains, which decides that. The requests for a single key need not name it.
+    /// Whether only a read of an unused key remains, to settle that question. With one key, the user's requests may lack `{key}`.
     fn is_probing(&self) -> bool {
         self.has_used_each_kind() && self.may_misread_missing_keys() && self.keys > 1 && !self.has_probed
     }
@@ -329,7 +329,7 @@ impl Generator for Registers {
             tally.last.as_ref().map_or_else(|| format!("last error: {error}"), |last| format!("last reply: {last}"))
         };
         let [impossible, possible] = &self.successes;
-        // A reply that only wrong expectations get is the server's way to say no.
+        // If compare-and-sets with a wrong old value get another reply than correct ones, that reply probably means a mismatch.
         let says_no = impossible
             .first()
             .filter(|_| impossible.len() >= SAMPLES && possible.iter().any(|text| !impossible.contains(text)));

@@ -21,7 +21,6 @@ pub(super) struct Rpc {
 }
 
 impl Rpc {
-    /// Connects to a server.
     pub(super) fn start(
         process: &mut Process,
         config: &Config,

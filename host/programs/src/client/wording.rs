@@ -74,12 +74,12 @@ pub(super) fn sign(body: &str) -> String {
     format!("{:?}", phrase.unwrap_or(&"false"))
 }
 
-/// Compares the replies that the client has taken for successes. If they have two forms, one of them can mean no.
+/// Compares the replies that the client has counted as successes. If they have two forms, one of them may really be a refusal.
 #[derive(Default)]
 pub(super) struct Successes {
     /// An example of each form, by the name of the request.
     forms: BTreeMap<&'static str, BTreeMap<String, String>>,
-    /// The requests for which the client has understood a no.
+    /// The requests for which the client has recognised a mismatch. Their forms are not compared.
     refused: BTreeSet<&'static str>,
 }
 

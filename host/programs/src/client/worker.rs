@@ -34,7 +34,7 @@ pub(super) enum Task {
     Workload,
     /// It reads this key at its server.
     Audit(u32),
-    /// It deletes an unused key, to learn whether the servers know the default request. The history lacks that.
+    /// It deletes an unused key, to learn whether the servers know the default request. This operation is not in the history.
     TryDelete,
     /// It is one of the [readers](super::readers).
     Reader(Contact),
@@ -44,7 +44,7 @@ pub(super) enum Task {
 pub(super) struct Worker {
     /// Its number in the history.
     process: u64,
-    /// Its server, as a place in the plan.
+    /// Its server, as an index into the plan's `servers`.
     server: usize,
     /// Its connection during a pause.
     idle: Option<SocketId>,
@@ -63,7 +63,7 @@ impl Worker {
         matches!((self.task, &self.stage), (Task::Reader(_), Stage::Pausing))
     }
 
-    /// Returns the next time at which it has something to do. After its pause, a reader waits for the other workers.
+    /// Returns the next time at which it has work. A reader whose pause is over has no timer: other workers' results wake it.
     pub(super) fn until(&self, now: u64) -> u64 {
         if self.is_resting_reader() && self.until <= now { u64::MAX } else { self.until }
     }
@@ -118,7 +118,6 @@ impl Client<'_> {
         Ok(self.go_on(worker, &reply, text))
     }
 
-    /// Takes the reply to a request.
     fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> Answer {
         let Request { operation, last, floor, ref received, .. } = *request;
         let server = self.plan.servers[worker.server].node;

@@ -32,13 +32,13 @@ pub(super) trait Generator: Send {
         usual
     }
 
-    /// Returns the next operation, with its place among the final ones.
+    /// Returns the next operation. After the faults a fixed sequence of *final* operations must succeed; these come with their index in it.
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>);
 
     /// Returns the name and the argument of an operation in the history.
     fn entry(&self, operation: Operation) -> (&'static str, Value);
 
-    /// Takes the reply to an operation, which has its place among the final ones.
+    /// Takes the reply to an operation. `last` is the index that `next` has returned with it.
     fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome;
 
     /// Whether nothing is left to do.
@@ -50,7 +50,7 @@ pub(super) trait Generator: Send {
     /// Returns the mistake in the cluster file that the replies show. `error` is the last error of a connection.
     fn mistake(&self, error: &str) -> Option<String>;
 
-    /// Describes replies that it has not understood, and the remedy. Unlike a mistake, they leave the history true.
+    /// Describes replies that it has not understood, and the remedy. Unlike after a mistake, the history can still be checked.
     fn doubt(&self) -> Option<String> {
         None
     }

@@ -1,4 +1,4 @@
-//! The change that each revision of etcd has made. All replies and all watches must agree on it.
+//! Records the change that each revision of etcd has made, and checks that all replies and all watches agree on it.
 
 use crate::corrections::{Addition, Version};
 use base64::Engine as _;
@@ -41,13 +41,13 @@ pub(super) struct Record {
     written: BTreeSet<u64>,
     /// The revisions with more events than a write of the client has, each with its violation if it is such a write.
     crowded: BTreeMap<u64, String>,
-    /// The compactions that no reply has reached: the highest revision at that time, the compacted one, and the watch.
+    /// The reported compactions beyond all replies so far: the highest revision at that time, the compacted one, and the watch's name.
     compactions: Vec<(u64, u64, String)>,
     /// The violations that are not printed yet.
     pub(super) found: Vec<(&'static str, String)>,
 }
 
-/// Returns a number of 64 bits, which JSON has as a text.
+/// Parses a 64-bit number, which etcd's JSON encodes as a string.
 pub(super) fn number(value: &Value) -> Option<u64> {
     value.as_str().and_then(|text| text.parse().ok()).or_else(|| value.as_u64())
 }
@@ -157,7 +157,7 @@ impl Record {
         }
     }
 
-    /// A watch has passed revisions without an event. `how` follows its name.
+    /// Records that a watch has passed revisions without an event. `how` is the verb for the violation's text, such as "passes".
     pub(super) fn skip(&mut self, who: &str, revisions: Range<u64>, how: &str) {
         for revision in revisions.take(GAP_MAX) {
             let what = format!("{who} {how} revision {revision} without its change");

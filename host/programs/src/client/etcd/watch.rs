@@ -23,7 +23,7 @@ const PAUSE: u64 = 100_000_000;
 const KEYS: [&str; 2] = ["k", "l"];
 /// The most revisions between the newest one and the start of a watch that begins anew.
 const NEAR: u64 = 12;
-/// One of this many such watches asks for its progress at once.
+/// One of this many restarted watches also sends a `progress_request` at once.
 const ASKS_EVERY: u64 = 8;
 /// The time after its request from which the events of a watch count as new changes, in nanoseconds.
 const LIVE: u64 = 200_000_000;
@@ -42,7 +42,7 @@ pub(super) struct Watch {
     pub(super) has_worked: bool,
     /// A server that has answered that it has no watches.
     pub(super) unsupported: Option<u32>,
-    /// Whether it has delivered a new change, and the number of its requests that had events and still timed out behind.
+    /// Whether it has delivered a new change, and how many of its requests advanced, but timed out before the last known change.
     pub(super) is_live: bool,
     pub(super) stalls: usize,
     /// The last compaction that has taken revisions from it.
