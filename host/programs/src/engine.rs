@@ -49,7 +49,7 @@ pub struct Kind {
 /// One thread's engine for the server and client programs.
 pub struct Programs {
     kinds: Rc<Vec<Kind>>,
-    /// One for each kind, if the engine records stacks.
+    /// The recorder of stacks for each kind of program. Empty unless the engine replays a run to explain a failure.
     witnesses: Vec<Option<Witness>>,
 }
 

@@ -1,4 +1,4 @@
-//! The files of a program: folders of the machine, seen through a copy in memory.
+//! The file system of a program: an in-memory copy of folders of the user's real machine.
 //!
 //! A folder of the machine is listed when the program first looks into it, and a file is read when the program first
 //! opens it. Everything that the program writes stays in memory, so a run never changes the machine, and each run begins
@@ -137,7 +137,7 @@ pub(crate) struct Files {
     can_crash: bool,
     /// The freed files that the disk of the machine still has.
     freed: Vec<Freed>,
-    /// The number of the last [opening](Open::opening).
+    /// The number of the last [opening](Open::opening). Each call of `open` gets the next number.
     pub(crate) openings: u64,
     pub(crate) locks: locks::Locks,
     pub(crate) mappings: Mappings,
@@ -155,7 +155,6 @@ impl Files {
         files
     }
 
-    /// Returns an inode.
     pub(crate) fn inode(&self, id: InodeId) -> &Inode {
         &self.inodes[id]
     }

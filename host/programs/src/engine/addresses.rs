@@ -1,7 +1,7 @@
 //! The addresses and names of the machines, as one of them sees them.
 //!
-//! A new server has a new address, and the old one is nobody's. Only clients reach a machine at all its addresses, as behind a load
-//! balancer. So a client with a fixed list of servers keeps working.
+//! A replacement server gets a new address, and no machine answers at the old one. Only clients still reach it there, as through a
+//! load balancer. So a client with a fixed list of servers keeps working.
 
 use crate::net::Host;
 use crate::net::tcp::Ip;

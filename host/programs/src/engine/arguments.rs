@@ -15,7 +15,7 @@ pub(super) fn number(node: NodeId, roster: &Roster) -> u32 {
     }
 }
 
-/// Returns the arguments that a server has more, because it joins. `starts` is the number of its boot.
+/// Returns the extra arguments of a server that joins the cluster. `starts` is the number of its boot, which picks the peer.
 fn joining(node: NodeId, starts: u32, boot: &ProgramBoot, roster: &Roster) -> Vec<String> {
     let (Some(role), (words, member)) = (roster.server(node).joins_as, &boot.join) else { return Vec::new() };
     let those = |is: fn(Server) -> bool| boot.operated.iter().copied().filter(move |node| is(roster.server(*node)));

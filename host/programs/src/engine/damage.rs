@@ -14,7 +14,7 @@ pub(super) struct Damage {
     places: BTreeMap<u32, Holes>,
     /// Whether a folder can list the wrong files.
     has_wrong_names: bool,
-    /// Whether a read was recorded since the last sync began. Only a sync ends an excuse, so more notes would add nothing.
+    /// Whether a damaged read was recorded since the last sync began. One note excuses the node until the next sync, so one is enough.
     is_recorded: bool,
 }
 

@@ -30,7 +30,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 const MICROSECOND: u64 = 1_000;
 /// The time after which a program that works gives others their turn.
 const TURN: u64 = 1_000 * MICROSECOND;
-/// The time after which a machine knows that nobody has an address: three unanswered questions of ARP.
+/// The time until a connection to an unused address fails: three unanswered ARP requests.
 const NOBODY: u64 = 3_000_000 * MICROSECOND;
 
 /// The reason for a turn.
@@ -73,7 +73,6 @@ impl From<engine::Stop> for Stop {
     }
 }
 
-/// A machine.
 pub(crate) struct Simulated {
     exchange: SharedExchange,
     /// The current turn.

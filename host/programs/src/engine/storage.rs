@@ -148,7 +148,7 @@ impl Storage {
         files.set_disk_file(inode, file);
         self.used += files.size(inode);
         if let Some(path) = files.path_to(inode) {
-            // Its name is old, so a sync of the file alone must keep the new data.
+            // The program did not create this name and will not sync its folder. So a sync of the file alone must keep the new data.
             self.change(inode);
             if self.version.has(Addition::PathNotes) {
                 turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
@@ -294,7 +294,7 @@ impl Storage {
         Ok(turn.write_part(file, at, bytes)?)
     }
 
-    /// A store of the same value makes a page dirty again, and nothing shows it. So the next sync saves these pages also after a failed one.
+    /// A store of an unchanged value also dirties a page, but the host cannot see it. So the next sync retries failed writes in this part.
     pub(crate) fn may_be_dirty(&self, turn: &mut Turn, files: &Files, part: &Mapping) {
         if let Some(file) = files.disk_file(part.inode).filter(|_| self.version.has(Addition::LinuxFiles)) {
             turn.retry_failed_writes(&|other, at| other == file && part.bytes().contains(&small(at)));

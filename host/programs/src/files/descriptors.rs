@@ -17,7 +17,7 @@ pub(crate) const CURRENT: u32 = (-100_i32).cast_unsigned();
 #[derive(Clone, Debug)]
 pub(crate) struct Open {
     pub(crate) inode: InodeId,
-    /// The number of the call that has opened it. No later call has that number.
+    /// Identifies the call of `open` (POSIX's open file description). Copies of the descriptor share it. The initial root folder has 0.
     pub(crate) opening: u64,
     pub(crate) can_read: bool,
     pub(crate) can_write: bool,
@@ -135,7 +135,6 @@ impl Descriptors {
         std::mem::take(&mut self.all).into_values().filter(move |descriptor| !is_root(descriptor))
     }
 
-    /// Returns a descriptor.
     pub(crate) fn get(&mut self, number: u32) -> Answer<&mut Descriptor> {
         Ok(self.all.get_mut(&number).ok_or(Errno::BadDescriptor)?)
     }
@@ -171,7 +170,6 @@ impl Descriptors {
         self.all.insert(number, descriptor)
     }
 
-    /// Removes a descriptor.
     pub(crate) fn remove(&mut self, number: u32) -> Answer<Descriptor> {
         Ok(self.all.remove(&number).ok_or(Errno::BadDescriptor)?)
     }

@@ -1,4 +1,4 @@
-//! The folders and files of the machine. A recording of them answers like the machine, so a saved run does not need it.
+//! Reads the user's real file system for programs, and can record each answer. A saved run uses that recording instead of the files.
 
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
@@ -67,7 +67,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// Checks that each answer was true. A file or folder that cannot be read looks empty, so a run that has met one has no result.
+    /// Checks that no read has failed. A file or folder that cannot be read looks empty, so a run that has met one has no result.
     ///
     /// # Errors
     /// The first such path, with the reason.
@@ -146,7 +146,7 @@ impl Disk {
         std::mem::take(&mut self.used.lock().unwrap_or_else(PoisonError::into_inner))
     }
 
-    /// Returns the bytes of a file, or the names and links in a folder. This is no use by a program.
+    /// Returns the bytes of a file, or the names and links in a folder. `take_used` does not list this read.
     #[must_use]
     pub fn content(&self, path: &Path) -> Vec<u8> {
         let disk = Self { source: self.source.clone(), ..Self::default() };

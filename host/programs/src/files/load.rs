@@ -68,7 +68,6 @@ impl Files {
         }
     }
 
-    /// Creates a device.
     pub(crate) fn provide_device(&mut self, name: &str, device: Device, now: u64) -> Answer {
         let folder = self.folders("/dev", now)?;
         let place = self.find(folder, name, true)?;

@@ -1,4 +1,4 @@
-//! The locks of `flock` and `fcntl`. They only keep other locks away, and end with their process.
+//! The advisory locks of `flock` and `fcntl`. They block only other locks, not reads or writes, and end with their process.
 
 use super::InodeId;
 use std::ops::Range;
@@ -6,7 +6,7 @@ use std::ops::Range;
 /// The holder of a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
-    /// An [opening](super::Open::opening), by `flock`. Such locks do not see the others.
+    /// An [opening](super::Open::opening) (one call of `open`), by `flock`. These locks never conflict with those of `fcntl`.
     Whole(u64),
     /// A process, by `F_SETLK`.
     Process(u32),

@@ -18,7 +18,7 @@ pub(crate) struct Mapping {
     pub(crate) addresses: Range<usize>,
     /// The place of its first byte in the file.
     pub(crate) offset: usize,
-    /// Whether the program has asked for more than there is memory for.
+    /// Whether the program has asked for a larger mapping than fits into memory, so that only its start is mapped.
     pub(crate) is_cut: bool,
     pub(crate) writes: bool,
     pub(crate) is_shared: bool,

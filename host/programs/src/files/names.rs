@@ -61,7 +61,7 @@ pub(crate) struct Journal {
 }
 
 impl Journal {
-    /// Reads the file after a boot, and applies its changes to the files of the program. `rights` replace those after some lines.
+    /// Reads the journal after a boot, and applies it to the program's files. `rights` overrides the mode that a line sets, by line number.
     pub(crate) fn read(boot: u32, bytes: &[u8], rights: &BTreeMap<u64, u16>, files: &mut Files, now: u64) -> Self {
         let (mut journal, mut replaced) = (Self { boot, ..Self::default() }, BTreeMap::new());
         let (mut last, mut rest) = (0, bytes);
@@ -85,7 +85,7 @@ impl Journal {
             journal.lines += 1;
             journal.end += end as u64 + 1;
         }
-        // Later lines may have needed the earlier rights of a folder.
+        // Apply `rights` only now, because replaying later lines may need the earlier rights of a folder.
         replaced.into_iter().for_each(|(inode, mode)| mode.into_iter().for_each(|mode| files.set_mode(inode, *mode)));
         journal
     }

@@ -29,7 +29,7 @@ pub(crate) struct PipeEnd {
     missed: u64,
     /// The file, if the pipe has a name.
     pub(crate) inode: Option<InodeId>,
-    /// Whether the program wants its calls to wait. Those of the host never do.
+    /// Whether the program has set blocking mode. The program then waits by itself: the host's calls never block.
     pub(crate) blocks: AtomicBool,
 }
 
@@ -75,7 +75,7 @@ impl PipeEnd {
         self.pipe.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Whether an end of the other kind is open, or was since this one is.
+    /// Whether an end of the other kind is open, or has been open at any time since this one was opened.
     pub(crate) fn has_met_peer(&self) -> bool {
         self.lock().opened[usize::from(self.reads)] > self.missed
     }

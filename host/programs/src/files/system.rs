@@ -55,8 +55,8 @@ impl Files {
         self.create_link(&link, path, now).map(drop)
     }
 
-    /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine. Earlier
-    /// releases lack the files of `has_more`.
+    /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine. `has_more` adds
+    /// `/dev/tty`, `/bin` and a few other paths, which runs saved before release 0.1.4 lack.
     pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], has_more: bool, now: u64) -> Answer {
         let program = String::from_utf8_lossy(args.first().map(Vec::as_slice).unwrap_or_default());
         let name = program.trim_end_matches('\0').rsplit('/').next().unwrap_or_default();
