@@ -1,4 +1,4 @@
-//! The ports that a test has freed. Linux chooses ports at random, so the next socket can get the same one.
+//! Reuses the last port that a test has freed, in some seeds. Linux chooses ports at random, so the next socket can get the same one.
 
 use super::tcp::FREE;
 use crate::chance::unusual::Unusual;
@@ -17,7 +17,7 @@ impl FreedPorts {
         }
     }
 
-    /// Sometimes returns the last one. A socket may have asked for it by its number since.
+    /// Sometimes returns the last freed port. The caller must check that it is still free: a socket may have bound it since.
     pub(super) fn take(&mut self) -> Option<u16> {
         self.last.take_if(|_| self.unusual.happens(Variation::Ports))
     }

@@ -25,7 +25,7 @@ use std::net::SocketAddr;
 const FIRST: u32 = 1 << 30;
 /// The bit in the number of a socket that is not one of TCP.
 const NOT_TCP: u32 = 1 << 29;
-/// The time that a test takes to send a byte.
+/// The virtual time that a test takes to send a byte.
 const BYTE_NANOSECONDS: u64 = 1;
 
 /// The family of a socket, with its number on Linux.
@@ -90,7 +90,7 @@ impl Socket {
 pub(super) struct Table {
     opened: u32,
     sockets: BTreeMap<SocketId, Socket>,
-    /// The socket that each one of TCP belongs to.
+    /// The socket of this table that owns each underlying TCP socket.
     owners: BTreeMap<SocketId, SocketId>,
     unix: Unix,
 }

@@ -23,7 +23,7 @@
 //! | `outgoing`, `incoming` | the bytes of its two directions |
 //! | `timers` | when it repeats, and when it gives up |
 //! | `ports` | which addresses and ports are free |
-//! | `network` | datagrams find their connection, and timers |
+//! | `network` | delivers datagrams to their connection, sends their segments, and runs their timers |
 
 mod connection;
 mod incoming;

@@ -55,7 +55,7 @@ pub(super) struct Peer {
 struct Message {
     sender: Vec<u8>,
     bytes: VecDeque<u8>,
-    /// The number under which the kernel keeps the descriptors that travel with the first byte.
+    /// The number under which the kernel keeps the descriptors (`SCM_RIGHTS`) that travel with the first byte.
     parcel: Option<u64>,
 }
 
@@ -69,7 +69,7 @@ pub(super) struct End {
     /// The most connections that wait, if it listens.
     backlog: Option<usize>,
     waiting: VecDeque<UnixId>,
-    /// In a stream, only a parcel begins a new message.
+    /// A stream appends to the last message, unless that message or the new bytes carry descriptors.
     unread: VecDeque<Message>,
     used_bytes: usize,
     /// The bytes that it may put into the buffer of another socket.

@@ -1,4 +1,4 @@
-//! A socket gets its address, and listens or connects.
+//! Implements `bind`, `listen` and `connect` for the sockets of Linux.
 
 use super::options::{IPV6_ONLY, LISTENS, REUSES_ADDRESS, REUSES_PORT};
 use super::{Family, Kind, Name, Socket, State};

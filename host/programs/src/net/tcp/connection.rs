@@ -1,7 +1,7 @@
 //! One TCP connection of a machine, from the first `SYN` until both ends know that it is over.
 //!
-//! The connection collects what it has to say. [`Connection::take_segments`] turns that into segments at the end of a turn, so
-//! that one segment does the work of several.
+//! Calls only note what the connection must send. [`Connection::take_segments`] builds the segments at the end of a turn, so that one
+//! segment does the work of several. A *place* is an offset in the stream: the `SYN` has place 0, and the first byte place 1.
 
 mod sending;
 
@@ -62,7 +62,7 @@ pub(super) struct Connection {
     repeats: Option<u64>,
     /// Everything before this place was sent before the last timeout. It is sent again step by step.
     lost_until: u64,
-    /// The place and the time of the last repetition that the other end asked for.
+    /// The place and the time of the last retransmission for a gap that the other end has reported.
     repaired: u64,
     repaired_at: u64,
 
@@ -349,7 +349,7 @@ impl Connection {
             self.must_answer |= is_much || knows_gap || self.is_local || self.incoming.has_ended();
             self.acknowledge_at.get_or_insert(now.saturating_add(ACKNOWLEDGE));
         } else if !had_gap && self.incoming.missing() == 0 {
-            // The other end repeats what has arrived: it has not heard so.
+            // The other end has retransmitted bytes that arrived before, so it lacks their acknowledgement.
             self.must_answer = true;
         }
         self.apply_reset();

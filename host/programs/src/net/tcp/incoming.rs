@@ -41,7 +41,6 @@ impl Incoming {
         Self { start, next: 1, promised: 1, capacity: BUFFER, grows: true, ..Self::default() }
     }
 
-    /// Sets the size of the buffer.
     pub(super) fn set_capacity(&mut self, bytes: usize) {
         (self.capacity, self.grows) = (bytes, false);
     }
@@ -66,7 +65,7 @@ impl Incoming {
         u32::try_from(self.window()).unwrap_or(u32::MAX)
     }
 
-    /// Whether the sender must hear that much more fits than it knows.
+    /// Whether reads have freed so much of the buffer that the sender needs a window update.
     pub(super) fn has_reopened(&self) -> bool {
         !self.has_ended() && self.free() >= (self.capacity / 2) as u64 && self.free() >= 2 * self.window()
     }

@@ -1,4 +1,4 @@
-//! Datagrams of a machine find their connection, and the other way round. Timers find theirs too.
+//! Delivers a machine's datagrams to their TCP connections, collects the segments that these send, and runs their timers.
 
 use super::connection::{Connection, Stage};
 use super::remnant::Remnant;

@@ -5,7 +5,7 @@ use super::timers::{Keepalive, MILLISECOND};
 /// A setting of a socket. A listener passes its settings on to the connections that it accepts. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SocketOption {
-    /// Whether an idle connection finds out if the other end still exists. Go sets this, unless the program says no.
+    /// Whether an idle connection probes if the other end still exists. Go turns this on by default.
     Keepalive(bool),
     /// The time without a sign of life before the first probe: 15 s.
     KeepaliveIdle(u64),
@@ -15,7 +15,7 @@ pub(crate) enum SocketOption {
     KeepaliveCount(u32),
     /// `Some(0)`: closing resets the connection and drops what was not sent. Else it is sent in the background.
     Linger(Option<u32>),
-    /// Whether small writes are sent at once. They are, unless this is set: Go wants it so.
+    /// Whether small writes are sent at once (`TCP_NODELAY`). This is on by default, as in Go.
     NoDelay(bool),
     /// The time without an answer after which a connection with unconfirmed bytes is broken, or 0 for the default.
     UserTimeout(u64),
@@ -31,7 +31,7 @@ pub(super) struct Options {
     pub(super) keepalive: Keepalive,
     /// Whether closing resets the connection.
     pub(super) resets: bool,
-    /// Whether small writes are collected while others are on their way.
+    /// Whether small writes wait while earlier bytes are unacknowledged (Nagle's algorithm).
     pub(super) collects: bool,
     /// The time without an answer after which the connection is broken, or 0 for the default.
     pub(super) user_timeout: u64,

@@ -62,7 +62,6 @@ impl Outgoing {
         );
     }
 
-    /// Sets the size of the buffer.
     pub(super) fn set_capacity(&mut self, bytes: usize) {
         (self.capacity, self.grows) = (bytes, false);
     }

@@ -61,8 +61,8 @@ impl Sockets {
         }
     }
 
-    /// Whether something uses an address. A new listener only minds other listeners, and connections that were dialled from
-    /// there: Go sets `SO_REUSEADDR` for listeners, and they pass it on to the connections that they accept.
+    /// Whether an address is in use. With `listens` (`SO_REUSEADDR`), only listeners and connections that were dialled from there count.
+    /// Go sets that option for listeners, and they pass it on to the connections that they accept.
     fn is_used(&self, at: Address, listens: bool) -> bool {
         let all = Address { ip: 0, ..at }..=Address { ip: Ip::MAX, ..at };
         let matters = |route: &Route, is_dialled: bool| overlap(route.own.ip, at.ip) && (is_dialled || !listens);

@@ -46,7 +46,6 @@ pub(super) struct Segment {
 }
 
 impl Segment {
-    /// Whether a flag is set.
     pub(super) fn has(&self, flag: u8) -> bool {
         self.flags & flag != 0
     }

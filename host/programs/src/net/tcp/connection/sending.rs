@@ -169,7 +169,7 @@ impl Connection {
         self.repeat_at.get_or_insert(at);
     }
 
-    /// Whether the connection is over, and has nothing to say any more. Then this end may be remembered for a while.
+    /// Returns `Some` if the connection is over, and has nothing left to send. It holds a remnant if late segments still need answers.
     pub(in crate::net::tcp) fn ended(&self, now: u64) -> Option<Option<Remnant>> {
         if self.stage == Stage::Over {
             return (!self.must_reset).then_some(None);
