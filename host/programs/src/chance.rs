@@ -39,9 +39,9 @@ pub(crate) enum Purpose {
     Failpoint = 14,
     /// The watches and transactions of the built-in client.
     Etcd = 15,
-    /// Its readers.
+    /// The choices of the built-in client's readers.
     Readers = 16,
-    /// The variations.
+    /// The variations: legal but rare behaviour, such as a reused port.
     Unusual = 17,
 }
 
@@ -61,7 +61,6 @@ impl Chance {
         Self::new(key.into_iter().fold(seed, |sum, part| mix(sum ^ mix(part))), purpose)
     }
 
-    /// Returns a number.
     pub(crate) fn number(&mut self) -> u64 {
         self.0.next_u64()
     }
@@ -77,7 +76,6 @@ impl Chance {
         u64::try_from(product >> 64).expect("the upper half has 64 bits")
     }
 
-    /// Fills a buffer.
     pub(crate) fn fill(&mut self, room: &mut [u8]) {
         self.0.fill_bytes(room);
     }

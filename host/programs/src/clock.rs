@@ -1,4 +1,5 @@
 //! The virtual clock of a program, and how it differs from the true time.
+//! A *read* moves the clock by a random step, so that code takes time. A *peek* shows a time, and does not move the clock.
 
 use crate::chance::{Chance, Purpose};
 
@@ -12,15 +13,15 @@ pub(crate) const MONOTONIC: u32 = 1;
 pub(crate) const NEVER: u64 = u64::MAX;
 /// The nanoseconds by which [peeks](Clock::peek) can be ahead of the clock.
 const PEEKS: u64 = 256;
-/// The nanoseconds of long steps that the clock can make in a row.
+/// The nanoseconds by which long steps can exceed their share of the time, before reads use short steps.
 const BURST: u64 = 20_000_000;
-/// The parts of a drift.
+/// A drift is given in parts per million.
 const MILLION: i128 = 1_000_000;
 
-/// Limits a kind of delay to a quarter of the time.
+/// Limits a kind of delay to a quarter of the time: each delay uses up the budget for four times its length.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Share {
-    /// The time at which all delays so far are paid for.
+    /// The time until which the delays so far have used up the budget.
     paid: u64,
 }
 
@@ -56,8 +57,7 @@ impl Skew {
         self.ahead + i64::try_from(passed * i128::from(self.drift) / MILLION).unwrap_or_default()
     }
 
-    /// The clocks of a machine whose date is ahead of its other clocks. They keep time otherwise, because the simulator has
-    /// their drift.
+    /// Creates a skew in which only the date is ahead. It has no drift, because the simulator has applied that already.
     pub(crate) fn of_date(ahead: i64) -> Self {
         Self { date: ahead, ..Self::default() }
     }
@@ -87,7 +87,7 @@ pub(crate) struct Clock {
     /// The number of reads of the clock.
     pub(crate) reads: u64,
     pub(crate) skew: Skew,
-    /// Whether the program has peeks that do not move the clock. Each read then passes all of them.
+    /// Whether the program peeks. Each read then moves the clock by at least `PEEKS`, past all times that peeks have shown.
     pub(crate) has_peeks: bool,
     /// The time of the last peek.
     peek: u64,
@@ -109,8 +109,8 @@ impl Clock {
         (self.steps, self.sleeps) = (steps, sleeps);
     }
 
-    /// Peeks at the clock, and does not move it. Each peek shows a nanosecond more than the one before, unless it `is_free`. Returns
-    /// `None` if the program must read the clock first, because it waits in a loop.
+    /// Returns a time, and does not move the clock. Each peek shows 1 ns more than the last one, unless it `is_free`, as a logger's is.
+    /// Returns `None` once peeks are `PEEKS` ahead: the program probably waits in a loop, and must read the clock.
     pub(crate) fn peek(&mut self, is_free: bool) -> Option<u64> {
         let next = self.now.max(self.peek + u64::from(!is_free));
         if !is_free {

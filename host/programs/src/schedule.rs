@@ -1,8 +1,8 @@
-//! Schedules: what a run does differently from the usual order of events.
+//! Schedules: how the timing and the order of goroutines in a run differ from those on an idle machine.
 //!
-//! On the usual schedule a clock moves by a few microseconds a look, sleeps end on time, and ready goroutines run in
+//! On the usual schedule each *look* at the clock (a read) moves it by up to 2 µs, sleeps end on time, and ready goroutines run in
 //! the order in which they became ready. Few bugs show there. So each seed draws a schedule of its own, because no single
-//! kind of schedule finds all bugs. Seed 0 has the usual one.
+//! kind of schedule finds all bugs. Seed 0 has the usual one. "Schedule 3" and so on are versions of these rules, kept for saved runs.
 
 pub(crate) mod choices;
 pub mod interrupt;
@@ -26,7 +26,7 @@ const MICROSECOND: u64 = 1_000;
 pub struct Schedule {
     /// The most nanoseconds by which a look at the clock moves it.
     pub look: u64,
-    /// The same for a program that looks so often that it would be slower than on a real machine.
+    /// Replaces `look` while a program reads the clock so often that it would be slower than on a real machine.
     #[serde(skip)]
     pub busy_look: u64,
     /// The most nanoseconds by which a sleep lasts longer.
@@ -36,7 +36,7 @@ pub struct Schedule {
     /// The choice of interruptions. Only programs that were built with points have any.
     #[serde(skip)]
     pub interrupt: Strategy,
-    /// The most nanoseconds for which a goroutine stands still while time goes on. Only schedule 3 has this.
+    /// The most nanoseconds for which an interrupted goroutine is delayed while time goes on. Versions before 3 lack this.
     #[serde(skip)]
     pub late: u64,
     /// The most nanoseconds for which a goroutine or thread that never waits is paused at a time.
@@ -45,10 +45,10 @@ pub struct Schedule {
     /// The nanoseconds of work by which a process can be ahead of the clock without a pause.
     #[serde(skip)]
     pub head_start: u64,
-    /// The unusual choices.
+    /// The legal but rare behaviours that the run may show, such as a reused port.
     #[serde(skip)]
     pub vary: Variations,
-    /// Whether the program was built for version 4 of the schedule, or an earlier one.
+    /// Whether the program was built for version 4 of the schedule, or an earlier one. It then keeps the old rules for loops and the clock.
     #[serde(skip)]
     pub is_before_5: bool,
     /// In version 4: the first instructions in loops that cost no time.
@@ -56,10 +56,11 @@ pub struct Schedule {
     pub free_work: u64,
 }
 
-/// The steps of a clock on an idle machine.
+/// The most nanoseconds by which a read moves the clock on the usual schedule.
 const LOOK: u64 = 2 * MICROSECOND;
 
-/// The head start of a test is the work that 0.1.4 allowed in a second run. A server gets less, because each restart renews it.
+/// The default `head_start` of a test: the work that release 0.1.4 allowed when it ran a failed seed again.
+/// A server gets less, because each restart renews it.
 const HEAD_START: u64 = 20_000_000_000;
 const HEAD_START_OF_SERVER: u64 = 4_000_000_000;
 
@@ -99,7 +100,8 @@ impl Schedule {
         Self { look, oversleep, order, interrupt: Strategy::of(seed), late, vary, ..Self::USUAL }
     }
 
-    /// Does the same for a cluster. The choices of Rust change every later step there, so no second run could show that a failure needs one.
+    /// Does the same for a cluster, where only folder listings vary. Another variation would change every later step, so a run without it
+    /// could not show that a failure depends on it.
     #[must_use]
     pub fn of_cluster(seed: u64) -> Self {
         let drawn = Self::of(seed);
@@ -107,7 +109,7 @@ impl Schedule {
         Self { vary, head_start: HEAD_START_OF_SERVER, ..drawn }
     }
 
-    /// Replaces the parts that a user has fixed. A list of points is no strategy: the settings of the run have it.
+    /// Replaces the parts that a user has fixed. A fixed list of interruptions is not applied here, but through `Settings::interrupt`.
     #[must_use]
     pub fn with(self, fixed: &Overrides) -> Self {
         let time = |span: Option<Span>, drawn: u64| span.map_or(drawn, |span| span.0.saturating_mul(MICROSECOND));
@@ -137,7 +139,6 @@ impl fmt::Display for Schedule {
     }
 }
 
-/// Formats a short time.
 fn nanoseconds(time: u64) -> String {
     match time {
         0 => "0".into(),

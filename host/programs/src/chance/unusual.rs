@@ -1,10 +1,11 @@
-//! Makes the unusual choices of a run. Each [`Variation`] has its own random numbers, so a run without one keeps the others.
+//! Draws when the machine behaves in a legal but rare way, such as reusing a port that was just freed.
+//! Each [`Variation`] has its own random numbers, so turning one off does not change the others.
 
 use super::{Chance, Purpose};
 use raftbox_scenario::schedule::{Variation, Variations};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-/// One of this many choices of a kind is unusual. The others let a loop that tries again end.
+/// One of this many choices of a kind is unusual. The others are normal, so that a retry loop ends.
 const ONE_IN: u64 = 3;
 
 #[derive(Clone, Debug, Default)]

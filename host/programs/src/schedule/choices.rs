@@ -34,7 +34,7 @@ impl Choices {
         self.bytes.fill(room);
     }
 
-    /// Returns the next number of a stream of Go. Each stream after the first two has a single number.
+    /// Returns the next number of a stream of Go: 0 is `math/rand`, and 1 is `select`. Each higher stream always returns the same number.
     pub(crate) fn draw(&mut self, stream: u64) -> u64 {
         match stream {
             0 => self.user.number(),

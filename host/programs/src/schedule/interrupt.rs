@@ -1,14 +1,14 @@
 //! Interrupts goroutines, and threads of Rust, at *points*: before they use a lock, a channel, an atomic value or the like.
 //!
-//! An interrupted goroutine continues when all others wait, unless it is late. A program without data races has no behaviour that needs an
-//! interruption at another place.
+//! An interrupted goroutine continues when all others wait, or after a delay if it is *late*. Points suffice: a program without data
+//! races has no behaviour that needs an interruption at another place.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `late` | interruptions during which time passes |
 //! | `sites` | call sites by their place in the source |
 //! | `story` | the steps around each interruption |
-//! | `table` | a hash table without an order |
+//! | `table` | a hash table whose order cannot affect a run |
 
 mod late;
 mod sites;
@@ -46,7 +46,7 @@ pub struct Plan {
     pub choice: Option<Choice>,
     /// Whether the report lists the interruptions.
     pub lists: bool,
-    /// Whether the report has a story.
+    /// Whether the report has a *story*: the steps of the goroutines around each interruption.
     pub tells: bool,
     /// Whether the calls of Rust on files and sockets are points.
     pub at_calls: bool,
@@ -78,7 +78,7 @@ pub(crate) struct Point<'a> {
     pub(crate) others_are_ready: bool,
     /// Whether an interruption would let anything else run.
     pub(crate) is_contended: bool,
-    /// The time, if the goroutine can be late.
+    /// The current time, or `None` if the goroutine must not be delayed here while time passes.
     pub(crate) now: Option<u64>,
 }
 
@@ -134,7 +134,7 @@ pub(crate) struct Interrupter {
     wanted: BTreeSet<PointId>,
     lists: bool,
     at_calls: bool,
-    /// Whether a tap is at work. Its points do not count.
+    /// Whether a tap (raftbox's code in a Raft library) is running. Its points are skipped, so that it does not change the schedule.
     pub(crate) is_muted: bool,
     /// The number of points so far.
     points: u64,
@@ -203,7 +203,7 @@ impl Interrupter {
         self.at_calls && self.is_active()
     }
 
-    /// Whether steps need their places.
+    /// Whether the run records a story, whose steps need their file and line.
     pub(crate) fn tells(&self) -> bool {
         self.story.is_some()
     }
@@ -316,7 +316,8 @@ impl Interrupter {
         }
     }
 
-    /// Returns the next object with a point after this one, or 0. A new object can get the address of one that is not alive.
+    /// Lets Go list the objects with points at a garbage collection: returns the address after `object`, or 0 at the end.
+    /// Forgets `object` unless it `is_alive`, because a new object can get its address.
     pub(crate) fn next_object(&mut self, object: u64, is_first: bool, is_alive: bool) -> u64 {
         if is_first {
             self.collected = self.objects.keys();

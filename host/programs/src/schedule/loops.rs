@@ -1,8 +1,8 @@
 //! Pauses for the goroutines and threads of a program that never waits, so that its time moves on.
 //!
-//! Each instruction between the *rounds* of a loop costs a nanosecond, and the process owes that time until it has passed. Beyond
-//! its [head start](Schedule::head_start), the loop pauses for the rest of the debt, and other goroutines go on meanwhile. `host/toolchain/go/loops.go` defines the
-//! rounds of Go. Those of a thread are its slices of time, and its waits for a futex.
+//! A *round* is one counted step of a loop. `host/toolchain/go/loops.go` defines the rounds of Go; those of a thread are its slices of
+//! time and its futex waits. Each instruction in a round adds 1 ns to the process's *debt*, and passing time pays it off. If the debt
+//! exceeds the [head start](Schedule::head_start), the loop pauses for the excess, and other goroutines run meanwhile.
 
 mod v0_1_4;
 
@@ -16,7 +16,7 @@ const ROUND_MAX: u64 = 100_000;
 const SLICE_MAX: u64 = 4_000_000;
 /// The fewest instructions between two pauses. So an event loop can handle several events.
 const QUANTUM: u64 = 300_000;
-/// The most calls in the place of a loop, and the most that they are chosen from.
+/// The most calls that a warning shows for a loop, and the most calls of its stack from which those are chosen.
 const SHOWN_MAX: usize = 4;
 const CALLS_MAX: usize = 32;
 
@@ -32,7 +32,7 @@ pub(crate) struct Round {
 /// The time that a round adds to the debt.
 struct Cost {
     nanos: u64,
-    /// The debt that has no consequence.
+    /// The debt up to which the loop is not paused.
     free: u64,
     /// Whether users learn of a pause.
     is_reported: bool,
@@ -42,7 +42,7 @@ struct Cost {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pause {
     pub(crate) nanos: u64,
-    /// Whether users must learn the place of the loop. That holds once.
+    /// Whether the caller must report the loop's source lines to the user. A process reports only its first paused loop.
     pub(crate) wants_place: bool,
 }
 
@@ -61,7 +61,7 @@ pub(crate) fn place(calls: &[String]) -> String {
 /// The loops of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Loops {
-    /// The time that it owes, and when it did.
+    /// The nanoseconds that the process owed at the time `at`.
     debt: u64,
     at: u64,
     /// The instructions since the last pause.

@@ -13,10 +13,10 @@ use std::sync::Arc;
 pub(crate) const MAIN: u32 = 1;
 /// The number of switches after which an interrupted thread continues, even if others are ready.
 const OVERTAKEN_MAX: u32 = 200;
-/// After this many slices in a row, only every [`RARE`]th point of a thread counts.
+/// A thread that has run this many slices of time without a wait can be interrupted only at every [`RARE`]th point.
 const BUSY: u32 = 25;
 const RARE: u32 = 64;
-/// The [rounds](super::loops) of a thread that cost no time. `host/toolchain/go/loops.go` has the same number.
+/// The first [rounds](super::loops) of a thread's loop, which cost no time. `host/toolchain/go/loops.go` has the same number.
 const FREE_ROUNDS: u32 = 64;
 
 /// The event for which a thread waits, besides a time.
@@ -52,7 +52,7 @@ pub(crate) struct Start {
 #[derive(Debug, Default)]
 pub(crate) struct Thread {
     pub(crate) name: String,
-    /// The name of its ancestor that the main thread has started. In a test program, that is its test.
+    /// The name of the ancestor that the main thread has started. In a test program, that is the name of its test.
     ancestor: String,
     pub(crate) start: Start,
     state: State,
@@ -62,10 +62,10 @@ pub(crate) struct Thread {
     /// The number of slices of time that it has ended since it last waited for something else.
     slices: u32,
     points: u32,
-    /// Its rounds since it last waited while time passed, and the number of such waits of all threads at its last one.
+    /// Its loop rounds since it last waited while time passed, and the value of `Threads::waits` at its last round.
     rounds: u32,
     waits: u64,
-    /// Whether it keeps that count, because its loop was paused. It may wait only because another paused thread has a lock.
+    /// Whether its loop was paused. Waits then no longer reset `rounds`: it may wait only because another paused thread has a lock.
     pub(crate) is_looping: bool,
     /// Whether raftbox has chosen its last wait, and not the program.
     is_paused: bool,
@@ -129,7 +129,6 @@ impl Threads {
         self.places.is_some()
     }
 
-    /// Returns the number of the running thread.
     pub(crate) fn running(&self) -> u32 {
         self.running
     }

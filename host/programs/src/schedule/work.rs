@@ -1,9 +1,9 @@
 //! The limit for the work of a program that never waits. The engine counts instructions as fuel.
 
-/// The most instructions between two reads of the clock. A program without reads is in an endless loop earlier than others,
-/// because its own timeouts cannot work.
+/// The most fuel that the engine gets at once. Reads of the clock refill it. So a program that never reads the clock counts as an
+/// endless loop after this many instructions, even with a higher limit: its own timeouts cannot work.
 const PART: u64 = 100_000_000_000;
-/// The part of the work that remains for the messages of a program in an endless loop.
+/// One of this many parts of the limit is a reserve, in which a program in an endless loop can still print its stacks.
 const RESERVE: u64 = 10;
 
 /// The instructions that a program may run before it waits.
@@ -14,7 +14,7 @@ pub(crate) struct Work {
     /// The fuel that the engine has.
     part: u64,
     is_exhausted: bool,
-    /// The instructions that were left at the last lap, unless the program has waited since.
+    /// The instructions that were left at the last call of `lap`, unless the program has waited since.
     lap: Option<u64>,
 }
 

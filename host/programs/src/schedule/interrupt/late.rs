@@ -1,11 +1,11 @@
-//! Lets goroutines stand still for milliseconds, while timers, syncs and messages go on. A busy machine does that too.
+//! Makes goroutines *late*: delays them at a point for milliseconds, while timers, syncs and messages go on, as on a busy machine.
 
 use super::PointId;
 use crate::chance::{Chance, Purpose};
 use crate::clock::Share;
 use std::collections::BTreeMap;
 
-/// A call site is late for at most one of this many parts of the time.
+/// After a delay at a call site, that site has no other one until this many times the delay has passed.
 const SITE_SHARE: u64 = 16;
 /// The number of longest delays that a program can have in a row.
 const BURST: u64 = 2;
@@ -17,7 +17,7 @@ pub(super) struct Late {
     seed: u64,
     /// One of this many call sites can be late.
     sites: u64,
-    /// The time until which each call site is punctual.
+    /// The time until which each call site gets no new delay.
     cooldowns: BTreeMap<u64, u64>,
     all_sites: Share,
 }

@@ -1,4 +1,4 @@
-//! Call sites by their place in the source. An added line moves addresses, and must not change which points a seed interrupts.
+//! Identifies call sites by function and source order, not by address. An added line must not change which points a seed interrupts.
 
 use super::table::Table;
 use std::collections::BTreeMap;
@@ -42,7 +42,7 @@ impl Sites {
     pub(crate) fn name(&mut self, address: u64, function: &str, line: u32) {
         self.by_address.or_insert(address, || {
             self.places.insert(address, (xxh3_64_with_seed(function.as_bytes(), 0), line));
-            // The locks of a logger are no points, and its reads of the clock leave no trace.
+            // A logger's locks are no points, and its reads of the clock do not move it. So added logging does not change a run.
             let is_logger = raftbox_check::reasons::is_logger(function);
             Site { key: 0, is_logger, is_quiet: is_logger || is_quiet(function) }
         });

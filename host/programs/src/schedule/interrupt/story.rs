@@ -1,4 +1,4 @@
-//! The steps of goroutines around each interruption. The other steps of a run are only counted.
+//! Records the *story* of a run: the steps of goroutines around each interruption. The other steps are only counted.
 
 use super::Point;
 use serde::Serialize;
@@ -101,7 +101,7 @@ impl Story {
     }
 
     pub(super) fn finish(mut self) -> Vec<Step> {
-        // The story begins with a goroutine that has a part in it.
+        // Drop the first steps while their goroutine and their object occur nowhere else in the story.
         let is_alone = |step: &Step| {
             step.kind == StepKind::Runs && self.kept.iter().filter(|other| other.task == step.task).count() == 1
         };

@@ -14,7 +14,7 @@ const TIGHT: u64 = 10_000;
 /// run with free work.
 const LONG: u64 = 300_000_000;
 const LATER: u64 = 60_000_000_000;
-/// The debt that has no consequence, in nanoseconds.
+/// The debt up to which a loop is not paused, in nanoseconds.
 const FREE: u64 = 300_000_000;
 /// The most instructions that count for one round.
 const ROUND_MAX: u64 = 4_000_000;

@@ -89,7 +89,7 @@ impl Threads {
                     let back = std::iter::successors(Some(number), |one| reached_from.get(one).copied());
                     let mut left: VecDeque<u32> = back.collect();
                     left.make_contiguous().reverse();
-                    // A second read of a lock waits only because of a writer.
+                    // A thread that read-locks twice blocks only behind a waiting writer, so report that writer too.
                     let wanted = |one: u32| self.locks(one, memory).map(|locks| locks.wanted);
                     let is_rival = |one: &u32| *one != number && wanted(*one) == wanted(number);
                     left.extend(self.all.keys().copied().filter(|one| number == self.running && is_rival(one)).take(1));
@@ -170,7 +170,7 @@ impl Threads {
             let place = part.stack.first().map_or("", |line| line.split(' ').next().unwrap_or(line));
             (place.to_owned(), part.threads[0], part.text.clone())
         };
-        // The harness of tests only waits for them.
+        // Omit the main thread if it is only the test harness, which waits for the tests.
         parts
             .retain(|part| !part.stack.is_empty() && !part.text.contains("test_main_static") || part.threads != [MAIN]);
         parts.sort_by_key(|part| !part.is_own);
