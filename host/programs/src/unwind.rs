@@ -20,7 +20,7 @@ use wasmtime::WasmBacktrace;
 /// The most calls of a stack.
 const FRAMES_MAX: usize = 4;
 
-/// A call outside the standard library, with its dependency. The user's own code has none.
+/// A call outside the standard library, with the name of the dependency that contains it, or `None` in the user's own code.
 type Found = (Option<String>, Frame);
 
 /// Keeps the calls that help most: the user's own, the innermost one of each dependency, and all of the outermost dependency.

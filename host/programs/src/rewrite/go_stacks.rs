@@ -1,8 +1,8 @@
 //! Lets the host read the stacks of a Go program. That changes no run, except where a limit of work stops it.
 //!
-//! Goroutines have their stacks in memory, so the module exports its stack pointer. `net/http` and gRPC send a message only after the
-//! program's call has returned, or from another goroutine. So the functions that take such a message begin with a call of the host, which
-//! does nothing in an ordinary run.
+//! Goroutines have their stacks in memory, so the module exports its stack pointer. `net/http` and gRPC send a message later, or from
+//! another goroutine, when the user's call is no longer on the stack. So the functions that take such a message first call the host,
+//! which can record the stack there. That call does nothing in an ordinary run.
 
 use raftbox_sim::engine::wasmtime::GO_REGISTERS;
 use wasm_encoder::reencode::{Reencode as _, RoundtripReencoder};

@@ -49,7 +49,7 @@ const STACK_POINTER: u32 = 0;
 /// The numbers of the new globals. Each thread has its own.
 #[derive(Clone, Copy)]
 struct Globals {
-    /// The call site whose point comes with the next atomic instruction, or 0.
+    /// The call site that the next atomic instruction reports to the host as a point of interruption, or 0.
     site: u32,
     /// The number of atomic instructions in this slice of time.
     used: u32,

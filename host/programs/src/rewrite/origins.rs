@@ -19,7 +19,7 @@ const LIBRARIES: [&str; 14] = [
     "rayon*",
     "tokio*",
 ];
-/// The packages whose points would only dilute the search. Most of them log.
+/// The packages that get no points of interruption, because those would only dilute the search. Most of them log.
 const QUIET_PACKAGES: [&str; 10] = [
     "bytes",
     "env_logger",
@@ -32,7 +32,7 @@ const QUIET_PACKAGES: [&str; 10] = [
     "thread_local",
     "tracing*",
 ];
-/// Such files of the standard library.
+/// The files of the standard library that get no points, for the same reason.
 const QUIET_FILES: [&str; 9] = [
     "alloc/src/alloc.rs",
     "src/panicking.rs",
@@ -51,7 +51,7 @@ const QUIET_FILES: [&str; 9] = [
 pub struct Workspace {
     /// Its folder.
     pub folder: String,
-    /// The packages that are no downloads, each as `NAME-VERSION`.
+    /// The packages that are not downloaded dependencies, each as `NAME-VERSION`.
     pub packages: BTreeSet<String>,
 }
 

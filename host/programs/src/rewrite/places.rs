@@ -10,7 +10,7 @@ use wasmtime::{FrameInfo, WasmBacktrace};
 
 /// The name of their section.
 pub(crate) const SECTION: &str = "raftbox.places";
-/// The bit in the number of a site that stands for the step after it.
+/// This bit in a site's number marks the first point after that call has returned.
 pub(crate) const AFTER: u32 = 1 << 31;
 /// The most lines of a stack.
 const LINES_MAX: usize = 12;

@@ -57,7 +57,7 @@ fn name_start(path: &str) -> usize {
     }
 }
 
-/// The libraries whose calls say nothing about a line that they print.
+/// The libraries for logs and assertions. Stacks omit their calls, because the caller is the interesting line.
 const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "zap", "zerolog"];
 const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
 

@@ -20,8 +20,8 @@ const EXCHANGE: u8 = 7;
 const COMPARE: u8 = 8;
 /// The type of the value, and its bits in memory.
 const SHAPES: [(ValType, u32); 7] = [(I32, 32), (I64, 64), (I32, 8), (I32, 16), (I64, 8), (I64, 16), (I64, 32)];
-/// The number of atomic instructions and polls of files or sockets in a slice of time. It is a prime, so the slices of a loop end at each of its steps in turn, and
-/// not always while it holds a lock.
+/// A *slice* of time is this many atomic instructions and polls of files or sockets. It is a prime, so the slices of a loop end at each
+/// of its steps in turn, and not always while it holds a lock.
 const SLICE: i32 = 4_001;
 
 /// Returns the instructions that have a helper, in the order of the helpers.

@@ -1,4 +1,4 @@
-//! Reads a program before it is rewritten, and finds its points.
+//! Reads a Rust program before it is rewritten, and finds its *points*: the places where the scheduler can interrupt a thread.
 //!
 //! A point at each atomic instruction would dilute the search: one `spawn` of tokio has dozens. So a point is a *call site*, where
 //! other code calls a library. The call passes its site on, and the first atomic instruction inside is the point. Line tables say whose
@@ -24,12 +24,12 @@ pub(super) const FENCE: u8 = 3;
 const POLLS: [&str; 8] =
     ["fd_filestat_get", "fd_pread", "fd_read", "lock", "path_filestat_get", "path_open", "sock_accept", "udp_receive"];
 
-/// The action that can precede an atomic instruction.
+/// Which interruptions are allowed before an atomic instruction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Weight {
     /// Nothing.
     Quiet = 0,
-    /// A point. Inside a lock a slice may end only there, or a thread could seem to wait for a free lock.
+    /// Only a point. The instruction is inside a lock's code, where the end of a slice could make a thread seem to wait for a free lock.
     Point = 1,
     /// A point, or the end of a slice.
     Full = 2,
@@ -69,7 +69,7 @@ pub(super) struct Mark {
     pub(super) is_point: bool,
 }
 
-/// Something that a function does if a function that it calls does it.
+/// A property of functions that spreads from a callee to all its callers, such as "can throw".
 #[derive(Default)]
 struct Spreading {
     has: Vec<bool>,
@@ -182,7 +182,7 @@ impl<'a> Survey<'a> {
                 self.files.insert(path.into(), (origin, file.into()));
             }
             let (origin, file) = self.files[path].clone();
-            // The count of an `Arc` says nothing to other threads, unless they ask for it.
+            // Threads rarely see the count of an `Arc`. So a clone is no point, and a drop is one only if the user's code reads counts.
             let is_count = file.ends_with("alloc/src/sync.rs")
                 && (function.contains("clone") || function.contains("drop") && !self.sees_counts);
             frames.push(Frame { origin: if is_count { Origin::Quiet } else { origin }, file, line, function });
@@ -251,7 +251,7 @@ impl<'a> Survey<'a> {
                     }
                     _ => "a call".into(),
                 };
-                // An added line must not change the key, which decides whether a seed interrupts here.
+                // The key decides whether a seed interrupts here. It uses the line's rank, so an added line does not change it.
                 let order = lines.iter().position(|line| *line == frame.line).unwrap_or(lines.len());
                 lines.extend((is_point && order == lines.len()).then_some(frame.line));
                 let key = xxh3_64_with_seed(format!("{name} {action}").as_bytes(), order as u64) >> 32;
