@@ -35,7 +35,7 @@ impl Default for Version {
     }
 }
 
-/// A behaviour that earlier versions lack. Their runs are possible on a real machine too.
+/// A behaviour that earlier versions lack. It is off for runs that they saved, so that those runs repeat.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Addition {
     /// Notes give the paths of files.

@@ -42,7 +42,7 @@ use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The time by which `sched_yield` moves the clock, in nanoseconds. A program that waits in a loop needs few rounds then.
+/// The time by which `sched_yield` moves the clock, in nanoseconds. So a loop that yields until a deadline needs few iterations.
 const YIELD: u64 = 20_000;
 
 pub(crate) struct Kernel {

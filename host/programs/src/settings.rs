@@ -61,14 +61,13 @@ pub struct Settings {
     pub keeps_files: Option<usize>,
 }
 
-/// Runs that release 0.1.1 saved do not say that they are old.
+/// The default of `is_released_0_1_1`: only run files of release 0.1.1 lack that key.
 fn yes() -> bool {
     true
 }
 
 /// The users of the machine. The program runs as the last one.
 const USERS: &str = "root:x:0:0:root:/root:/bin/sh\nuser:x:1000:1000:user:/home/user:/bin/sh\n";
-/// The groups of the machine.
 const GROUPS: &str = "root:x:0:\nuser:x:1000:\n";
 /// The names of some ports.
 const SERVICES: &str = "ssh 22/tcp\ndomain 53/tcp\ndomain 53/udp\nhttp 80/tcp www\nntp 123/udp\nhttps 443/tcp\nhttps 443/udp\n\

@@ -1,4 +1,4 @@
-//! The failpoints of gofail in a server. A goroutine stands still at one that fires, and the scheduler may then kill the program.
+//! The failpoints of gofail in a server. A goroutine pauses at one that fires, and the scheduler may then kill the program.
 
 use super::Kernel;
 use crate::chance::{Chance, Purpose};

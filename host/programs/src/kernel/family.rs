@@ -1,4 +1,4 @@
-//! A test and the programs that it starts. They run in rounds: one after the other, each until it waits.
+//! The process table of a test and the programs that it starts. In each *round*, every process runs once, until it waits.
 
 use crate::clock::NEVER;
 use crate::errno::{Answer, Errno};
@@ -20,7 +20,7 @@ pub(crate) const SIGCHLD: u8 = 17;
 /// A child that has not run yet.
 pub(crate) struct Spawn {
     pub(crate) pid: u32,
-    /// The number of its executable, from 1. The test itself has 0.
+    /// The number of its executable. The test's own executable has 0.
     pub(crate) program: usize,
     pub(crate) arguments: Arguments,
     pub(crate) descriptors: Descriptors,

@@ -1,4 +1,4 @@
-//! The interface by which a caller follows a test while it runs. Reports are bytes to the machine.
+//! The interface by which a caller follows a test while it runs. The machine passes reports on as bytes, and never decodes them.
 
 use raftbox_event::Micros;
 use std::any::Any;

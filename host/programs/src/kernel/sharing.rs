@@ -13,7 +13,7 @@ pub(super) struct Sockets {
     /// The number of descriptors besides the first one.
     copies: BTreeMap<SocketId, u32>,
     blocking: BTreeSet<SocketId>,
-    /// The descriptors in the messages of Unix sockets.
+    /// The *parcels*: the descriptors that travel in messages of Unix sockets (`SCM_RIGHTS`), by the number in the message.
     parcels: BTreeMap<u64, Vec<Descriptor>>,
 }
 

@@ -1,6 +1,6 @@
 //! Runs each thread as a future of wasmtime. A store runs one call at a time, so each has its own store and instance.
 //!
-//! The store of the running thread has the process, and the others have a vacant one. The process and the fuel move through the baton.
+//! The running thread's store holds the `Process`, and the others hold a vacant one. A `Baton` carries it and the fuel to the next thread.
 
 pub(crate) mod memory;
 
@@ -28,7 +28,7 @@ pub(super) struct Passed {
 #[derive(Clone)]
 struct Baton(Arc<Mutex<Passed>>);
 
-/// The baton as the process has it. The baton can have the process, too.
+/// The process's reference to the baton. It is weak, because the baton holds the process during a switch, which would form a cycle.
 pub(super) type WeakBaton = Weak<Mutex<Passed>>;
 
 impl Baton {

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// The interests of a process. Each is reported once.
 #[derive(Default)]
 pub(crate) struct Poller {
-    /// The descriptors that the program has added. Those of earlier schedules add none.
+    /// The descriptors that the program has added. Programs built for earlier versions of the schedule add none.
     added: BTreeSet<u32>,
     /// Each interest, with the token that identifies it to the program.
     armed: BTreeMap<Interest, u32>,
@@ -67,7 +67,7 @@ impl Poller {
         }
     }
 
-    /// Checks each interest from now on, because another process can take the report of a change.
+    /// Makes each interest a candidate. Once there is a child, that process can consume the machine's list of changed sockets.
     pub(super) fn check_all(&mut self) {
         self.candidates.extend(self.armed.keys());
     }

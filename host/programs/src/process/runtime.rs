@@ -1,4 +1,4 @@
-//! The ways in which the runtime of Go or Rust wants its calls answered.
+//! The settings by which the runtime of Go or Rust changes the results of its system calls, such as the numbering of errors.
 
 use crate::clock::WALL;
 use crate::errno::Errno;

@@ -66,7 +66,7 @@ impl Kind {
             memory::share(&mut config);
         }
         if self.pauses_loops {
-            // The pauses follow the count of instructions, and only Cranelift counts the bytes of a copy.
+            // Loop pauses depend on fuel, and only Cranelift charges for the bytes of a copy. Make those free, so both compilers agree.
             let mut cost = OperatorCost::new();
             (cost.variable.memory_copy_per_byte, cost.variable.memory_fill_per_byte) = (0, 0);
             config.operator_cost(cost);

@@ -6,9 +6,9 @@ use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::ops::Range;
 
-/// The bytes of a page, for programs and on the machines that are asked.
+/// The size of a page, both in programs and on x86-64 Linux, the only host whose `pagemap` is read.
 pub(super) const PAGE: usize = 4096;
-/// The size from which asking is quicker than comparing.
+/// The size from which reading `/proc/self/pagemap` is quicker than comparing all pages.
 const LARGE: usize = 1 << 20;
 
 /// Returns for each page of the machine that a buffer reaches into whether it is in memory or swapped out.
@@ -16,7 +16,7 @@ fn touched(bytes: &[u8]) -> Option<Vec<bool>> {
     const ENTRY: usize = 8;
     let (first, end) = (bytes.as_ptr().addr() / PAGE, (bytes.as_ptr().addr() + bytes.len()).div_ceil(PAGE));
     let (mut file, mut entries) = (File::open("/proc/self/pagemap").ok()?, vec![0; (end - first) * ENTRY]);
-    // Some sandboxes have the file, and report nothing. This page is touched for certain.
+    // Some sandboxes have the file, but report no page as touched. Touch the first page, so that such a report can be rejected.
     std::hint::black_box(std::hint::black_box(bytes)[0]);
     file.seek(SeekFrom::Start((first * ENTRY) as u64)).and_then(|_| file.read_exact(&mut entries)).ok()?;
     Some(Vec::from_iter(entries.chunks_exact(ENTRY).map(|entry| entry[ENTRY - 1] >> 6 != 0))).filter(|all| all[0])
