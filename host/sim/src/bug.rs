@@ -16,7 +16,7 @@ thread_local! {
     static SEED: Cell<Option<u64>> = const { Cell::new(None) };
 }
 
-/// This thread begins a run.
+/// Records the seed of the run that this thread begins, so that the report of a panic can name it.
 pub fn note_seed(seed: u64) {
     SEED.set(Some(seed));
 }
@@ -36,7 +36,7 @@ pub fn catch<T>(work: impl FnOnce() -> T) -> Result<T, Abort> {
     catch_unwind(AssertUnwindSafe(work)).map_err(|panic| Abort(describe(&*panic)))
 }
 
-/// Does the same for the work on a seed, or on none.
+/// Like `catch`, for work that can fail. The report of a panic names `seed`.
 ///
 /// # Errors
 /// If it panics or fails.

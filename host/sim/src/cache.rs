@@ -10,7 +10,7 @@
 //! | `site-*` | the page and the broken nodes of a version of raftbox |
 //!
 //! [`trim`] keeps the folder below a limit. It removes the entries that were unused for the longest time, according to the
-//! times of their files. These times reach no run. Several processes can share the folder: a module is read in one piece,
+//! times of their files. These times affect no run. Several processes can share the folder: a module is read in one piece,
 //! and everything else is [held](hold) while a process uses it.
 
 #![allow(clippy::disallowed_types, clippy::disallowed_methods, reason = "the age of cached files reaches no run")]
@@ -58,7 +58,7 @@ pub fn changed_module(engine: &Engine, bytes: &[u8], cache: Option<&Path>, chang
     })
 }
 
-/// Waits until nobody else makes this file, and then does some work. Shards and tests often start together, with the same module.
+/// Runs `work` under a lock for this file, so that shards and tests that start together compile a module only once.
 fn alone<T>(file: &Path, work: impl FnOnce() -> T) -> T {
     let path = file.with_extension("lock.tmp");
     let lock = file.parent().map_or(Ok(()), fs::create_dir_all).and_then(|()| File::create(&path));
@@ -135,7 +135,7 @@ pub struct Entry {
     pub used: SystemTime,
 }
 
-/// The file whose time is that of the last use of a folder.
+/// The file in a cached folder whose modification time records the folder's last use.
 const USED: &str = "used";
 /// The file that is locked while a process uses files of the cache by their paths.
 const LOCK: &str = "lock";
@@ -171,7 +171,7 @@ fn is_held(cache: &Path) -> (bool, Option<File>) {
     }
 }
 
-/// Returns the entries of the cache, the oldest first. Files of others are no entries.
+/// Returns the entries of the cache, the oldest first. It leaves out files whose names it does not know.
 #[must_use]
 pub fn entries(cache: &Path) -> Vec<Entry> {
     let list = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());

@@ -60,7 +60,7 @@ pub enum Call<'a> {
 }
 
 impl Call<'_> {
-    /// The signal that asks a program to end: a message from its own system, which has the number 0.
+    /// The signal that asks a program to end. It is delivered as a message from node 0, which does not exist.
     pub const SIGTERM: Self = Self::Deliver(0, b"SIGTERM");
     /// The signal that ends a program at once.
     pub const SIGKILL: Self = Self::Deliver(0, b"SIGKILL");

@@ -1,4 +1,4 @@
-//! Compiles the loop for the engine of guests here, where the optimiser is on.
+//! Instantiates the generic simulation loop for wasmtime in this crate, so that it is compiled with optimisation.
 //!
 //! Rust compiles a generic function in each crate that uses it, and the crate of the command is not optimised. But a crate reuses
 //! an `#[inline(never)]` function that one of its dependencies has compiled for the same types.

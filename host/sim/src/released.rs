@@ -1,4 +1,4 @@
-//! The released signatures that raftbox itself no longer uses. Each converts its arguments, and calls the open function.
+//! Functions of earlier releases, kept for users. Each converts its arguments, and calls the current function.
 
 mod failures;
 pub mod plans;

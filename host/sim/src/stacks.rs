@@ -1,4 +1,4 @@
-//! Finds the calls that have caused some events of a run. It repeats the run, and an engine records its stacks in the steps of these events.
+//! Finds the call stacks behind chosen events of a run. It repeats the run, and the engine records stacks in the steps of these events.
 
 use crate::engine::{Abort, Engine};
 use crate::simulation::recorded_world;
@@ -15,13 +15,13 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 /// The events that a call can have caused.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum CallKind {
-    /// Those up to the next call.
+    /// The events up to the next call.
     Direct,
     /// The packets with these bytes, which leave at the end of the turn.
     Send(Vec<u8>),
     /// The end of the program.
     Exit,
-    /// None. It is a call of a library, which can send or write later, in another goroutine or thread.
+    /// No event. It is a call into a library, which can send or write later, in another goroutine or thread.
     Library,
 }
 
@@ -39,7 +39,7 @@ struct Call {
 pub struct Stacks {
     are_wanted: Arc<AtomicBool>,
     calls: Arc<Mutex<Vec<Call>>>,
-    /// Those that wait after the step, if they are wanted.
+    /// The goroutines or threads that are blocked after the step, if they are wanted.
     waiters: Arc<Mutex<Option<Vec<Waiter>>>>,
 }
 
@@ -52,7 +52,7 @@ pub struct Wanted<'a> {
     pub header: &'a Header,
     /// Returns its events.
     pub events: &'a dyn Fn() -> Events<'a>,
-    /// The numbers. That of a cause asks for all that wait after its turn.
+    /// The numbers of the events. The number of a cause asks for the goroutines or threads that are blocked after its turn.
     pub numbers: BTreeSet<u64>,
 }
 
@@ -64,7 +64,7 @@ impl Stacks {
         self.calls.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Returns the place for those that wait after the current step. It has a list only if they are wanted.
+    /// Returns the list for the goroutines or threads that are blocked after the current step. It is `None` unless they are wanted.
     pub fn waiters(&self) -> MutexGuard<'_, Option<Vec<Waiter>>> {
         self.waiters.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -75,7 +75,7 @@ impl Stacks {
         self.are_wanted.load(Ordering::Relaxed)
     }
 
-    /// Adds a call that comes after a number of events in its step.
+    /// Adds a call. `before` is the number of events that its step has had so far.
     pub fn add(&self, before: usize, kind: CallKind, goroutine: Option<u64>, frames: Vec<Frame>) {
         self.calls().push(Call { before, kind, goroutine, frames });
     }
@@ -124,7 +124,7 @@ impl Stacks {
     }
 }
 
-/// Returns the stack of the event at a place in its step.
+/// Returns the stack of an event. `place` is its index in its step.
 fn stack(calls: &[Call], place: usize, event: &Event<'_>, has_programs: bool) -> Option<Stack> {
     let calls = &calls[..calls.partition_point(|call| call.before <= place)];
     let is_it = |call: &Call| match (event, &call.kind) {
@@ -146,7 +146,7 @@ fn stack(calls: &[Call], place: usize, event: &Event<'_>, has_programs: bool) ->
     Some(Stack { frames: last.filter(|_| call.kind != CallKind::Exit)?.frames.clone(), is_earlier: true })
 }
 
-/// Returns the last call of a library that has a source. The calls before another send belong to that one.
+/// Returns the last library call that has source locations. It stops at an earlier send, because the calls before it led to that send.
 fn last_of_library<'a>(calls: impl DoubleEndedIterator<Item = &'a Call>) -> Option<&'a Call> {
     let mut unsent = calls.rev().take_while(|one| !matches!(one.kind, CallKind::Send(_)));
     unsent.find(|one| one.kind == CallKind::Library && !one.frames.is_empty())

@@ -268,7 +268,6 @@ impl<E: Engine<Turn>> World<E> {
         self.slots[index].context.as_mut().expect("the turn is over")
     }
 
-    /// Applies a cause.
     #[inline]
     fn act(&mut self, cause: &Cause) -> Result<Applied, Abort> {
         match cause.input() {
@@ -509,7 +508,7 @@ impl<E: Engine<Turn>> World<E> {
         };
         let ended = match ended {
             Ok(ended) => ended,
-            // The engine can have lost the turn, and with it the node.
+            // A failed engine may return a turn without the node's context.
             Err(abort) => {
                 slot.context = turn.abandon();
                 self.turn = Some(turn);

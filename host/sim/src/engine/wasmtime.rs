@@ -66,7 +66,7 @@ impl<H> State<H> {
 
 type Serve<'a, H> = Caller<'a, State<H>>;
 
-/// Runs at the start of an import.
+/// A hook that runs at the start of an import. `Wasmtime::stacks` uses it to record the guest's call stack.
 trait See<H: 'static>: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static {}
 impl<H: 'static, F: Fn(&mut Serve<'_, H>) + Copy + Send + Sync + 'static> See<H> for F {}
 
@@ -94,7 +94,7 @@ fn outside(at: u32, len: u32) -> Stop {
 }
 
 /// Defines every import of the boundary; each is one line, so that the list can be compared at a glance.
-/// `see` runs before each import whose stack an account can show.
+/// `see` runs before each import whose call stack the explanation of a failure can show.
 fn link<H: Host>(linker: &mut Linker<State<H>>, see: impl See<H>) -> wasmtime::Result<()> {
     type C<'a, H> = Serve<'a, H>;
     linker
@@ -194,7 +194,7 @@ impl<H: Host> Wasmtime<H> {
 }
 
 impl Wasmtime<Turn> {
-    /// Does the same as [`Stacks::find`], for guests. Each guest can have an unwinder.
+    /// Does the same as [`Stacks::find`], for guests. Only guests with an unwinder get stacks.
     ///
     /// # Errors
     /// If the engine failed.

@@ -10,7 +10,7 @@ impl Record {
     /// Returns the verdict on each property. The verdict on a trap includes its reason, which the checkers do not see.
     #[must_use]
     pub fn verdicts(&self) -> Vec<(&'static str, Verdict)> {
-        // Releases added the reason only for guests.
+        // Earlier releases added the reason of a trap only for guests.
         if self.checkers.programs().is_some() { self.checkers.verdicts() } else { Ruling::verdicts(&self.rulings()) }
     }
 }

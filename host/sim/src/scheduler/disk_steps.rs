@@ -91,7 +91,7 @@ impl Scheduler {
             return Err(format!("no file of S{node} with durable bytes matches `disk.rot`"));
         }
         let mut places = named.unwrap_or_else(|| self.node(node).disk.provable());
-        // File systems check their own data.
+        // Skip the directory entries of programs: a real file system checks its own metadata.
         places.retain(|(file, _)| self.programs.is_none() || *file != NAMES_FILE);
         let bytes: u64 = places.iter().map(|(_, bytes)| bytes).sum();
         let mut place = draw.below(bytes);

@@ -16,7 +16,7 @@ use raftbox_scenario::step::Target;
 const SLOWER: Micros = 1_000;
 
 impl Scheduler {
-    /// Only this node campaigns.
+    /// Makes this node time out, while the others wait.
     pub(super) fn elect(&mut self, node: NodeId) -> Done {
         self.can_campaign(node)?;
         // Two rounds of messages and syncs, for pre-votes and votes, doubled as a margin.

@@ -41,7 +41,7 @@ pub(super) struct Ending {
     settle: Micros,
     /// The earliest end of the run.
     earliest: Micros,
-    /// The end of a run that makes no more progress.
+    /// The time at which an incomplete run ends. Progress moves it, until `latest` is reached.
     pub(super) deadline: Micros,
     /// The latest end of the run, however slow the cluster is.
     latest: Micros,
@@ -55,7 +55,7 @@ pub(super) struct Ending {
     last_large_send: Micros,
     /// Whether the audit always waits for all clients and progress does not move the deadline, as in releases up to 0.1.1.
     pub(super) is_rigid: bool,
-    /// Whether the run waits for a member that is behind and gets much data. Releases up to 0.1.4 did not.
+    /// Whether the run waits for a member that is still catching up. Releases up to 0.1.4 did not.
     pub(super) awaits_members: bool,
 }
 
@@ -183,7 +183,7 @@ impl Scheduler {
         self.ending.settled = settled;
     }
 
-    /// Says that a member is behind and gets much data, so the nodes have not settled.
+    /// Reports that a member is still catching up, so the nodes have not settled.
     pub(crate) fn await_member(&mut self) {
         self.ending.settled &= !self.ending.awaits_members;
     }

@@ -16,7 +16,7 @@ const DOWN: Micros = 300_000;
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Failpoints {
-    /// The end and the start of the window, until they have passed. They count from the start of the random faults.
+    /// The pending changes of the failpoints, the next one last: off, and on. Their times count from the start of the random faults.
     changes: Vec<(Micros, Sites)>,
     /// The servers that can be killed.
     exposed: Vec<NodeId>,

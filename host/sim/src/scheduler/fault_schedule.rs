@@ -57,10 +57,10 @@ pub fn count(plan: &Plan) -> BTreeMap<&'static str, u64> {
     counts
 }
 
-/// The steps that do the harm of random faults, by their places among the random steps.
+/// For each random fault, the step that does the harm (its *onset*), as an index into the random steps.
 #[derive(Debug, Default)]
 pub struct Onsets {
-    /// Those of each kind.
+    /// The onsets of each kind of fault.
     pub kinds: BTreeMap<FaultKind, Vec<usize>>,
     /// The crashes that follow a restart at once.
     pub again: Vec<usize>,
@@ -133,7 +133,7 @@ struct Schedule<'a> {
     steps: Vec<Step>,
     /// The time at which the fault of each step begins.
     starts: Vec<Micros>,
-    /// Each fault with the places of its steps.
+    /// Each fault with the range of its steps in `steps`.
     faults: Vec<(FaultKind, Range<usize>)>,
 }
 

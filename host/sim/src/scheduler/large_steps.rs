@@ -1,4 +1,4 @@
-//! Performs large steps.
+//! Performs large steps: one node acts, and then chosen nodes exchange messages until they are quiet.
 //!
 //! During a large step the scheduler *holds* the cluster. No alarm rings unless the step rings it, and clients do not retry. Messages
 //! wait until all syncs are done, and then arrive together, in a *round*. So the result does not depend on delays, and a step means the
@@ -49,7 +49,7 @@ pub(super) struct LargeSteps {
     pub(super) is_holding: bool,
     /// The spares that have not started. Each starts when a configuration names it, so a guest with fixed members never sees one.
     pub(super) off: NodeSet,
-    /// The step whose successor comes when all large steps have ended. `Some(None)` stands for the start of the run.
+    /// The step after which `go_on` continues, once all large steps have ended. `Some(None)` stands for the start of the run.
     chain: Option<Option<Number>>,
     running: Option<Running>,
     /// The large steps whose time has come while another one runs.
@@ -65,12 +65,12 @@ pub(super) struct LargeSteps {
     members: Vec<Members>,
     /// The nodes that have been the only voter of a configuration.
     sole_voters: NodeSet,
-    /// Whether a committed removal is enough for `replace`.
+    /// Whether `replace` may wipe a node as soon as its removal is committed. See `may_wipe`.
     unsafe_replace: bool,
     followers_commit: bool,
     /// The nodes that have sent a message or started a sync since `timeouts` last cleared this.
     acted: NodeSet,
-    /// Whether the client of the running step has got a success, or another reply.
+    /// Whether the reply to the running step's request was a success; `None` without a reply.
     is_accepted: Option<bool>,
     history: History,
     walk: Option<Walk>,
@@ -81,14 +81,14 @@ pub(super) struct LargeSteps {
 struct Running {
     number: Number,
     step: Large,
-    /// The node that acts first, or 0.
+    /// The node that acts first, or 0 if the step names none.
     node: NodeId,
     /// The nodes that talk.
     among: NodeSet,
-    /// The most rounds that count, and their number so far.
+    /// The step's limit of rounds, and the rounds so far that count towards it.
     limit: Option<u32>,
     counted: u32,
-    /// Whether the messages after these rounds stay under way.
+    /// Whether the messages that remain at the limit stay in flight. Otherwise they are lost.
     holds: bool,
     /// The number of all rounds since the nodes began to talk.
     rounds: u32,
@@ -104,9 +104,9 @@ enum Phase {
     Timeouts(Timeouts),
     /// A client sends the request.
     Request(Request),
-    /// The nodes talk about the request of this client. The flag says that it only opens a session.
+    /// The nodes talk about the request of this client. The flag says that the request only opens a session.
     Answer(ClientId, bool),
-    /// The cluster runs freely. The last leader got a write in this term, when its log had this length.
+    /// The cluster runs freely. The values are the term and the last index of the leader when `calm` sent it a write.
     Calm(Option<(u64, u64)>),
 }
 
@@ -120,7 +120,7 @@ enum Progress {
 }
 
 impl LargeSteps {
-    /// `mixed` is the scenario of the plan as its seed mixes it.
+    /// `mixed` is the plan's scenario with this seed's mix of faults, from `swarm::mix`.
     pub(super) fn new(plan: &Plan, mixed: &Scenario) -> Self {
         let has_own = mixed.has_large_steps();
         let is_used = has_own || plan.interventions.iter().any(|step| matches!(step.act, Act::Large(_)));
@@ -155,7 +155,7 @@ impl LargeSteps {
         self.walk.iter_mut().for_each(Walk::interrupt_nothing);
     }
 
-    /// Whether it schedules the step after this one, or for `None` the first step.
+    /// Whether large steps schedule the successor of step `taken`, or the first step for `None`. Otherwise the scheduler does.
     pub(super) fn continues(&self, taken: Option<Number>) -> bool {
         self.chain == Some(taken)
     }
@@ -235,7 +235,7 @@ impl Scheduler {
         named.iter().for_each(|node| self.apply(Cause::Boot { node, survivors: Vec::new() }));
     }
 
-    /// Takes a step that is performed now. A large one, and the last one before a walk, gets its successor from here.
+    /// Called for each performed step. After a large step, or the last step before a walk, `go_on` picks the next step.
     pub(super) fn chain(&mut self, number: Number, act: &Act) {
         let starts_walk = self.large.walk.is_some() && self.script.is_last_of_scenario(number);
         if !self.healed
@@ -448,7 +448,7 @@ impl Scheduler {
         self.large.walk.as_ref().map_or(&[], |walk| &walk.counts)
     }
 
-    /// Returns the place of the step that runs, while steps follow each other at once.
+    /// Returns the index of the running step, while steps follow each other at once.
     pub(crate) fn step_in_chain(&self) -> Option<usize> {
         self.large.chain.map(|taken| taken.map_or(0, |number| self.script.own(number) as usize - 1))
     }

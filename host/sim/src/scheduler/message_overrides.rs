@@ -69,7 +69,7 @@ impl Overridden {
         self.alterations.push(alteration);
     }
 
-    /// Whether a queued item of this message is still valid.
+    /// Whether a queued item of this message is still valid. A later decision of a step makes it stale.
     pub(super) fn counts(&self, item: Item) -> bool {
         match item {
             Item::Release(_, number) => self.releases.contains(&number),

@@ -148,7 +148,7 @@ impl Network {
         let mut lost = dropped || !link.up;
         let overtaken = draw.happens(policy.reorder) && random;
         let doubled = draw.happens(policy.duplicate) && random;
-        // Later versions draw more. These draws have a generator of their own, so that the older ones stay the same.
+        // Later releases added the draws below. They have their own generator, so that old seeds give the same runs.
         let mut more = Draw::new(self.seed, Concern::Message, [key[0], key[1], !message.n]);
         let spiked = more.happens(policy.spike) && random;
         if spiked {

@@ -15,7 +15,6 @@ use raftbox_scenario::step::{Act, Ask, Name, Survive, Target, isolated, separate
 pub(super) type Done = Result<(), String>;
 
 impl Scheduler {
-    /// Performs a step.
     pub(super) fn perform(&mut self, number: Number) {
         let act = self.script.take(number).act.clone();
         self.chain(number, &act);

@@ -1,7 +1,7 @@
-//! The operator of a cluster of programs. It takes the steps that change, replace and upgrade servers, and performs one after the other.
+//! The operator: a simulated administrator of a cluster of programs. It changes, replaces and upgrades servers, one task at a time.
 //!
-//! A task becomes a list of [`Move`]s. The operator looks at the first one every few milliseconds, and whenever a request ends. It records
-//! what it does as [`Operation`]s, so it learns its own actions from the events, as everybody else does.
+//! A task becomes a list of [`Move`]s. The operator polls the first one (a *look*) every 10 ms, and whenever a request ends. It records
+//! its actions as [`Operation`]s, and updates its own roster from these events, as the world and the checkers do.
 //!
 //! | file | content |
 //! |---|---|
@@ -9,7 +9,7 @@
 //! | `moves` | performs a move |
 //! | `calls` | requests and commands, which run on the operator's machine |
 //! | `lists` | compares the members that each server lists with the confirmed ones |
-//! | `reports` | the members by the logs, if the operator does not change them |
+//! | `reports` | derives the members from the servers' logs, if the operator does not change them |
 
 mod calls;
 mod lists;
@@ -45,7 +45,7 @@ pub(super) struct Operator {
     /// The machines of the Raft group, and those that have founded it.
     group: NodeSet,
     founders: NodeSet,
-    /// The place of the program that servers are upgraded to.
+    /// The index of the program that servers are upgraded to.
     upgrade: Option<u8>,
     /// The time for which it waits for a reply: during the faults, and after them.
     timeouts: [Micros; 2],
@@ -63,7 +63,7 @@ pub(super) struct Operator {
     node: NodeId,
     moves: VecDeque<Move>,
     wait: Option<Wait>,
-    /// The requests of steps that no server has answered yet.
+    /// The requests that steps want sent to a server, and that none has answered yet.
     errands: VecDeque<Errand>,
     call: Option<Call>,
     /// The last server that it has asked, the last leader among those, and the earliest time of its next request.
@@ -72,7 +72,7 @@ pub(super) struct Operator {
     next_call: Micros,
     /// The servers that have listed the right members after the faults.
     agreeing: NodeSet,
-    /// If it has given up its last change: the place that each member has last listed for that server.
+    /// If it has given up its last change: the standing that each member has last listed for the changed server.
     abandoned: Option<BTreeMap<NodeId, Standing>>,
     /// The time of its next look.
     next_look: Option<Micros>,
@@ -107,7 +107,7 @@ impl Operator {
         })
     }
 
-    /// Returns the first places that differ from those of voters.
+    /// Returns an operation for each server that does not start as a voter.
     pub(super) fn first_operations(scenario: &Scenario) -> impl Iterator<Item = (NodeId, Operation<'static>)> {
         let others = scenario.first_standings().filter(|(_, standing)| *standing != Standing::Voter);
         others.map(|(node, standing)| match scenario.is_reserved(node) {
@@ -145,7 +145,7 @@ impl Scheduler {
 
     /// Lends the operator to a function of the scheduler.
     fn with_operator<T>(&mut self, work: impl FnOnce(&mut Self, &mut Operator) -> T) -> Option<T> {
-        // A browser opens recorded runs of programs, and begins none.
+        // The page never runs programs, so its build leaves the operator out.
         let mut operator = self.operator.take_if(|_| !cfg!(target_family = "wasm"))?;
         let result = work(self, &mut operator);
         self.operator = Some(operator);
@@ -174,7 +174,7 @@ impl Scheduler {
         queued.ok_or_else(|| "the cluster has no operator".into())
     }
 
-    /// Lets the operator look at a time, unless it does so earlier. Programs have no clients of raftbox, so it uses their item.
+    /// Schedules a look, unless an earlier one is due. It reuses `Item::Ask`, which is free because programs have no `Workload` clients.
     fn look_at(&mut self, operator: &mut Operator, at: Micros) {
         if operator.next_look.is_none_or(|next| at < next) {
             operator.next_look = Some(at);
@@ -188,7 +188,7 @@ impl Scheduler {
             if operator.next_look.take_if(|at| *at <= scheduler.now).is_none() {
                 return;
             }
-            // It must see the results of its actions before it goes on.
+            // At most one action for each look: the operator must see the events of one before it takes the next.
             let has_acted =
                 scheduler.watch_call(operator) || scheduler.send_errand(operator) || scheduler.work(operator);
             if has_acted || scheduler.has_work(operator) {
@@ -264,7 +264,7 @@ impl Scheduler {
             {
                 scheduler.take_report(operator, printer, node, standing);
             }
-            // A member can be between two starts while the others list the members.
+            // A member that was down while the others listed the members must be asked after its boot.
             if scheduler.healed
                 && operator.table.list.is_some()
                 && matches!(observed.event, Event::Cause(Cause::Boot { node, .. }) if operator.group.has(*node))
@@ -275,7 +275,7 @@ impl Scheduler {
         });
     }
 
-    /// Processes a line about the place of a server. An operator that changes the members needs that only for a server that joins by itself.
+    /// Processes a log line about a server's standing. An operator that changes the members needs it only if a server joins by itself.
     fn take_report(&mut self, operator: &mut Operator, printer: NodeId, node: NodeId, standing: Standing) {
         if !operator.table.changes_members() {
             let news = operator.reports.add(printer, node, standing);

@@ -185,7 +185,7 @@ impl Queue {
         self.front.pop()
     }
 
-    /// Moves the next item of the heap to the front, so that new items seldom come after the front.
+    /// Moves the next item of the heap into `front`. That widens the time that `front` covers, so fewer new items go to the heap.
     #[inline(never)]
     fn refill(&mut self) {
         if let Some(Reverse(due)) = self.rest.pop() {

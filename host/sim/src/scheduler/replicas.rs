@@ -8,7 +8,7 @@ use raftbox_observe::files::Files;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_scenario::Scenario;
 
-/// The time between two looks at replicas that are behind.
+/// The time between two checks whether lagging replicas have caught up.
 pub(super) const LOOK: Micros = 100_000;
 
 #[derive(Clone, Debug)]
@@ -27,7 +27,7 @@ fn matches(pattern: &str, path: &str) -> bool {
 }
 
 impl Replicas {
-    /// Returns `None` if the scenario needs neither.
+    /// Returns `None` if the scenario needs neither the progress nor the files.
     pub(super) fn new(scenario: &Scenario) -> Option<Box<Self>> {
         let progress = Some(scenario.progress()).filter(|all| all.has_rule(APPLIED) && scenario.client_programs() > 0);
         let patterns = Some(scenario.disk.rot.clone()).filter(|patterns| !patterns.is_empty());
@@ -54,7 +54,7 @@ impl Replicas {
 }
 
 impl Scheduler {
-    /// Whether a running member lacks entries that were applied when this was first asked.
+    /// Whether a running member lacks entries that any server had applied at the first call of this function.
     pub(super) fn has_lagging_replica(&mut self) -> bool {
         let Some((progress, goal)) = self.replicas.as_mut().and_then(|all| all.progress.as_mut()) else { return false };
         let lagging = Vec::from_iter(progress.lags(goal.get_or_insert_with(|| progress.goal())).map(|lag| lag.node));

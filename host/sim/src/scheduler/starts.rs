@@ -14,7 +14,7 @@ use raftbox_scenario::step::When;
 pub(super) struct Starts {
     /// The machines that wait for a fact or for the setup.
     waiting: Vec<(NodeId, Option<When>)>,
-    /// The facts, while a machine waits. Those of steps stand still after the fault window.
+    /// The facts for which machines wait. The script's own facts do not serve, because they freeze after the fault window.
     facts: Option<Box<Facts>>,
     /// The machine of the setup, until that has ended.
     setup: Option<NodeId>,

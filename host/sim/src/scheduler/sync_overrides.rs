@@ -28,7 +28,7 @@ pub(super) struct SyncOverrides {
     nodes: Map<NodeId, Number>,
     /// Nodes whose next answer is a failure.
     next_fails: Map<NodeId, Number>,
-    /// The syncs that are due and not answered, by node, in order.
+    /// The *parked* syncs, by node, in order: they are due, but stall or wait behind one that stalls.
     parked: Map<NodeId, VecDeque<Sync>>,
     /// The syncs that were answered before they were due.
     early: Set<Sync>,

@@ -12,7 +12,7 @@
 //! This file speaks the client protocol of the boundary, as any client would; it knows nothing of Raft.
 //!
 //! A client follows a redirect at once. If a node names no leader, the client tries the next node in an order of its
-//! own. Otherwise two nodes could keep it for ever: one names the other, and the other knows no leader. During a leadership transfer
+//! own. Otherwise it could loop between two nodes: one names the other, which knows no leader. During a leadership transfer
 //! two nodes name each other. So from the third redirect in a row on, the client pauses.
 
 mod directed;
@@ -436,7 +436,6 @@ impl Workload {
         self.next(at, id, queue);
     }
 
-    /// Goes on to the next operation.
     fn next(&mut self, at: Micros, id: ClientId, queue: &mut Queue) {
         let think = if id == self.auditor() { raftbox_event::draw::Range::exactly(0) } else { self.spec.think.range() };
         let seed = self.seed;
@@ -448,7 +447,7 @@ impl Workload {
         queue.push(at + pause, Item::Ask(id, client.operation));
     }
 
-    /// Handles a reply.
+    /// Handles a reply. `packed` has the numbers of the operation and the attempt that it answers.
     pub fn observe_reply(&mut self, at: Micros, id: ClientId, packed: u64, body: &[u8], queue: &mut Queue) {
         let Attempt { operation, attempt } = Attempt::unpack(packed);
         let Some(client) = self.clients.get_mut(id as usize - 1) else { return };

@@ -48,13 +48,13 @@ pub struct Disk {
     /// The bytes that a program's failed syncs gave up. Linux keeps them in its page
     /// cache, so they reach the disk with the next write to their page.
     given_up: Vec<Extent>,
-    /// The given-up extents that the next sync of their file saves nevertheless, with the content that they have then.
+    /// The given-up extents that the next sync of their file saves after all, with their content at that time.
     retried: Vec<Extent>,
-    /// Whether a sync saves the whole page of a write with its current content. Earlier machines let an older truncation cut `given_up`.
+    /// Whether a sync saves each written page whole, with its current content. If not, as in old releases, a truncation cuts `given_up`.
     pub(super) saves_whole_pages: bool,
-    /// Whether a write of a program has landed elsewhere since the last crash. Events do not have its place, so no sync is partial then.
+    /// Whether a program's write was misdirected since the last crash. Events lack its real offset, so syncs then cover whole files.
     pub(super) has_misdirected: bool,
-    /// The unsynced bytes that stayed when overwritten ones were last freed. `None` if the disk keeps each version, as earlier machines did.
+    /// The unsynced bytes that remained after the last `drop_overwritten`. `None` if the disk keeps all versions, as in old releases.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) kept_bytes: Option<u64>,
     fate: Fate,
@@ -63,7 +63,7 @@ pub struct Disk {
 }
 
 impl Disk {
-    /// The number of operations in doubt, and their bytes.
+    /// The number of unsynced operations, and their bytes.
     #[must_use]
     pub fn unsynced(&self) -> (usize, u64) {
         (self.operations.len(), self.operations.iter().map(|operation| operation.len as u64).sum())
@@ -208,7 +208,7 @@ impl Disk {
         self.syncs_asked = 0;
     }
 
-    /// Frees the durable data of files that have no name, also after a crash.
+    /// Frees the data of removed files that not even a crash can bring back.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) fn free(&mut self, is_gone: impl Fn(u32) -> bool) {
         self.metadata.files.retain(|file, _| !is_gone(*file));

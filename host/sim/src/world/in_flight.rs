@@ -14,7 +14,7 @@ pub use self::{InFlight as Mail, Message as Letter};
 /// A message that the network holds.
 #[derive(Clone, Debug)]
 pub struct Message {
-    /// The attempt that it belongs to, packed; 0 between nodes.
+    /// For a request or a reply, the client's operation and attempt, packed into one number. It is 0 between nodes.
     pub operation: u64,
     /// Its bytes.
     pub bytes: Arc<Vec<u8>>,
@@ -46,7 +46,7 @@ struct Link {
 pub struct InFlight {
     /// The links, indexed by the [`place`] of the sender and then of the receiver. Both levels grow on first use.
     links: Vec<Vec<Link>>,
-    /// The links to endpoints without a place. A guest may send to any number, and such messages are lost.
+    /// The links to endpoints that have no index in `links`. A guest may send to any number, and such messages are lost.
     unrouted: Map<(Endpoint, Endpoint), Link>,
     /// The size of all messages.
     bytes: u64,

@@ -14,7 +14,7 @@ use raftbox_event::{Decision, Effect, NodeId};
 pub use self::{Injection as Order, Injector as Decider};
 pub use raftbox_event::crash_point::CrashPoint as Moment;
 
-/// The place of a decision: node, boot, call of that boot, and effect, visit or disk operation of that call.
+/// Identifies a decision: node, boot, call in that boot, and the number of the effect, fault point visit or disk operation in that call.
 pub type Site = (NodeId, u32, u64, u32);
 
 /// A fault that the scheduler orders for later turns.
@@ -120,7 +120,7 @@ impl Injector {
         self.crashes_as(site, Some(site.3), effect)
     }
 
-    /// Does the same for an effect that crash points count as the `nth` one, or not at all.
+    /// Like `crashes`. `nth` is the effect's number for `CrashPoint::Nth`, or `None` if no crash point may match it.
     pub(super) fn crashes_as(&mut self, site: Site, nth: Option<u32>, effect: &Effect<'_>) -> bool {
         if self.recorded.contains_key(&(Occurrence::Effect, site)) {
             return true;
@@ -132,7 +132,7 @@ impl Injector {
         crashes
     }
 
-    /// Whether the named fault happens at this visit.
+    /// Whether the fault point `name` fires at this visit.
     #[inline]
     pub fn chance(&mut self, at: Site, name: u32) -> bool {
         if self.recorded.get(&(Occurrence::Visit, at)) == Some(&Decision::Chance { site: name }) {

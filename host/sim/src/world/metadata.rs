@@ -1,12 +1,12 @@
-//! The times, the holes, the first rights and the damage of a program's files.
+//! The metadata of a program's files: modification times, holes of sparse files, permissions, and which data faults have damaged.
 //!
-//! They are durable at once, as a journal can make them, so they need no events.
+//! A change is durable at once, as a journaling file system can make it, so it needs no event.
 
 use raftbox_event::NAMES_FILE;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Parts of a file, such as those that take no room. Each has its start and its end, and no two overlap.
+/// Byte ranges of a file, such as the holes of a sparse one. Each has its start and its end, and no two overlap.
 #[derive(Clone, Debug, Default)]
 pub struct Holes(BTreeMap<u64, u64>);
 
@@ -61,8 +61,8 @@ pub struct Metadata {
     pub files: BTreeMap<u32, About>,
     /// The time of the last change of each folder, by its path.
     pub folders: BTreeMap<String, u64>,
-    /// The rights that a file or folder has after a line of the journal of names, by the number of that line. They come from a later
-    /// line, which a crash can lose.
+    /// The permissions that a new file or folder has after a line of the journal of names, by the number of that line. They really
+    /// come from a later line, which a crash can lose.
     pub rights: BTreeMap<u64, u16>,
     /// Whether a fault has changed or moved the disk.
     pub had_fault: bool,
@@ -84,7 +84,7 @@ impl Metadata {
         self.files.entry(file).or_default().is_suspect = true;
     }
 
-    /// Records that for all files.
+    /// Records that any part of any file can be wrong.
     pub(super) fn suspect_all(&mut self) {
         self.had_fault = true;
         self.files.values_mut().for_each(|about| about.is_suspect = true);

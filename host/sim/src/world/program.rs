@@ -27,7 +27,6 @@ pub enum Written {
 
 #[doc(hidden)]
 impl Turn {
-    /// The node whose turn it is.
     fn node(&mut self) -> NodeId {
         self.context().node
     }
@@ -156,7 +155,7 @@ impl Turn {
         self.context().disk.free(is_gone);
     }
 
-    /// Appends to the file with all names. It has room for them also on a full disk.
+    /// Appends to the journal of names, which stores the directory entries. This works even on a full disk.
     pub fn write_names(&mut self, offset: u64, bytes: &[u8]) -> Result<(), Stop> {
         self.write(NAMES_FILE, offset, offset, bytes)
     }
@@ -173,7 +172,7 @@ impl Turn {
         Ok(Written::Done)
     }
 
-    /// Asks for the durability of some data. Returns the number that the answer has.
+    /// Starts a sync. Returns its number, which the disk's answer repeats.
     pub fn sync_file(&mut self, mut scope: SyncScope, bytes: SyncedBytes) -> Result<u64, Stop> {
         let (node, part) = (self.node(), self.context().disk.part_for(scope.file(), bytes));
         if let Some((kind, body)) = part.map(SyncedBytes::encode) {
@@ -185,19 +184,19 @@ impl Turn {
         Ok(sync)
     }
 
-    /// Records the path of a file. That is no action of the program, so no crash follows it.
+    /// Records the path of a file. The program does not cause this note, so no injected crash can follow it.
     pub fn name_file(&mut self, name: &FileName<'_>) {
         let (node, (kind, body)) = (self.node(), name.encode());
         self.step.effect(&Effect::Note { node, kind, body: &body });
     }
 
-    /// Records that the program meets a fault of its disk. No crash follows it either.
+    /// Records that the program has run into a fault of its disk. No injected crash can follow this note.
     pub fn note_disk(&mut self, note: DiskEncounter) {
         let node = self.node();
         self.step.effect(&note.effect(node));
     }
 
-    /// Records a fact of a Raft node. No crash follows it either.
+    /// Records a fact of a Raft node. No injected crash can follow this note.
     pub fn fact(&mut self, text: &[u8]) {
         let node = self.node();
         self.step.effect(&Effect::Note { node, kind: raftbox_observe::facts::NOTE, body: text });

@@ -18,8 +18,8 @@ use raftbox_observe::roster::Roster;
 /// The name of release 0.1.0.
 pub use self::NodeContext as Body;
 
-/// The number of events that a node can cause in one simulated second. Busy nodes cause a few thousand. A node that replies to every
-/// reply reaches any limit.
+/// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops message storms,
+/// for example of nodes that reply to every reply.
 pub const EVENTS_MAX: u32 = 1_000_000;
 /// The limit for the total size of messages in flight, in bytes.
 const IN_FLIGHT_BYTES_MAX: u64 = 1 << 30;
@@ -147,7 +147,7 @@ pub struct Turn {
     /// For programs: their members, and the next arguments of the operator's program.
     pub(super) roster: Roster,
     pub(super) command: String,
-    /// The number of events in the step before each of these lines.
+    /// For each line of `log`, the number of events in the step before it.
     places: Vec<usize>,
     /// The node whose turn it is.
     context: Option<Box<NodeContext>>,
@@ -155,7 +155,7 @@ pub struct Turn {
     pub(super) at: Micros,
     now: u64,
     effects: u32,
-    /// The effects among them that are printed lines.
+    /// How many of `effects` are printed lines.
     pub(super) prints: u32,
     notes: u32,
     visits: u32,
@@ -287,7 +287,7 @@ impl Turn {
     #[cold]
     fn crash_after(&mut self, n: u32, effect: Effect<'_>) -> Result<(), Stop> {
         let NodeContext { node, boot, calls, .. } = *self.context();
-        // Another printed line must not move a crash.
+        // Crash points do not count printed lines, so that adding a log line to a program does not move the crash.
         let nth = (!matches!(effect, Effect::Printed { .. })).then(|| n - self.prints);
         if self.decider.crashes_as((node, boot, calls, n), nth, &effect) {
             self.step.cause(0, &Cause::Decide { node, boot, call: calls, n, decision: Decision::Crash });
@@ -307,7 +307,7 @@ impl Turn {
         Some(decision)
     }
 
-    /// Whether a fault has filled the disk. If so, this is a disk operation, so that a replay knows it too.
+    /// Whether a fault has filled the disk. If so, it records a failed disk operation, so that a replay gets the same answer.
     #[doc(hidden)]
     pub fn finds_disk_full(&mut self) -> bool {
         let NodeContext { node, boot, calls, .. } = *self.context();

@@ -31,9 +31,9 @@ pub struct Compiled {
 /// The interval between the watchdog's checks.
 const WATCHDOG_TICK: Duration = Duration::from_millis(50);
 
-/// The least number of nodes that need 4 GiB of address space each. It covers a campaign on a machine with few threads.
+/// `HAS_ADDRESSES` requires address space for at least this many nodes, however few threads the machine has.
 const NODES_MIN: usize = 256;
-/// How many nodes each thread of a campaign may have.
+/// The number of nodes for each thread of a search that `HAS_ADDRESSES` requires address space for.
 const NODES_PER_THREAD: usize = 16;
 
 /// Whether this machine has 4 GiB of address space for each node that runs at once. If so, compiled code needs no bounds checks. Some

@@ -4,7 +4,6 @@ use super::State;
 use raftbox_gate::budget;
 use wasmtime::{Global, Store, Val};
 
-/// The counters of a metered guest.
 #[derive(Clone, Copy)]
 pub(super) struct Counters {
     loops: Global,

@@ -1,4 +1,4 @@
-//! Records the stacks of an instance for [`Stacks`], when it calls the host.
+//! Records the call stack of an instance for [`Stacks`] when it calls the host. A `Witness` does that for one module.
 
 use crate::stacks::{CallKind, Stacks};
 use raftbox_abi::boundary::MEMORY;
@@ -19,20 +19,20 @@ pub struct Paused<'a> {
     pub registers: Option<[u64; 2]>,
 }
 
-/// Returns the calls in the source of an instance, the innermost first.
+/// Turns the stack of a paused instance into source locations, the innermost call first.
 pub type Unwinder = Arc<dyn Fn(&Paused<'_>) -> Vec<Frame> + Send + Sync>;
 
 /// Records the stacks of the instances of one module.
 #[derive(Clone)]
 pub struct Witness {
-    /// The place for the stacks.
+    /// Collects the recorded stacks.
     pub stacks: Stacks,
-    /// Reads them.
+    /// Finds the source locations of a stack.
     pub unwinder: Unwinder,
 }
 
 impl Witness {
-    /// Records a call that comes after a number of events in its step.
+    /// Records the stack of the current call. `before` is the number of events that its step has had so far.
     pub fn record<T>(&self, caller: &mut Caller<'_, T>, before: usize, kind: CallKind) {
         let [pointer, goroutine] = GO_REGISTERS.map(|(name, _)| {
             let value = caller.get_export(name)?.into_global()?.get(&mut *caller);

@@ -1,4 +1,5 @@
-//! Faults of programs that are aimed: at the leader, at the moment after a line or a rare action, at a majority, and at all links but those of one server.
+//! Draws the faults of programs that have a target: the leader (`leader`), a majority (`blackout`), all links but those of one
+//! server (`bridge`), or the moment after a printed line (`after`) or after a rare action (`rare`).
 
 use super::{EFFECTS_MAX, FaultKind, Schedule};
 use raftbox_event::draw::Draw;
@@ -32,12 +33,12 @@ impl Schedule<'_> {
         }
     }
 
-    /// Returns the servers that can have a fault, if it is of both kinds.
+    /// Returns the servers that the scenario exempts from neither of these kinds of fault.
     fn exposed(&self, kinds: [FaultKind; 2]) -> Vec<NodeId> {
         (1..=self.scenario.nodes).filter(|node| !kinds.iter().any(|kind| self.scenario.spares(*node, *kind))).collect()
     }
 
-    /// A program reads its files from memory, so it notices a changed byte only after a crash. Half of the changes get one.
+    /// Crashes the node after half of the `rot` faults. A program reads from the page cache, so it sees the damage only after a crash.
     pub(super) fn empty_cache(&mut self, at: Micros, node: Target, draw: &mut Draw) {
         let can_crash = matches!(node, Target::Node(number) if !self.scenario.spares(number, FaultKind::Crash));
         if self.scenario.has_programs() && self.scenario.faults.crash.is_some() && can_crash && draw.happens(HALF) {
@@ -69,7 +70,7 @@ impl Schedule<'_> {
         }
     }
 
-    /// The leader is not known before the run, so the end of its fault is one for all servers.
+    /// The leader is not known before the run. So the fault ends by restarting or resuming all servers, or by healing all links.
     fn leader(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
         let can = |kind| self.exposed([FaultKind::Leader, kind]).len() == self.scenario.nodes as usize;
         let all = (1..=self.scenario.nodes).map(Target::Node);
@@ -90,7 +91,7 @@ impl Schedule<'_> {
             return;
         }
         let (node, (own, _)) = (Target::Node(number), self.one_and_others(number));
-        // A step waits for a fact only after the step before it. This one changes nothing: no link leads from a server to itself.
+        // A step starts to wait for its fact when the previous step has run. So this no-op starts the wait at `at`.
         self.step(at, Act::Heal(own.clone(), own));
         self.steps.push(Step { when: When::Once(Fact::of_rare_moment(number)), act: Act::Crash(node, None) });
         self.steps.push(Step { when: When::Then(Span(end - at)), act: Act::Restart(node, None) });
@@ -109,7 +110,7 @@ impl Schedule<'_> {
             1 if can(FaultKind::Pause) => (Act::Pause(node), Act::Resume(node)),
             _ => (Act::Isolate(node, 0), Act::Heal(Vec::new(), Vec::new())),
         };
-        // A step waits for a fact only after the step before it.
+        // A step starts to wait for its fact when the previous step has run. So this step starts the wait at `at`.
         self.step(at, Act::Resume(node));
         self.steps.extend([Step { when, act: fault }, Step { when: When::Then(lasts), act: end }]);
     }

@@ -12,7 +12,6 @@ use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::Ratio;
 use raftbox_scenario::FaultTrait;
 
-/// A burst.
 #[derive(Clone, Copy)]
 pub(super) struct Burst {
     /// Its number, from 0.

@@ -12,7 +12,7 @@ use raftbox_scenario::fact::Fact;
 use raftbox_scenario::step::{Act, Ask, Question, Step, Target, Task, When};
 use raftbox_scenario::{Operator, Replacement, Scenario};
 
-/// The share of the changes that begin with a cut.
+/// The share of the membership changes that begin by isolating the leader.
 const CUT_IN_CHANGE: Ratio = Ratio { times: 1, of: 3 };
 
 /// The share of the replacements that concern all voters.
@@ -55,14 +55,14 @@ impl Members {
         }
     }
 
-    /// Puts new servers on machines. They run the new program, once any server does.
+    /// Records new servers on these machines. Once any server is upgraded, new ones start with the upgraded program.
     fn install(&mut self, nodes: NodeSet) {
         if !self.upgraded.is_empty() {
             self.upgraded = self.upgraded | nodes;
         }
     }
 
-    /// Gives a server a place.
+    /// Makes a server a voter or a learner, or removes it.
     fn place(&mut self, node: NodeId, standing: Standing) {
         let one = NodeSet::only(node);
         self.install(self.others & one);
@@ -77,7 +77,7 @@ impl Members {
         }
     }
 
-    /// Whether a new voter can join. Servers such as etcd allow only one learner, and without `add` it is one at first.
+    /// Whether a voter can be added. Without `add` it joins as a learner first, and servers such as etcd allow only one learner.
     fn has_room_for_voter(&self) -> bool {
         self.table.adds_voters()
             && (self.learners.is_empty() || !self.table.can(Change::AddLearner) || self.table.can(Change::Add))
@@ -183,7 +183,7 @@ impl Schedule<'_> {
             matches!(act, Act::Operate(Task::Upgrade(..) | Task::Replace(_, Replacement::NewAddress, _)));
         let node = *act.operated().first().filter(|_| !keeps_members)?;
         let lasts = self.scenario.faults.leader.as_ref().filter(|_| draw.happens(CUT_IN_CHANGE))?.lasts;
-        // In half of the cuts, one follower stays with it.
+        // In half of the cuts, one follower stays on the leader's side.
         let cut = Act::Isolate(Target::Leader, draw.below(2).try_into().expect("it is small"));
         Some([
             Step { when: When::Once(Fact::of_membership(node, "unknown")), act: cut },

@@ -1,4 +1,4 @@
-//! `reboot`, `replace` and `calm`.
+//! Performs the large steps that bring nodes back: `reboot`, `replace` (a reboot with an empty disk) and `calm`.
 
 use super::{Phase, Progress, Running};
 use crate::scheduler::node_steps::Done;

@@ -20,11 +20,11 @@ const KEPT_BYTES_MAX: usize = 16 << 20;
 pub(super) struct Old {
     pub(super) message: OldMessage,
     name: MessageName,
-    /// Its size. Messages of one kind mostly have the same.
+    /// Its size. The scheduler cannot decode messages, so walks use the size to tell their kinds apart.
     pub(super) bytes: usize,
     /// The number of its deliveries so far.
     pub(super) copies: u32,
-    /// The nodes that have got an empty disk since.
+    /// The nodes whose disks were wiped after it was sent.
     wiped: NodeSet,
 }
 
@@ -35,7 +35,6 @@ impl Old {
     }
 }
 
-/// The old messages.
 #[derive(Clone, Debug, Default)]
 pub(super) struct History {
     pub(super) old: Vec<Old>,
@@ -46,7 +45,7 @@ pub(super) struct History {
     bytes: usize,
     /// The links of the messages in this step.
     links: Vec<(NodeId, NodeId)>,
-    /// The sender of this step's old message, if it has got an empty disk since. It gets no answer.
+    /// The sender of the message that this step redelivers, if its disk was wiped since. It must get no answer.
     pub(super) absent: NodeSet,
 }
 

@@ -1,11 +1,11 @@
-//! `lead` and `talk`: time passes until the alarm of one node rings.
+//! Performs the large steps `lead` and `talk`: time passes until the alarm of one node rings.
 //!
-//! A timeout is any number of alarms, until the node acts. So it also fits a guest that wakes for each tick. Voters can refuse a node for
-//! reasons that time removes, so each attempt of `lead` does more, once the node knows their term:
+//! A timeout rings alarms until the node acts, so it also works for a guest that wakes for each tick. Voters can refuse a candidate
+//! until time has passed. So once the node has caught up with their term, each attempt of `lead` goes further:
 //!
 //! 1. The node times out.
 //! 2. It waits until the alarms of the others are due. A voter that reads the clock then no longer trusts its leader.
-//! 3. The others time out unheard, which a voter that counts ticks needs. Then the node times out twice, to pass their terms.
+//! 3. The others time out, and their messages are lost. Voters that count ticks need that. The node times out twice, to pass their terms.
 
 use super::{Phase, Progress, Running};
 use crate::scheduler::Scheduler;
@@ -23,7 +23,7 @@ const BEHIND_MAX: u32 = 3;
 /// The most alarms of one timeout, and the time after which no more of them ring.
 const ALARMS_MAX: u32 = 2_000;
 const TIME_MAX: Micros = 5_000_000;
-/// The most heartbeats of another leader that go unheard, so that it steps down. Most Rafts need 10 to 20.
+/// The most heartbeats of another leader that are dropped to make it step down. Most Rafts need 10 to 20.
 const HEARTBEATS_MAX: u32 = 24;
 
 /// The progress of `lead` or `talk`.
@@ -41,7 +41,7 @@ pub(super) struct Timeouts {
 #[derive(Clone, Copy, Debug)]
 struct Timeout {
     since: Micros,
-    /// The role and the term of the node then.
+    /// The role and the term of the node when the timeout began.
     before: (Option<Role>, u64),
     alarms: u32,
     heartbeats: u32,
@@ -101,7 +101,7 @@ impl Scheduler {
         large.leaders().has(*node) && (*among & large.up()).iter().all(|other| large.node(other).term <= term)
     }
 
-    /// Returns why a node cannot win among some nodes, with the number of attempts that it makes anyway. A broken node can win.
+    /// Returns why a node cannot win among these nodes, and the number of attempts that it still gets, because a buggy node may win.
     pub(super) fn obstacle(&self, node: NodeId, among: NodeSet) -> Option<(u32, &'static str)> {
         let (large, members) = (&self.large, self.large.members(node));
         let end = |node| {
@@ -120,7 +120,7 @@ impl Scheduler {
         }
     }
 
-    /// Lets time pass. A cut shows the checkers that this is no time without faults.
+    /// Lets time pass. It cuts links meanwhile, so that the checkers expect no progress in this time.
     fn wait(&mut self, running: &Running, until: Micros) {
         if until > self.now {
             let has_outsider = !(self.large.up() - running.among).is_empty();

@@ -1,11 +1,11 @@
 //! Draws the random large steps of a walk.
 //!
-//! A walk is a row of short *episodes*. Each has its own few kinds of steps, because a bug that needs five steps of two kinds is rare
-//! among all kinds (swarm testing). Half of them also aim at one node: it is left out, restarted, removed, and gets the old messages.
+//! A walk is a sequence of short *episodes*. Each uses only a few kinds of steps, because a bug that needs five steps of two kinds is rare
+//! among all kinds (swarm testing). Half of them have a *victim*: a node that is left out, restarted, removed, and sent old messages.
 //!
 //! No step breaks an assumption of Raft. At most one disk rots, and only in a seed whose members never change.
 //!
-//! `chooser` draws a single step, and `interruptions` a few that belong together. Any change of these numbers gives other runs to the seeds of `deep`.
+//! `chooser` draws a single step, and `interruptions` a few related ones. Changing any weight changes the runs of all walks.
 
 mod chooser;
 mod dice;
@@ -63,7 +63,7 @@ pub(super) struct Walk {
     /// The kinds of this seed, each as often as its weight.
     kinds: Vec<Kind>,
     has_leases: bool,
-    /// Whether old messages can arrive in each episode.
+    /// Whether the network keeps the messages of all episodes for redelivery, also of those that redeliver none.
     keeps_all: bool,
     replaces: bool,
     crashes: bool,
@@ -77,7 +77,7 @@ pub(super) struct Walk {
     changed: NodeSet,
     /// The node that the last step has elected, asked or restarted.
     actor: NodeSet,
-    /// The steps that come next, the first one last.
+    /// The planned steps, in reverse order: the next one is last.
     planned: Vec<Large>,
     /// The node that gets old messages after these steps.
     to_flood: NodeSet,
@@ -93,15 +93,15 @@ struct Episode {
     left: usize,
     /// A kind is here as often as its weight.
     kinds: Vec<Kind>,
-    /// In how many of 8 steps all nodes talk, and in how many the rounds are limited.
+    /// Two chances out of 8: that all nodes talk in a step (`whole`), and that a step limits its rounds (`brief`).
     whole: u64,
     brief: u64,
-    /// Whether messages can stay under way after such a step.
+    /// Whether messages can stay in flight after a step with limited rounds.
     holds: bool,
     victim: NodeSet,
-    /// Whether the victim is in most majorities. Then they have only this node in common, so all depends on its memory.
+    /// Whether most majorities include the victim. Two of them may then share only this node, so safety depends on what it remembers.
     is_pivot: bool,
-    /// The number of old messages at its start.
+    /// The length of `History::old` when the episode began.
     old: usize,
 }
 

@@ -13,17 +13,17 @@ use std::collections::BTreeMap;
 const REPLY_BYTES_MAX: usize = 1 << 20;
 /// The most characters of a reply in an event.
 const EXCERPT_MAX: usize = 160;
-/// The time in which the reply of a server that has just ended can still arrive.
+/// How long the operator still waits for a reply after the server has ended.
 const LAST_REPLY: Micros = 50_000;
-/// The pause after a refusal is this part of the timeout.
+/// The pause after a request, unless it confirms a change or a list, is the timeout divided by this number.
 const PAUSES_IN_TIMEOUT: Micros = 20;
 
-/// The request of a step.
+/// A request that a step wants sent to a server.
 #[derive(Clone, Debug)]
 pub(super) struct Errand {
     pub(super) step: Number,
     request: String,
-    /// Its only server, and those that have refused it.
+    /// The server that the step names, if any, and the servers that have refused the request.
     server: Option<NodeId>,
     tried: NodeSet,
 }
@@ -45,12 +45,12 @@ pub(super) enum Purpose {
 #[derive(Clone, Debug)]
 pub(super) struct Call {
     purpose: Purpose,
-    /// Its server, and the boot of that.
+    /// The server that was asked, and its boot at that time.
     server: NodeId,
     boot: u32,
     /// Whether that server was the leader at the start.
     is_at_leader: bool,
-    /// The time at which the operator gives it up, until it has done that.
+    /// The deadline for the reply; `None` once the operator has given up.
     until: Option<Micros>,
     output: Vec<u8>,
 }
@@ -109,7 +109,7 @@ impl Scheduler {
         operator.call.is_none() && self.now >= operator.next_call
     }
 
-    /// Asks the next member for a change. In some libraries a leader that is demoted goes on leading.
+    /// Asks the next member for a change. It may ask a learner, because in some libraries a demoted leader goes on leading.
     pub(super) fn ask_for_change(&mut self, operator: &mut Operator, change: Change) {
         let members = operator.roster.those(operator.group, Server::may_be_member);
         if self.may_call(operator)
@@ -151,7 +151,7 @@ impl Scheduler {
         until.take_if(|until| *until <= self.now).inspect(|_| self.apply(Signal::Kill.to(machine))).is_some()
     }
 
-    /// Gives up a change whose result is unknown, if the file says so. The others could wait for ever for a new voter that has not started.
+    /// Gives up a change with an unknown result, if `gives_up` is set. Never for a new server that is off: the others could wait for it.
     fn consider_giving_up(&mut self, operator: &mut Operator, change: Change) {
         let is_safe = change == Change::Remove || !operator.roster.server(operator.node).is_off;
         if operator.table.gives_up == Some(true) && is_safe && !self.healed {

@@ -7,7 +7,7 @@ use raftbox_event::{NodeId, Operation, Standing};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::{NUMBER_STEP, Server};
 
-/// Whether a reply has a text, and not as a part of a longer number.
+/// Whether a reply contains a text, but not as part of a longer number: "voter 12" does not contain "voter 1".
 fn has(reply: &str, text: &str) -> bool {
     let is_digit = |letter: char| letter.is_ascii_digit();
     reply.match_indices(text).any(|(start, _)| {
@@ -17,7 +17,7 @@ fn has(reply: &str, text: &str) -> bool {
 }
 
 impl Operator {
-    /// Returns the place that a reply gives the server with a number.
+    /// Returns the standing that a member list gives the server with this number.
     fn listed(&self, reply: &str, number: u8) -> Standing {
         let texts = [(&self.table.voter, Standing::Voter), (&self.table.learner, Standing::Learner)];
         let filled = texts.into_iter().filter_map(|(text, standing)| Some((fill(text.as_ref()?, number, 0), standing)));
@@ -26,8 +26,8 @@ impl Operator {
         longest.map_or(Standing::Spare, |(_, standing)| standing)
     }
 
-    /// Notes the place that a member lists for the server of an abandoned change. Either result is right, but all must have the same.
-    /// Returns whether they do, and the number and that place if most of them have another one.
+    /// Records the standing that a member lists for the server of an abandoned change. Either result is right, but all must agree.
+    /// Returns whether they agree, and the server's number with this standing unless most members list the same.
     fn compare(&mut self, member: NodeId, reply: &str) -> (bool, Option<(u8, Standing)>) {
         let Some(places) = self.abandoned.take() else { return (true, None) };
         let number = self.roster.server(self.node).number;
@@ -37,7 +37,7 @@ impl Operator {
         (alike == places.len(), (2 * alike <= places.len()).then_some((number, place)))
     }
 
-    /// Returns the number of a server that a reply gives a wrong place, with that place. It looks at the earlier servers of each machine too.
+    /// Returns a server that a member list gets wrong, with the listed standing. Replaced servers must not be listed as members.
     fn wrong_in(&self, reply: &str) -> Option<(u8, Standing)> {
         self.group.iter().map(|node| self.roster.server(node)).find_map(
             |Server { number: newest, standing, or, .. }| {
@@ -60,7 +60,7 @@ impl Scheduler {
         operator.roster.those(asked - operator.agreeing, Server::is_member).filter(|node| self.runs(node))
     }
 
-    /// Asks the next of them, and returns whether it has done so.
+    /// Asks the next of these members for its list. Returns whether it has sent a request.
     pub(super) fn ask_for_list(&mut self, operator: &mut Operator) -> bool {
         let among = if self.may_call(operator) { self.unlisted(operator) } else { NodeSet::EMPTY };
         let next = self.next_server(operator, among).zip(operator.table.list.clone());

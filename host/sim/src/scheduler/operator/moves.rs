@@ -36,7 +36,7 @@ pub(super) enum Move {
 #[derive(Clone, Debug)]
 pub(super) struct Wait {
     since: Micros,
-    /// The entries that were applied then, and the boot of the machine.
+    /// The highest applied indexes and the boot of the machine, when the move began.
     goal: Goal,
     boot: u32,
     /// The last signal that the program has got.
@@ -49,13 +49,13 @@ impl Operator {
         (self.wait, self.asked_leader) = (None, None);
     }
 
-    /// Returns the servers that have reached a goal and `more` entries.
+    /// Returns the servers that have applied at least `more` entries beyond `goal`.
     fn reached(&self, goal: &Goal, more: u64) -> NodeSet {
         let goal = goal.iter().map(|(group, index)| (group.clone(), index.saturating_add(more))).collect();
         self.group - self.progress.lags(&goal).map(|lag| lag.node).collect()
     }
 
-    /// Returns an earlier new voter that has applied nothing yet, if the others would be no majority after a change.
+    /// Returns a recently added voter that has applied nothing yet, if a majority would need it after this change.
     fn awaited_voter(&self, change: Change) -> Option<NodeId> {
         let (own, goal) = (NodeSet::only(self.node), self.progress.goal());
         let others = self.roster.those(self.group, Server::votes) - own;
@@ -67,7 +67,7 @@ impl Operator {
         awaited.iter().next().filter(|_| 2 * ready <= voters)
     }
 
-    /// Whether most voters, or all members, have done so, apart from the server of the current task.
+    /// Like `reached`, for a majority of the other voters, or for all other members if `needs_all`.
     fn have_others_reached(&self, goal: &Goal, more: u64, needs_all: bool) -> bool {
         let (others, reached) = (self.group - NodeSet::only(self.node), self.reached(goal, more));
         match needs_all {
@@ -82,7 +82,7 @@ impl Scheduler {
     pub(super) fn make_move(&mut self, operator: &mut Operator, next: Move) -> bool {
         let (node, now, patience) = (operator.node, self.now, 2 * operator.timeouts[0]);
         let (is_new, boot) = (operator.wait.is_none(), self.node(node).boot);
-        // Some servers need a leader for their first start. Too many of them would wait for each other for ever.
+        // Some servers need a leader for their first start. If a majority depended on such servers, they would wait for ever.
         if let (Move::Change(change), true) = (next, is_new)
             && let Some(awaited) = operator.awaited_voter(change)
         {

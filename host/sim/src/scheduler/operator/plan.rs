@@ -1,4 +1,4 @@
-//! Turns a task into the moves of a careful operator.
+//! Turns a task into moves, in the order that a careful administrator would use.
 //!
 //! The steps of a file can ask for anything, and shrinking removes some of them. So each task is checked against the members when it begins.
 
@@ -90,7 +90,7 @@ impl Operator {
     fn leave(&self, node: NodeId, retires: bool) -> Planned {
         let remove = self.change(node, Change::Remove)?;
         let is_needed = self.roster.server(node).votes() && self.voters() < 3;
-        // A server that joins by itself would do that again at its next start.
+        // A server that joins by itself would join again at its next start, so it is shut down too.
         Ok(match (retires || self.table.joins_by_itself(), is_needed) {
             (true, false) => [&SHUT_DOWN[..], &[remove]].concat(),
             (true, true) => [&[remove], &SHUT_DOWN[..]].concat(),

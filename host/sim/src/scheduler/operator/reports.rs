@@ -1,7 +1,7 @@
-//! The members by the lines of the servers.
+//! Derives the members of a cluster from the lines that its servers print.
 //!
-//! A server prints old changes again when it catches up or restarts, and a leader can print one that is never committed. So one line only
-//! casts doubt on a place, unless the server speaks of itself.
+//! A server prints old changes again when it catches up or restarts, and a leader can print one that is never committed. So a standing
+//! only changes when a server reports it about itself, or a majority of the voters reports it. Until then, either standing is possible.
 
 use raftbox_event::{NodeId, Standing};
 use raftbox_observe::roster::Roster;
@@ -16,12 +16,12 @@ pub(super) fn named(roster: &Roster, name: &str) -> Option<NodeId> {
 #[derive(Clone, Debug)]
 struct Place {
     settled: Standing,
-    /// The last report of each server since then.
+    /// The standing that each server has last reported, since `settled` changed.
     reports: BTreeMap<NodeId, Standing>,
 }
 
 impl Place {
-    /// Returns the place with the reported one that differs most from it.
+    /// Returns the settled standing, and the reported one that differs most from it.
     fn known(&self) -> (Standing, Option<Standing>) {
         let others = self.reports.values().copied().filter(|other| *other != self.settled);
         (self.settled, if self.settled.is_member() { others.max() } else { others.min() })
@@ -36,7 +36,7 @@ impl Reports {
         Self(first.into_iter().map(|(node, settled)| (node, Place { settled, reports: BTreeMap::new() })).collect())
     }
 
-    /// Takes a line of `printer` about a server. Returns the places that this server can have now, if they have changed.
+    /// Takes a line of `printer` about a server. Returns the standings that this server can have now, if they have changed.
     pub(super) fn add(
         &mut self,
         printer: NodeId,

@@ -1,6 +1,6 @@
 //! The requests of large steps. The step names the node, and any free client sends the request.
 //!
-//! The last client sends those that need no session. So an unanswered one costs no other client its session.
+//! The last client sends all requests that need no session. If one gets no answer, no writing client loses its session.
 
 use super::operations::Of;
 use super::{Asked, Client, Workload};
@@ -13,7 +13,7 @@ use raftbox_scenario::step::Request;
 /// The key of reads and writes. The auditor checks it.
 const KEY: &[u8] = b"a0";
 
-/// A client that has sent a request, and whether that only opens its session.
+/// The client that has sent a request, and whether that request only opens its session.
 pub(in crate::scheduler) type Sent = Option<(ClientId, bool)>;
 
 impl Workload {
@@ -26,7 +26,7 @@ impl Workload {
         self.client(id).session.is_some() && self.client(id).asked.is_none()
     }
 
-    /// Whether a write has no answer.
+    /// Whether a write still waits for its answer.
     pub(in crate::scheduler) fn can_retry(&self) -> bool {
         self.writers().iter().any(|client| client.asked.is_some())
     }

@@ -51,7 +51,7 @@ impl Disk {
         self.check();
     }
 
-    /// Fits the holes to the files that a crash has left. A lost truncation brings back both data and holes.
+    /// Updates the recorded holes of sparse files after a crash. A lost truncation brings back both data and holes.
     #[cfg(any(test, feature = "wasmtime"))]
     fn find_holes(&mut self) {
         for (number, about) in &mut self.metadata.files {

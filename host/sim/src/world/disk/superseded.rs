@@ -1,4 +1,4 @@
-//! Frees the bytes of unsynced writes that never reach the disk. The operations keep their places, which a crash names.
+//! Frees the bytes of unsynced writes that were overwritten or removed. The operations stay queued, because survivors name them by index.
 
 use super::Disk;
 use super::blocks::File;
@@ -6,7 +6,7 @@ use super::queue::Waiting;
 use crate::world::metadata::Holes;
 use std::collections::BTreeMap;
 
-/// The writes within this many of the newest bytes can always survive a crash.
+/// Writes among this many newest bytes are never freed as overwritten, so a crash can still leave any of them.
 const RECENT: u64 = 8 << 20;
 
 impl Disk {
@@ -23,14 +23,14 @@ impl Disk {
         self.compact();
     }
 
-    /// Frees older writes whose bytes were all written again or cut off, as a page cache does. It looks each time that the unsynced bytes have doubled.
+    /// Frees older writes that were wholly overwritten or truncated, as a page cache does. It runs when the unsynced bytes have doubled.
     pub(in crate::world) fn drop_overwritten(&mut self) {
         let Some(kept) = self.kept_bytes.map(|kept| kept.min(self.waiting.bytes.len() as u64)) else { return };
         self.kept_bytes = Some(kept);
         if (self.waiting.bytes.len() as u64) < 2 * kept.max(RECENT) {
             return;
         }
-        // A sync that has begun must save its own versions.
+        // Skip the writes that a pending sync covers: it must save them as they were.
         let in_sync = self.syncs.back().map_or(0, |sync| sync.covers - self.settled);
         let (end, mut unwritten) = (self.waiting.end(), BTreeMap::<u32, Holes>::new());
         for operation in self.operations.from_mut(in_sync.try_into().expect("they are in memory")).rev() {

@@ -46,7 +46,7 @@ impl Disk {
                 writes.push((start, end));
                 longest = longest.max(end);
             } else if start < longest {
-                // Each sync covers this truncation, which has cut an earlier write.
+                // This truncation has cut an earlier write. Each sync covers it, so the sync must cover that write too.
                 return None;
             }
         }
@@ -94,7 +94,7 @@ impl Disk {
             self.settle(ok);
         }
         if self.operations.is_empty() && !self.failed {
-            // A program frees its removed files in the view first.
+            // The comparison is only for guests. A program's removed files leave the view before they leave the durable data.
             let view = self.current.take().filter(|_| sync.file.is_none());
             assert!(view.is_none_or(|view| view == self.durable), "a node reads the same before and after a sync");
         }

@@ -11,7 +11,6 @@ use raftbox_scenario::step::{Act, Damage, Kept, Large, Request, Survive, Syncs, 
 /// The most old messages that a node gets in a row.
 const FLOOD_MAX: usize = 16;
 
-/// The inputs of one choice.
 pub(super) struct Chooser<'a> {
     pub(super) scheduler: &'a Scheduler,
     pub(super) walk: &'a mut Walk,
@@ -77,7 +76,7 @@ impl<'a> Chooser<'a> {
         Some(self.reboot(node))
     }
 
-    /// Of the unsynced writes, the first ones survive, or one alone, or all with a torn end.
+    /// Draws a reboot. Of the unsynced writes, a prefix survives, or a single one, or all with the last one torn.
     fn reboot(&mut self, node: NodeId) -> Act {
         let writes = self.unsynced(node).min(31);
         let kept = match (self.dice.below(writes + 1), self.dice.below(8)) {
@@ -90,7 +89,7 @@ impl<'a> Chooser<'a> {
         Act::Large(Large::Reboot(Target::Node(node), kept))
     }
 
-    /// Draws a step that goes well with the last one.
+    /// Draws a follow-up to the last step, such as an old message after a restart.
     fn sequel(&mut self) -> Option<Act> {
         let (large, changed) = (self.large(), self.walk.changed);
         if !large.outbox.is_empty() && self.dice.chance(1, 2) {
@@ -100,7 +99,7 @@ impl<'a> Chooser<'a> {
         // An old message does most harm right after a change.
         let redelivers = self.walk.episode.kinds.contains(&Kind::Redeliver);
         if !changed.is_empty() && redelivers && self.dice.chance(1, 2) {
-            // The harm need not show in any note, so the checkers of progress get their turn before later steps undo it.
+            // The harm may show in no note. `calm` lets the checkers judge progress before later steps hide it.
             self.walk.planned.extend(self.dice.chance(3, 8).then_some(Large::Calm(NodeSet::EMPTY)));
             return self.redelivery(changed);
         }
@@ -192,7 +191,7 @@ impl<'a> Chooser<'a> {
         Some(Act::Large(Large::Ask(Target::Node(node), request, self.talk(node))))
     }
 
-    /// Draws an election. Mostly its node can win, and does not lead already.
+    /// Draws an election. It prefers a candidate that can win and is not the leader yet.
     fn election(&mut self) -> Option<Act> {
         let (large, mut tries) = (self.large(), if self.dice.chance(3, 4) { 6 } else { 1 });
         let voters = large.up().filter(|node| large.members(node).voting().has(node));
@@ -214,7 +213,7 @@ impl<'a> Chooser<'a> {
         self.talk_under(self.large().members(node), node)
     }
 
-    /// Does the same for a node with these members.
+    /// Like `talk`, but a majority is one of `members`.
     fn talk_under(&mut self, members: Members, node: NodeId) -> Talk {
         let (all, own) = (NodeSet::first(self.scheduler.servers), NodeSet::only(node));
         let majority = |mut among: NodeSet, dice: &mut Dice| {
@@ -242,7 +241,7 @@ impl<'a> Chooser<'a> {
         Talk { among: if self.walk.side == all { NodeSet::EMPTY } else { self.walk.side }, rounds, holds }
     }
 
-    /// Draws another place for one or two nodes.
+    /// Draws a membership change for one or two nodes.
     fn members(&mut self, leader: NodeId) -> Option<Act> {
         let (members, all) = (self.large().members(leader), NodeSet::first(self.scheduler.servers));
         let (mut changed, mut left) = ([NodeSet::EMPTY; 3], all);

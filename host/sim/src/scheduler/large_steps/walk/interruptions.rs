@@ -48,7 +48,7 @@ impl Chooser<'_> {
         match self.dice.below(4) {
             0 if self.walk.crashes => steps.push(reboot(member)),
             1 => steps.extend(snapshot),
-            // The voters must then compare its log with their snapshots.
+            // The voters must then compare the member's log with their snapshots.
             2 => {
                 let followers = (others & self.large().up()) - NodeSet::only(leader);
                 steps.extend(followers.iter().map(|node| ask(node, Request::Snapshot, among(others))));
