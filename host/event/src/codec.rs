@@ -56,12 +56,11 @@ pub struct Encoder {
     values: Vec<Value>,
 }
 
-/// An event as a value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Value {
     /// A cause. Few steps have more than one, so it is decoded when it is needed.
     Cause,
-    /// An effect without its bytes, which are the last ones of its encoding, and their number.
+    /// An effect without its payload, and the length of that payload. The payload is the end of the effect's encoding.
     Effect(Effect<'static>, usize),
 }
 
@@ -108,7 +107,7 @@ impl Encoder {
         event.expect("what was written can be read").1
     }
 
-    /// Forgets all events, and keeps the room.
+    /// Forgets all events, and keeps the allocated memory.
     #[inline]
     pub fn clear(&mut self) {
         self.bytes.clear();
@@ -252,7 +251,7 @@ impl Encoder {
         );
     }
 
-    /// Writes numbers, in room that is made for all of them at once: to ask for each byte would be slow.
+    /// Writes numbers. It reserves space for all of them at once, because a capacity check for each byte would be slow.
     #[cfg_attr(not(target_family = "wasm"), inline(always))]
     fn more(&mut self, fill: impl FnOnce(&mut Row<'_>)) {
         let start = self.bytes.len();
@@ -369,7 +368,7 @@ impl<'a> Decoder<'a> {
         self.bytes.get(self.place).map(|tag| is_cause(*tag))
     }
 
-    /// Whether the next event says that its cause was moot.
+    /// Whether the next event says that its cause was ignored.
     #[must_use]
     pub fn next_is_moot(&self) -> bool {
         self.bytes.get(self.place) == Some(&tag::MOOT)
@@ -442,7 +441,7 @@ impl<'a> Decoder<'a> {
         Ok(MessageName { from: self.endpoint()?, to: self.endpoint()?, n: self.number()? })
     }
 
-    /// A list, each of whose items takes at least one byte, which bounds what a forged count can ask for.
+    /// Reads a list. Each item takes at least one byte, so a count above the remaining bytes is rejected before any allocation.
     fn list<T>(&mut self, item: impl Fn(&mut Self) -> Result<T, &'static str>) -> Result<Vec<T>, &'static str> {
         let count: usize = self.small()?;
         if count > self.bytes.len() - self.place {

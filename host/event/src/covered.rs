@@ -1,4 +1,4 @@
-//! The items of the coverage of a test.
+//! The items by which raftbox measures how much of a test's concurrency its runs have covered.
 
 use serde::{Deserialize, Serialize};
 

@@ -17,7 +17,7 @@ pub enum CrashPoint {
     Reply(Option<ClientId>),
     /// The first write.
     Write,
-    /// The first cut of a file.
+    /// The first truncation of a file.
     Truncate,
     /// The first time that it asks for a sync.
     Sync,

@@ -1,4 +1,4 @@
-//! Datagrams of programs, for people. `host/programs/src/net/tcp/segment.rs` and `host/programs/src/net/udp.rs` describe their bytes.
+//! Describes the packets of programs in words. `net/tcp/segment.rs` and `net/udp.rs` in `host/programs/src` define their bytes.
 
 mod content;
 

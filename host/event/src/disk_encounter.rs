@@ -1,4 +1,4 @@
-//! The moments at which a program meets a fault of its disk. The checkers derive excuses from these notes.
+//! Notes that record when a program runs into a fault of its disk. From them the checkers decide whether the fault excuses a failure.
 //!
 //! A machine writes them only after a fault, so other runs have none. A failed write or sync needs no note, because it is a cause.
 

@@ -165,7 +165,7 @@ impl DiskFault {
         }
     }
 
-    /// The first part. `name` names a file.
+    /// The first part of `words`: what happens, without its consequence. `name` names a file.
     #[doc(hidden)]
     pub fn action(self, name: &dyn Fn(u32) -> String) -> String {
         match self {

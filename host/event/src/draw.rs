@@ -1,7 +1,7 @@
 //! Keyed draws: every random number of a run but a node's own stream.
 //!
 //! Each draw is a fresh generator, seeded by a hash of (seed, concern, key). There is no running stream, so taking one
-//! message or one fault away changes no other draw: that is what makes a failing run shrink, and a branch keep its past.
+//! message or one fault away changes no other draw. So shrinking can remove a fault, and a branch keeps the events before it.
 //!
 //! For an old plan the scheduler must make the same random choices as before. Share links and `--plan-only` files hold
 //! no events, so the scheduler computes them again. Give a new random choice a draw of its own, and leave the existing
@@ -35,7 +35,7 @@ pub enum Concern {
     Site = 9,
     /// Which kinds of faults a run has, and how strong they are.
     Swarm = 10,
-    /// Which nodes may be damaged for good, and who is left alone when faults end.
+    /// Which nodes may be damaged permanently, and which stay unhealed after the fault window.
     Core = 11,
     /// The settings of nodes.
     Setting = 12,

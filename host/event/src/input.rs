@@ -1,4 +1,4 @@
-//! The meaning of a cause.
+//! `Input`: the view of a cause that raftbox's own code matches on.
 //!
 //! [`Cause`] is the stored form of an input. Users match all its variants, so it cannot get more, and a newer input is stored
 //! as a request of client 0, which does not exist. Only this file knows that: all other code reads [`Cause::input`].
@@ -15,7 +15,7 @@ const NO_CLIENT: ClientId = 0;
 const NO_ATTEMPT: u64 = u64::MAX;
 /// The operation of the request that stands for SIGKILL. Run files store it.
 const KILL: u64 = 0;
-/// The same for an [`Operation`], which is the body of the request.
+/// The operation of the request that stands for an [`Operation`] of the operator, which is its body.
 const OPERATE: u64 = 1;
 
 /// An input of a run. A variant means the same as that of [`Cause`] with its name, but a `Request` always has a real client.

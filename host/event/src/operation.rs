@@ -4,7 +4,7 @@
 
 use crate::{Endpoint, Event, Input, NodeId};
 
-/// The place of a server in its cluster.
+/// The membership of a server in its cluster, also called its *place*.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Standing {
     /// It votes.
@@ -55,7 +55,7 @@ pub enum Change {
 }
 
 impl Change {
-    /// All changes. Run files store their places.
+    /// All changes. Run files store a change as its index in this list.
     pub const ALL: [Self; 5] = [Self::Add, Self::AddLearner, Self::Promote, Self::Demote, Self::Remove];
 
     /// Returns the key of its request in a cluster file.
@@ -87,7 +87,7 @@ impl Change {
 /// An action or a finding about one machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Operation<'a> {
-    /// The file or the logs give the server the first place, or leave open whether it has the second one.
+    /// The server has the first standing, according to the cluster file or the logs. It may have the second one instead, if given.
     Stands(Standing, Option<Standing>),
     /// The machine is a spare, and stays off until the operator needs it.
     Reserves,
@@ -107,14 +107,14 @@ pub enum Operation<'a> {
     Installs {
         /// Its `{node}`.
         number: u8,
-        /// Its first place, if it starts with the arguments of a joining server.
+        /// The standing with which it joins, if it starts with the arguments of a joining server.
         joins_as: Option<Standing>,
-        /// The place of its program among those of the scenario, unless it runs that of its machine.
+        /// The index of its program in the scenario; `None` for the machine's own program.
         program: Option<u8>,
     },
-    /// The machine has its next address.
+    /// The machine gets a new IP address.
     Moves,
-    /// The machine runs the program at this place from its next start on.
+    /// The machine runs the program with this index from its next start on.
     Upgrades(u8),
     /// The operator's machine gets these arguments at its next start. A zero byte separates them.
     Runs(&'a str),
@@ -122,9 +122,9 @@ pub enum Operation<'a> {
     Refuses(&'a str),
     /// The server has got the request of a step, and has accepted it or not. The text has the request and the reply.
     Answers(bool, &'a str),
-    /// The server has listed the members: correctly, or with this place for the server with this number.
+    /// The server has listed the members. `None` if the list is right, or else a server's number with its wrong standing.
     Lists(Option<(u8, Standing)>),
-    /// The random faults no longer wait for their fact.
+    /// The random faults begin, because the fact or the setup that they waited for has come.
     FaultsBegin,
 }
 

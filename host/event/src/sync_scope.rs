@@ -1,6 +1,7 @@
 //! The data that a program's sync makes durable.
 //!
-//! An event stores the scope in the number of the file. Only this file knows that: other code reads [`Effect::sync_scope`].
+//! A sync covers one file, and possibly the *names*: all directory entries. An event stores this scope in the number of the file.
+//! Only this file knows that: other code reads [`Effect::sync_scope`].
 
 use crate::{Effect, FileName, NAMES_FILE, NodeId};
 use std::fmt;
@@ -12,14 +13,14 @@ pub struct SyncScope(u32);
 
 /// The sync covers no names.
 const ALONE: u32 = 1 << 31;
-/// Its machine keeps only the names that POSIX promises.
+/// The sync leaves out names that ext4 might have saved, because the machine keeps only what POSIX promises.
 const POSIX: u32 = 1 << 30;
 /// It covers only the [`SyncedBytes`] in the note before it.
 const PART: u32 = 1 << 29;
 /// The kind of that note. Run files store it.
 const BYTES_NOTE: u32 = 0x5359_0001;
 
-/// The bytes of a file that a sync covers. In a note, each write in doubt lies wholly inside or outside of them.
+/// The bytes of a file that a sync covers. In a note, each unsynced write lies wholly inside or outside of them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct SyncedBytes {
     /// The offset of the first byte.
@@ -107,7 +108,7 @@ impl SyncScope {
         self.0
     }
 
-    /// Returns its file, which is that of the names for a folder.
+    /// Returns its file. For the sync of a folder, that is `NAMES_FILE`.
     #[must_use]
     pub fn file(self) -> u32 {
         self.0 & !(ALONE | POSIX | PART)
@@ -131,7 +132,7 @@ impl SyncScope {
         }
     }
 
-    /// Whether an operation on a file is no longer in doubt after the answer to the sync.
+    /// Whether the answer to the sync decides the fate of an earlier operation on `file`: it becomes durable, or is lost.
     ///
     /// A failed sync loses written data. It does not lose names and lengths, which a file system keeps in its journal.
     #[must_use]

@@ -1,9 +1,9 @@
-//! Prepares texts for people to read: foreign lines, and lists of names.
+//! Prepares texts for display: the output of nodes and programs, and lists of names.
 
 use std::borrow::Cow;
 use std::fmt;
 
-/// Makes a foreign text safe to print. It escapes control characters, so they cannot move the cursor, and those that XML forbids.
+/// Makes an untrusted text safe to print. It escapes control characters, so they cannot move the cursor, and those that XML forbids.
 #[must_use]
 pub fn printable(text: &str) -> Cow<'_, str> {
     let hides = |c: char| {
@@ -18,7 +18,7 @@ pub fn printable(text: &str) -> Cow<'_, str> {
         .into()
 }
 
-/// A foreign text of several lines as one line that is safe to print.
+/// Joins the lines of an untrusted text into one line that is safe to print.
 #[must_use]
 pub fn one_line(text: &str) -> String {
     let mut whole = String::new();

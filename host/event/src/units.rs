@@ -220,7 +220,7 @@ impl Ratio {
         (times <= of).then(|| Self { times, of }.reduced())
     }
 
-    /// The same in the smallest numbers.
+    /// The same ratio in lowest terms.
     #[must_use]
     pub fn reduced(self) -> Self {
         let (mut one, mut other) = (self.times, self.of);
@@ -319,8 +319,8 @@ macro_rules! as_text {
     };
 }
 
-/// Reads a value from a text. A whole number is read like the same text, so it gets the same answer: `0` is a time, and
-/// `5` has no unit.
+/// Deserializes a value from a text. A whole number is read as its text: `0` is a valid time, and `5` gets the error that
+/// it has no unit.
 #[doc(hidden)]
 pub fn from_text<'de, D: Deserializer<'de>, T: FromStr<Err = Wrong>>(
     from: D,
