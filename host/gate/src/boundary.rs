@@ -52,7 +52,7 @@ fn one_import(module: &Module<'_>, import: &Import<'_>, findings: &mut Findings)
     }
 }
 
-/// Checks an import of WASI, which the module is to serve itself.
+/// Checks an import of WASI. The gate later replaces it with a function inside the module.
 fn of_wasi(module: &Module<'_>, import: &Import<'_>, index: u32, place: String, findings: &mut Findings) {
     let has = module.types.get(index as usize).and_then(Option::as_ref);
     match has.and_then(|has| wasi::fits(import.name, has)) {

@@ -8,7 +8,7 @@
 /// of memory count as several.
 pub const LOOPS_MAX: i64 = 200_000_000;
 
-/// The same for `inspect` and `describe`, which people wait for.
+/// The limit for `inspect` and `describe`. It is lower, because a user waits for their text.
 pub const TEXT_LOOPS_MAX: i64 = LOOPS_MAX / 10;
 
 /// The number of bytes on the stack of a turn, as the gate estimates them. Browsers have a stack of almost 1 MiB.

@@ -1,4 +1,4 @@
-//! Reads the declaration of a guest, from the custom sections of its module.
+//! Reads a guest's declaration from its custom sections: the faults that it claims to survive, and the values to draw for its settings.
 
 use super::refusal::{Findings, NAME_CHARS_MAX, line};
 use raftbox_abi::boundary::DECLARATION;

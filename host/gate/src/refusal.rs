@@ -73,7 +73,6 @@ impl Findings {
         }
     }
 
-    /// Adds a finding.
     pub(super) fn found(&mut self, place: impl Into<String>, what: impl Into<String>, remedy: impl Into<String>) {
         self.add(Finding::new(place, what, remedy));
     }

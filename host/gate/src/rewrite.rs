@@ -1,7 +1,7 @@
 //! Rewrites a module so that every engine runs it alike, and so that its memory and its globals are its whole state.
 //!
-//! Ordinary toolchains write modules that use floats, let their memory grow, hide the stack pointer and call WASI. None of
-//! this needs an engine that differs from others:
+//! Ordinary toolchains write modules that use floats, let their memory grow, hide the stack pointer and call WASI. The gate
+//! handles all of this inside the module, so that no engine needs special support:
 //!
 //! | part | change |
 //! |---|---|
@@ -33,7 +33,7 @@ use wasm_encoder::ValType;
 use wasm_encoder::reencode::Error;
 use wasmparser::Operator;
 
-/// How the names of exports begin that raftbox adds.
+/// The prefix of the exports that raftbox adds.
 pub(super) const OWN: &str = "raftbox ";
 
 /// The changes that a module needs.
@@ -52,7 +52,6 @@ pub(super) struct Needs {
 }
 
 impl Needs {
-    /// Finds out what a module needs.
     pub(super) fn of(module: &Module<'_>) -> wasmparser::Result<Self> {
         let mut needs = Self { start: module.start, ..Self::default() };
         needs.wasi = module.imports.iter().filter(|import| import.module == wasi::MODULE).count();
@@ -134,7 +133,7 @@ pub(super) fn rewrite(module: &Module<'_>, bytes: &[u8], needs: Needs, pages: u6
     Ok(Rewritten { pages: writer.pages, bytes: writer.write()?, globals })
 }
 
-/// Returns a count as WebAssembly has it. A valid module has no larger ones.
+/// Converts a count to `u32`. Every count in a valid module fits.
 fn number(count: impl TryInto<u32>) -> u32 {
     count.try_into().unwrap_or(u32::MAX)
 }

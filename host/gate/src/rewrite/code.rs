@@ -1,8 +1,8 @@
 //! Rewrites the code of functions.
 //!
-//! - Arithmetic with a NaN gives a NaN whose bits each engine may choose. So a choice of ours follows each operator of
-//!   this kind. All other operators on floats are exact, or keep the bits.
-//! - The memory has its final size from the start. A counter takes the place of its size.
+//! - Arithmetic with a NaN gives a NaN whose bits each engine may choose. So added code after each such operator replaces a NaN
+//!   with one fixed NaN. All other operators on floats are exact, or keep the bits.
+//! - The memory has its final size from the start. `memory.size` and `memory.grow` use a counter instead.
 //! - Mutable globals with floats are integers with the same bits, which every host can save.
 
 use super::float;
@@ -135,7 +135,7 @@ impl Code<'_> {
             _ => {
                 let kind = canonical(&operator);
                 function.instruction(&map.instruction(operator)?);
-                // The result, unless it is a NaN, which does not equal itself.
+                // Keep the result, or replace it with the fixed NaN. Only a NaN is not equal to itself.
                 let (local, nan, equal) = match kind {
                     Some(ValType::F32) => (own.f32, I::F32Const(f32::from_bits(0x7fc0_0000).into()), I::F32Eq),
                     Some(_) => (own.f64, I::F64Const(f64::from_bits(0x7ff8_0000_0000_0000).into()), I::F64Eq),
@@ -149,7 +149,7 @@ impl Code<'_> {
         Ok(())
     }
 
-    /// Grows the memory by the counter `size`: returns the old size, or -1 if there is not so much.
+    /// Writes the replacement of `memory.grow`: it adds to the counter `size` and returns the old size, or -1 if the arena is too small.
     fn grow(&self, size: u32, more: u32, function: &mut Function) {
         for instruction in [
             I::LocalSet(more),

@@ -14,14 +14,14 @@ use wasm_encoder::{
 };
 use wasmparser::{BinaryReader, FunctionBody, Operator, Parser, Payload};
 
-/// The number of operators that count as one loop.
+/// The budget counts loop iterations. This many operators cost as much as one.
 const OPERATORS: u64 = 64;
 /// The number of operators that a call of the host counts as.
 const HOST_CALL: u64 = 32 * OPERATORS;
-/// The number of bytes that a copy counts as one loop, as a power of two.
+/// A copy costs one loop iteration for each `1 << COPY_SHIFT` bytes.
 const COPY_SHIFT: i64 = 5;
 
-/// Returns a module that counts.
+/// Returns the module with the counters added.
 ///
 /// # Errors
 /// If the module is not valid.
@@ -74,7 +74,7 @@ pub(crate) fn metered(module: &[u8]) -> Result<Vec<u8>, Error> {
 struct Counters {
     loops: u32,
     stack: u32,
-    /// The length of a copy, for a moment.
+    /// A scratch global that holds the length of a copy while it is counted.
     length: u32,
 }
 
@@ -90,7 +90,7 @@ impl Counters {
         Self { loops: first, stack: first + 1, length: first + 2 }
     }
 
-    /// Returns the body of a function that counts.
+    /// Returns the body of a function with the counting code added.
     fn body(&self, frames: &Frames, index: u32, body: &FunctionBody<'_>) -> Result<Vec<u8>, Error> {
         let (bytes, start) = (body.as_bytes(), body.range().start);
         let mut operators = body.get_operators_reader()?;
@@ -195,8 +195,8 @@ fn add_local(locals: &[u8], written: &mut Vec<u8>) -> Result<(), Error> {
     Ok(())
 }
 
-/// Returns how much a function counts as, and then each of its loops, in order. What lies in a loop counts for the innermost
-/// one.
+/// Returns the cost of a function, and then that of each of its loops, in order. An operator in nested loops counts for the
+/// innermost one.
 fn costs(frames: &Frames, body: &FunctionBody<'_>) -> Result<Vec<i64>, Error> {
     let mut operators = vec![0_u64];
     // The part to which each open block belongs.

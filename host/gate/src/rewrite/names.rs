@@ -1,4 +1,4 @@
-//! The names of functions. A trap is reported with them.
+//! Keeps and demangles the names of functions when a module is rewritten. The report of a trap uses them.
 //!
 //! Functions that raftbox adds have no name, so a report leaves them out.
 

@@ -122,7 +122,7 @@ fn at(offset: u64) -> MemArg {
     MemArg { offset, align: 0, memory_index: 0 }
 }
 
-/// The places that the functions of this file use.
+/// The globals and the memory that the added WASI functions use.
 pub(super) struct Served {
     /// The first of [`GLOBALS`].
     first: u32,
@@ -338,7 +338,7 @@ impl Served {
             I::I64Const(1_442_695_040_888_963_407),
             I::I64Add,
             I::GlobalSet(state),
-            // The high bits are the best.
+            // The low bits of this generator are weak, so mix the high ones into them.
             I::GlobalGet(state),
             I::GlobalGet(state),
             I::I64Const(32),
