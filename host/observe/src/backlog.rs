@@ -1,11 +1,11 @@
-//! The unsynced operations of a disk, in the order of their issue. A sync of one file takes no time for older operations on others.
+//! A queue of a disk's unsynced operations. It has an index by file, so that a sync of one file skips older operations on others.
 
 use raftbox_event::sorted::Map;
 use raftbox_event::{NAMES_FILE, SyncScope};
 use std::collections::VecDeque;
 use std::ops::Deref;
 
-/// The page runs no programs, and each of its bytes counts.
+/// Only programs sync single files. The page runs none, so it leaves out the index to stay small.
 const HAS_INDEX: bool = !cfg!(target_family = "wasm");
 
 /// An operation on a file.
@@ -18,7 +18,7 @@ pub trait OnFile {
 #[derive(Clone, Debug)]
 pub struct Backlog<T> {
     all: VecDeque<T>,
-    /// The place of the first operation on each file, among the first `indexed` ones. Only a search adds to it, so guests pay nothing.
+    /// The index of the first operation on each file, among the first `indexed` ones. Only `first_on` fills it, so guests pay nothing.
     first: Map<u32, usize>,
     indexed: usize,
 }
@@ -62,12 +62,12 @@ impl<T: OnFile> Backlog<T> {
         self.all.pop_front()
     }
 
-    /// Returns the operations from a place on. Their files must stay.
+    /// Returns the operations from the index `start` on. The caller must not change their files.
     pub fn from_mut(&mut self, start: usize) -> impl DoubleEndedIterator<Item = &mut T> {
         self.all.range_mut(start..)
     }
 
-    /// Returns the place of the first operation on a file, or the number of all.
+    /// Returns the index of the first operation on a file, or the length of the queue if there is none.
     pub fn first_on(&mut self, file: u32) -> usize {
         while let Some(operation) = self.all.get(self.indexed) {
             if !self.first.contains_key(&operation.file()) {

@@ -2,16 +2,16 @@
 
 use raftbox_event::{Endpoint, NodeId, names, place_of};
 
-/// The word for the built-in node, beside other builds.
+/// The name of the built-in node in a cluster that also has other builds.
 pub const BUILT_IN: &str = "built-in node";
 
 /// The builds of a node, each with the first boot that runs it.
 type Own = Vec<(u32, String)>;
 
-/// The builds of a cluster with different ones, to name them beside its nodes. Without a difference there are no names.
+/// The builds that the nodes run, for labels such as `S1 (old.wasm)`. It is empty if all nodes run the same build.
 #[derive(Clone, Debug, Default)]
 pub struct Builds {
-    /// Those of each node, from S1 on.
+    /// The builds of each node, from S1 on.
     nodes: Vec<Own>,
 }
 

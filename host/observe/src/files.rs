@@ -1,4 +1,4 @@
-//! The files of programs by their paths, and what each of them loses in a crash.
+//! Derives the files of programs from events: their paths, their sizes, and what each of them loses in a crash.
 
 use crate::unsynced::{self, Unsynced};
 use crate::{EventRef, Observed};
@@ -102,7 +102,7 @@ struct File {
     named: Option<Change>,
     /// The first change since its last sync began.
     changed: Option<Change>,
-    /// Its oldest sync without success, with the first change that this covers, and whether it has failed.
+    /// While a sync has not succeeded: the number of the latest sync, the first change that is still not durable, and whether one failed.
     syncing: Option<(u64, Change, bool)>,
 }
 
@@ -156,7 +156,7 @@ pub struct Files {
 }
 
 impl Files {
-    /// Creates them for disks with this value of the key `stale_cache`.
+    /// Creates the state before the first event. `stale_cache` is the key of that name in the scenario.
     #[doc(hidden)]
     #[must_use]
     pub fn new(stale_cache: bool) -> Self {
@@ -290,7 +290,7 @@ impl Files {
         }
     }
 
-    /// The machine was up already, so its boot did not happen.
+    /// Restores the files after a boot that the world ignored, because the machine was already up.
     fn undo(&mut self, Booting { restart, files, .. }: Booting) -> Option<Restart> {
         let machine = &mut self.machines[place_of(restart.node)];
         (machine.names, machine.files) = (restart.before.into_iter().map(|one| (one.path, one.file)).collect(), files);
@@ -371,7 +371,7 @@ impl Machine {
             }
             (_, Some(FileName::Removed { path })) => {
                 self.names.remove(path);
-                // The character 0 follows the slash.
+                // Remove all paths below it. `0` is the character after `/`, so the range has exactly those that start with `path/`.
                 self.names.extract_if(format!("{path}/")..format!("{path}0"), |_, _| true).for_each(drop);
             }
             (&Event::Effect(Effect::Write { file, offset, len, .. }), _) => {

@@ -96,9 +96,9 @@ struct Log {
     groups: Map<String, Server>,
     /// The group of its last line.
     group: String,
-    /// The way in which that line names its group, if it has a leader and its term.
+    /// How that line names its group, if the line says that the server leads a term.
     naming: Option<Naming>,
-    /// The name that it has for itself.
+    /// The name that the server uses for itself.
     name: String,
     /// The number of groups that it has started since its boot.
     starts: u32,
@@ -107,12 +107,12 @@ struct Log {
     has_unknown_group: bool,
     /// Whether those facts have roles.
     has_roles: bool,
-    /// The name that votes have for it.
+    /// Another name for the server in votes, such as its address.
     alias: String,
 }
 
 impl Log {
-    /// Whether its state comes from facts. Those of several nodes do not say which servers belong together.
+    /// Whether its state comes from facts. With several Raft nodes that needs their groups, or the facts cannot be matched across servers.
     fn follows_facts(&self) -> bool {
         self.has_roles && (self.nodes == 1 || !self.has_unknown_group)
     }
@@ -228,7 +228,7 @@ impl Logs {
         self.own_rules.iter().map(|(rule, ..)| rule.as_str())
     }
 
-    /// Returns the server that calls itself so. Otherwise the number at the end counts, as in `2`, `s2` and `10.0.0.2`.
+    /// Returns the server with this name or alias. Otherwise the number at the end counts, as in `2`, `s2` and `10.0.0.2`.
     fn named(&self, name: &str) -> Option<NodeId> {
         let number = name.rsplit(|letter: char| !letter.is_ascii_digit()).next()?.parse::<NodeId>().ok();
         let has_it = |(node, log): &(NodeId, &Log)| number == Some(log.number.unwrap_or(*node));
@@ -348,7 +348,7 @@ impl Logs {
             (Meaning::Vote, false) => (server.role, server.vote) = (Some(Role::Follower), other),
             (Meaning::Commit, _) => server.commit = values.index.unwrap_or(server.commit),
         }
-        // A candidate wins its own term, and a restarted leader of openraft resumes it. Other changes of the role can mean a new one.
+        // After a role change without a term, the term is unknown (0). But a candidate, or a restarted openraft leader, leads its own term.
         let keeps_term = server.role == Some(Role::Leader) && before.role != Some(Role::Follower);
         if values.term.is_none() && server.role != before.role && !keeps_term {
             server.term = 0;

@@ -1,8 +1,8 @@
-//! The line that a machine of a cluster prints when raftbox first pauses one of its loops.
+//! Writes and parses the line that a machine prints when raftbox first pauses a busy loop of its program.
 
 const START: &str = "raftbox pauses a loop that never waits: ";
 
-/// Returns the line for the place of a loop.
+/// Returns the line for a loop at this place in the code.
 #[must_use]
 pub fn line(place: &str) -> String {
     format!("{START}{place}")

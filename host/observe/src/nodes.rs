@@ -230,7 +230,7 @@ impl Node {
         self.crashes = self.crashes.saturating_add(1);
     }
 
-    /// Takes a fact of a program as the note that a guest would write. Votes and leaders have IDs, which only `logs` can read.
+    /// Converts a program's fact to the note that a guest would write. It skips votes and leaders, because only `logs` can resolve IDs.
     #[cold]
     fn take_fact(&mut self, fact: &RaftFact<'_>) {
         let name = raftbox_abi::hash(fact.group.as_bytes()) ^ raftbox_abi::hash(fact.node.as_bytes()).rotate_left(1);
@@ -305,7 +305,7 @@ impl Node {
         Saved { hard: self.hard, log, durable: self.durable }
     }
 
-    /// Its disk has other data now, unless the world ignores that because the node is up.
+    /// Replaces the state on its disk. The world ignores that for a node that is up, and so does this function.
     fn load(&mut self, saved: Saved) {
         if !self.state.is_up() {
             (self.hard, self.log, self.durable) = (saved.hard, saved.log, saved.durable);
@@ -313,7 +313,7 @@ impl Node {
     }
 }
 
-/// Nodes exchange, copy or restore their disks in this event, with the state that is on them. `noted` returns the state of an
+/// Moves the noted state along when an event swaps, backs up or restores disks. `noted` returns the state of an
 /// element of `nodes`, which begin with S1.
 pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, event: &Event<'_>) {
     let Event::Cause(Cause::Disk { node, fault }) = event else { return };

@@ -1,8 +1,9 @@
 //! Notices the rare moments of programs, at which the fault `rare` aims. Nothing here knows a library or the name of a file.
 //!
 //! An *action* is a write, truncation, naming, removal or sync of a file, or a fact about Raft. Two actions on files are of one kind if
-//! their paths differ only in numbers, and if they follow the same action. So the save of a received snapshot differs from that of an own one.
-//! Only the first action of a kind counts. Frequent kinds have had theirs early. If a crash interrupts a rare row of saves, the next attempt gets one action further.
+//! their paths differ only in numbers, and if they follow the same action. So saving a received snapshot differs from saving one's own.
+//! Only the first action of a kind counts as rare, so frequent kinds drop out early. If a crash interrupts a rare sequence of
+//! actions, the next attempt gets one action further.
 
 use crate::facts::{self, Change, RaftFact};
 use raftbox_abi::hash;
@@ -15,9 +16,9 @@ type Action = (&'static str, u64);
 /// The kinds of actions in a run.
 #[derive(Clone, Debug, Default)]
 pub struct Rarity {
-    /// The shape of each file's path.
+    /// The `shape` of each file's path: a hash that ignores numbers.
     files: BTreeMap<(NodeId, u32), u64>,
-    /// The syncs that have not ended. The turn at the end of one continues its work.
+    /// The pending syncs. When one completes, it counts as the previous action of that turn.
     syncs: BTreeMap<(NodeId, u64), Action>,
     /// The last action on a file in this turn.
     last: Option<Action>,
@@ -52,7 +53,7 @@ impl Rarity {
     fn on_file(&mut self, effect: &Effect<'_>) -> Option<Action> {
         let of = |node, file| self.files.get(&(node, file)).copied().unwrap_or(0);
         match *effect {
-            // The note before it has the name.
+            // A write of directory entries is no action: its `FileName` note already counts.
             Effect::Write { file: NAMES_FILE, .. } => None,
             Effect::Write { node, file, .. } => Some(("write", of(node, file))),
             Effect::Truncate { node, file, .. } => Some(("truncate", of(node, file))),

@@ -5,25 +5,25 @@
 use crate::members::NodeSet;
 use raftbox_event::{Change, Endpoint, Micros, NodeId, Operation, SERVERS_MAX, Standing, names, place_of};
 
-/// The difference between the numbers of two servers that follow each other on a machine.
+/// A replacement with a new name gets the old server's number plus this: machine 2 has the servers 2, 12, 22 and so on.
 pub const NUMBER_STEP: u8 = 10;
-/// The most new numbers of a machine. A number is the last byte of an address.
+/// The most new names of one machine. The number is the last byte of the server's IP address, so it must stay below 256.
 pub const NUMBERS_MAX: u8 = 24;
 
 /// The server on a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Server {
-    /// Its last known place.
+    /// Its last known standing.
     pub standing: Standing,
-    /// The place that it may have instead, while the result of a change is unknown.
+    /// The standing that it may have instead, while the result of a change is unknown.
     pub or: Option<Standing>,
     /// Its `{node}`.
     pub number: u8,
-    /// The number of its earlier addresses.
+    /// How often its IP address has changed.
     pub moves: u8,
-    /// Its first place, if it starts with the arguments of a joining server.
+    /// The standing with which it joins, if it starts with the arguments of a joining server.
     pub joins_as: Option<Standing>,
-    /// The place of its program among those of the scenario, unless it runs that of its machine.
+    /// The index of its program in the scenario; `None` for the machine's own program.
     pub program: Option<u8>,
     /// Whether the operator keeps the machine off.
     pub is_off: bool,
@@ -92,7 +92,7 @@ pub struct Roster {
     pub is_busy: bool,
     /// The number of changes of addresses so far.
     pub edition: u32,
-    /// The time at which the random faults have stopped waiting for their fact.
+    /// The time at which the random faults began, if the operator has announced it.
     pub faults_began: Option<Micros>,
 }
 
@@ -166,7 +166,7 @@ impl Roster {
     }
 }
 
-/// Returns the change that gives a member another place.
+/// Returns the change that gives a member this standing.
 #[must_use]
 pub fn change_to(standing: Standing) -> Change {
     match standing {

@@ -1,4 +1,4 @@
-//! Places in the source of a node.
+//! Call stacks with source locations, which show where a node's code caused an event or is blocked.
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -33,7 +33,7 @@ pub struct Stack {
 /// A goroutine or a thread that waits.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Waiter {
-    /// Tells this wait from the other ones of its program.
+    /// Identifies this wait among those of its program.
     pub wait: [u64; 2],
     /// The function of the standard library in which it waits, if that is known.
     pub call: Option<String>,
@@ -46,6 +46,6 @@ pub struct Waiter {
 pub struct Sources {
     /// The stack of each effect that has one.
     pub stacks: BTreeMap<u64, Stack>,
-    /// Those that wait after the turn of each cause.
+    /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
     pub waiters: BTreeMap<u64, Vec<Waiter>>,
 }

@@ -1,6 +1,6 @@
 //! The writes of each node that a crash could lose.
 //!
-//! A write or a truncate is in doubt until the disk confirms a later sync. If that sync fails, the write is lost. The scheduler,
+//! A write or a truncate is *in doubt* until the disk confirms a later sync. If that sync fails, the write is lost. The scheduler,
 //! the story, the page and the checkers all use this fold. It sees only events: the world has the
 //! real content of the disks, and `tests/sim/disks.rs` compares the two.
 
@@ -37,7 +37,7 @@ impl OnFile for Operation {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 struct Durable {
     end: u64,
-    /// The part that was durable before a later durable write. So that later write can prove it.
+    /// The length that was already durable when a later durable write was issued. That write lets the node detect a loss in this part.
     provable: u64,
     /// The number of its durable truncates.
     cuts: u32,
@@ -99,7 +99,7 @@ pub struct Unsynced {
     operations: Backlog<Operation>,
     /// The number of operations since the boot that are no longer in doubt.
     settled: u64,
-    /// The number of operations since the boot that the disk has confirmed, truly or not.
+    /// The number of operations since the boot that the disk has confirmed, even if it lied.
     confirmed: u64,
     /// The operations whose sync failed in this boot, and their bytes. Those of a guest never become durable.
     failed: u64,
@@ -187,7 +187,6 @@ impl Unsynced {
         self.run.backup.as_ref().is_some_and(|backup| backup.changes == self.changes)
     }
 
-    /// Takes an event of the node into account.
     fn event(&mut self, event: &Event<'_>) {
         match event {
             Event::Cause(cause) => self.cause(cause),
@@ -223,7 +222,7 @@ impl Unsynced {
         }
     }
 
-    /// Applies the truncates that survive a crash. Writes that survive prove nothing, because they can have gaps.
+    /// Applies the truncates that survive a crash. Surviving writes can have gaps, so they do not extend the durable or provable part.
     fn shorten(&mut self, survivors: &[Survivor]) {
         for survivor in survivors {
             let operation = self.operations.get(survivor.operation as usize).filter(|operation| operation.truncates);
@@ -258,7 +257,7 @@ impl Unsynced {
         let (bytes, sectors, file, end, truncates) = match *effect {
             Effect::Write { file, offset, len, .. } => {
                 let bytes = u64::from(len);
-                // The trace of a damaged file can have any offset.
+                // A damaged run file can have any offset, which could overflow in `sectors_of`.
                 let sectors = if offset < 1 << 40 { sectors_of(offset, bytes) } else { 1 };
                 (bytes, sectors, file, offset.saturating_add(bytes), false)
             }
@@ -289,7 +288,7 @@ impl Unsynced {
         self.pending.pop_front();
     }
 
-    /// Nothing of this boot is in doubt any more.
+    /// Forgets the unsynced operations and the pending syncs, as a new boot does.
     #[doc(hidden)]
     pub fn forget(&mut self) {
         let (run, files) = (std::mem::take(&mut self.run), std::mem::take(&mut self.files));
@@ -353,7 +352,7 @@ impl Unsynced {
             file.cuts = file.cuts.wrapping_add(1);
         } else {
             file.end = file.end.max(operation.end);
-            // A truncate that was still in doubt has replaced the bytes that were durable then.
+            // Unless a truncate has become durable since the write was issued: it may have cut the bytes that were durable then.
             if operation.cuts == file.cuts {
                 file.provable = file.provable.max(operation.durable.min(file.end));
             }

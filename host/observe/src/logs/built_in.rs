@@ -1,4 +1,4 @@
-//! The logs of well-known Raft libraries.
+//! The built-in log rules for well-known Raft libraries.
 
 use super::rule::{find, is_in_name};
 use super::{CANDIDATE, FOLLOWER, LEADER, Meaning};

@@ -77,7 +77,7 @@ pub struct Lag {
 #[derive(Clone, Copy, Debug, Default)]
 struct Applied {
     highest: u64,
-    /// The highest index of its last life with a report. A server with a durable state can be silent after a restart.
+    /// The highest index in the last boot that reported one. A server with a durable state may report nothing after a restart.
     current: u64,
     has_restarted: bool,
 }
@@ -253,7 +253,7 @@ impl Progress {
         goal
     }
 
-    /// Returns the servers that have no line for a group in the logs of their peers, each with that group. They may be no members of it.
+    /// Returns each server that has printed no applied entry for a group although a peer has, with that group. It may not be a member.
     #[doc(hidden)]
     #[must_use]
     pub fn absent(&self) -> BTreeSet<(NodeId, &str)> {
