@@ -40,7 +40,7 @@ pub(super) struct AcknowledgedWrites {
     before_audit: Vec<usize>,
     names: Map<Vec<u8>, KeyId>,
     keys: Vec<AuditedKey>,
-    /// The tokens of all appends.
+    /// The appended values without their `;`, one after the other. Each such value is a *token*.
     tokens: Vec<u8>,
 }
 
@@ -186,8 +186,8 @@ impl AcknowledgedWrites {
         let Some((place, Ok(slot))) = self.place(client, operation) else {
             return;
         };
-        // An operation that is undefined for the key's value has no effect, so it counts as lost. If an earlier
-        // operation is answered while the auditor reads, its client had given it up.
+        // An operation with the outcome `Undefined` has no effect, so its `Ok` acknowledges nothing. Neither does an `Ok` that arrives
+        // after the auditor has begun, for an operation from before that: its client had given it up.
         let given_up = self.before_audit.get(place).is_some_and(|count| slot < *count);
         match self.clients[place][slot].1 {
             TrackedRequest::Write(key, place) if outcome != Outcome::Undefined && !given_up => {

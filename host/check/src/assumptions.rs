@@ -1,8 +1,8 @@
 //! Assumptions of the properties that a fault or a step can break by itself.
 //!
-//! Even correct nodes cannot keep a property whose assumption is broken. So the verdict must not blame them. [`ASSUMPTIONS`] and
-//! [`NUMBERS`] have every such case: either the verdict is inconclusive, or the violation names the fault. The faults of the second
-//! kind are violations that people ask for, to see them, to expect them in a scenario, or to shrink them.
+//! Even correct nodes cannot keep a property whose assumption is broken, so the verdict must not blame them. [`ASSUMPTIONS`] and
+//! [`NUMBERS`] list every such case. Either the verdict is inconclusive, or the violation counts and names the fault. It counts for faults
+//! that users choose on purpose: to see the violation, to expect it in a scenario, or to shrink it.
 
 mod numbers;
 
@@ -186,7 +186,7 @@ impl Assumptions {
         if let Cause::Disk { node, fault: DiskFault::Wiped | DiskFault::Restored { .. } } = *cause
             && !is_member(node)
         {
-            // A node that is no member may get another disk.
+            // Raft allows a new disk for a node that is no member. `numbers` reports it only if a quorum later depends on that node.
             self.numbers.replace(node, what, model);
         } else if self.lost.is_none() {
             let other = match *cause {

@@ -101,7 +101,7 @@ impl Calm {
             Input::Boot { node, .. } => self.set_up(at, node, true),
             Input::Crash { node } => self.set_up(at, node, false),
             Input::Pause { node } => self.fault(at, node, |node| node.paused = true),
-            // Only programs get it, and they have other checks.
+            // Only programs get these inputs, and `Calm` follows only guests.
             Input::Signal { .. } | Input::Operate { .. } => {}
             Input::Resume { node } => self.fault(at, node, |node| node.paused = false),
             Input::Clock { node, ppm, .. } => {

@@ -15,7 +15,7 @@ const OF_EVENTS: &[(&str, &str)] = &[
     (own_properties::NAME, own_properties::CLAIM),
 ];
 
-/// The rules that only the lab of a course has. The page shows them, and does not link the lab's watcher.
+/// The rules that only the lab of a course has. They are here because the page shows them, but does not link `host/course`.
 const OF_LAB: &[(&str, &str)] = &[
     ("stale-term", "A server rejects requests of an old term"),
     ("last-log-entry", "A candidate names its real last entry"),
@@ -31,7 +31,7 @@ fn find(property: &str) -> Option<&'static (&'static str, &'static str)> {
     CLAIMS.into_iter().flatten().find(|(name, _)| *name == property)
 }
 
-/// The name of a built-in property, for as long as the program runs.
+/// Returns the name of a built-in property as a `&'static str`; `None` if there is no such property.
 #[doc(hidden)]
 #[must_use]
 pub fn known(property: &str) -> Option<&'static str> {

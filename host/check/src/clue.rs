@@ -42,7 +42,7 @@ pub enum Clue {
     /// The line that a program has printed in an event. The page passes only the clues of guests between its modules.
     #[serde(skip)]
     Printed(NodeId, u64),
-    /// The last such line of a program whose state another one has confirmed.
+    /// The last line of a server with a state hash that another server has printed too.
     #[serde(skip)]
     Confirmed(NodeId, u64),
     /// The fact that a program has reported in an event, or the departure of its reply.

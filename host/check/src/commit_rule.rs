@@ -63,7 +63,7 @@ impl CommitRule {
         let mut leaders = model.leaderships.iter().rev().take_while(|led| led.term >= term);
         let is_right = match own {
             Some(led) if led.acknowledged.is_none() => led.term == term || may_commit(model, led, voters, entry),
-            // The leader that has decided can have crashed before it wrote its note.
+            // Any leader since the entry's term can have decided this commit, and crashed before it wrote its note.
             _ => {
                 let is_possible = |led: &Leadership| match led.acknowledged {
                     Some(_) => may_commit(model, led, voters, entry),

@@ -57,7 +57,6 @@ impl Default for ProvenDisk {
     }
 }
 
-/// A sync that was requested.
 #[derive(Clone, Copy, Debug)]
 struct RequestedSync {
     number: u64,
@@ -70,7 +69,7 @@ impl DurableIsSynced {
     #[inline]
     pub(super) fn disk(&mut self, event: &Event<'_>, model: &Model) {
         match *event {
-            // A decision is taken within a turn.
+            // A `Decide` injects a fault in the middle of a turn, so it begins no new turn.
             Event::Cause(Cause::Decide { .. }) => {}
             Event::Cause(ref cause) => {
                 self.next_turn();

@@ -18,7 +18,7 @@ use raftbox_observe::Observed;
 pub(super) const NAME: &str = "election-ends";
 pub(super) const CLAIM: &str = "Without faults, elections end in time";
 
-/// The smallest bound.
+/// The time that an election may always take, however short the election timeouts are.
 const LEAST: Micros = 10_000_000;
 
 /// How many election timeouts an election may take.

@@ -40,7 +40,7 @@ impl ElectionRestriction {
             Transition::AsksForVotes { term, last } if has_log && node.role == Some((Role::Candidate, term)) => {
                 self.check_request(step, model, term, last);
             }
-            // With an entry of that term, it only repeats its vote.
+            // If the voter has an entry of that term, the term already has a leader. So the voter only repeats an earlier vote.
             Transition::Chooses { candidate, term } if has_log && model.tree.end(node.end()).1 < term => {
                 self.check_vote(step, model, term, candidate);
             }
@@ -61,7 +61,7 @@ impl ElectionRestriction {
         }
     }
 
-    /// A candidate can name less than it has, for example only its durable entries.
+    /// Checks that a candidate does not overstate its log. It may name less than it has, for example only its durable entries.
     fn check_request(&mut self, step: &NodeStep, model: &Model, term: u64, claimed: (u64, u64)) {
         let (id, log) = (step.node, model.node(step.node).end());
         let real = model.tree.end(log);

@@ -57,7 +57,7 @@ pub struct Servers {
 /// The facts of a run.
 #[derive(Clone, Debug, Default)]
 pub struct RaftFacts {
-    /// A test has none: all its nodes share one machine.
+    /// `None` in a test, whose nodes all share one machine.
     servers: Option<Servers>,
     machines: Machines,
     lines: Vec<FactLine>,
@@ -92,7 +92,7 @@ impl RaftFacts {
 
     /// Adds the next fact of a test. Each of its processes counts as a boot.
     pub fn add(&mut self, at: u64, process: u32, text: &str) {
-        // The departure of a reply needs a place between two facts.
+        // Facts get even event numbers, so that the departure of a reply fits between two of them.
         let moment = EventRef { event: 2 * self.lines.len() as u64 + 2, at };
         self.lines.push(FactLine { moment, machine: 1, boot: process as usize, text: text.into() });
     }
@@ -112,7 +112,7 @@ impl RaftFacts {
         judged
     }
 
-    /// Returns the reason why the syncs of a machine are not judged, as the thing that it lacks.
+    /// Returns `None` if the syncs of a machine are judged. Otherwise it names the thing that the user must add for that.
     fn without_durability(&self, machine: NodeId) -> Option<String> {
         match &self.servers {
             None => Some("a cluster file: the nodes of a test have no disks of their own".into()),

@@ -1,7 +1,7 @@
 //! The judge of one Raft group. It reads one stream of notes, and applies each rule at its step.
 //!
-//! Guests, the watcher of a lab and the rules for logs are its *sources*. A source numbers the nodes from 1 on, and has a [`Sight`]: the kinds
-//! of notes that it promises. A rule counts only if the sight has all kinds that the rule needs.
+//! Its *sources* are guests, the RPCs of a course's lab, and the facts and logs of servers. A source numbers the nodes from 1 on, and has a
+//! [`Sight`]: the kinds of notes that it promises. A rule counts only if the sight has all kinds that the rule needs.
 //!
 //! The notes of one turn can come in any order. So the rules that compare several of them wait for the end of the turn.
 
@@ -72,7 +72,7 @@ rules! {
     read_is_confirmed::ReadIsConfirmed: CONFIG COMMIT,
 }
 
-/// The number of rules before those on single steps.
+/// The number of rules at the start of the table above that judge states. The step rules follow them.
 const OF_STATES: usize = 18;
 
 /// Returns the rules on single steps. Their violation is the wrong step itself, and need not do any harm in its run.
@@ -123,7 +123,7 @@ impl Rules {
 pub struct RaftJudge {
     pub(crate) model: Model,
     pub(crate) rules: Rules,
-    /// Whether each rule gets each transition.
+    /// Whether each rule gets each transition. Tests set this, to compare the verdicts with those of the fast path.
     pub(crate) asks_all: bool,
 }
 
@@ -163,7 +163,7 @@ impl RaftJudge {
         Some(step)
     }
 
-    /// Processes a fact about a node.
+    /// Processes information about a node for which there is no note.
     pub fn sighted(&mut self, now: EventRef, node: NodeId, sighting: Sighting) {
         if let Some(step) = self.model.sighted(now, node, sighting) {
             self.judge(&step);

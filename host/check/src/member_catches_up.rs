@@ -92,7 +92,7 @@ impl MemberCatchesUp {
         }
     }
 
-    /// Ends the window, and begins the next one. Each lost message does this, so it allocates nothing.
+    /// Ends the window, and begins the next one. Each lost message causes a call, so this reuses its memory.
     #[inline(never)]
     fn restart(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
         let mut commits = Vec::new();

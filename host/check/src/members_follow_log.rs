@@ -49,7 +49,7 @@ impl MembersFollowLog {
                 _ => entry = tree.change_before(entry),
             }
         }
-        // A guest that marks no entry as a change has its changes among the commands.
+        // If no entry has the kind `Config`, the guest may store its changes as ordinary commands, so its members are not judged.
         if tree.has_changes()
             && !self.initial.contains(own)
             && let Some(first) = self.initial.first().cloned()

@@ -63,7 +63,7 @@ pub(super) struct Node {
     notes_acknowledgements: bool,
     /// The last index of the [base](Tree::base).
     base: u64,
-    /// The log after that, each entry with its past.
+    /// The entries after the base. Each `Id` also stands for the whole log before that entry (`tree.rs`).
     pub(super) log: Vec<Id>,
     /// Whether the log is known. It becomes unknown with a note that contradicts it.
     pub(super) known: bool,
@@ -73,13 +73,13 @@ pub(super) struct Node {
     pub(super) installed: u64,
     /// The durable logs from which it has removed entries. A leader can still count its answers for them.
     earlier_logs: Vec<Id>,
-    /// In this boot.
+    /// The commit index in this boot.
     pub(super) commit: u64,
-    /// In this boot.
+    /// The last applied index in this boot.
     pub(super) applied: u64,
     /// The highest index that earlier boots applied, until this one notes an applied entry. The state machine may be on the disk.
     resumes: u64,
-    /// In this boot; unknown until the node notes it.
+    /// The members that it uses in this boot; unknown until the node notes them.
     pub(super) configuration: Configuration,
     /// The index of a configuration that this boot noted before its recovered log.
     early_configuration: Option<u64>,
@@ -177,7 +177,7 @@ pub(super) struct Model {
     /// The number of the Raft group in the notes of guests.
     pub(super) group: u32,
     pub(super) sight: Sight,
-    /// Whether the source promises a kind of note by writing one.
+    /// Whether `sight` grows with each new kind of note, as for guests. Otherwise the source has set it in advance.
     pub(super) learns_sight: bool,
     /// Whether the events show the ends of turns. Otherwise the source names them.
     pub(super) has_turns: bool,
@@ -192,7 +192,7 @@ pub(super) struct Model {
     pub(super) committed: Vec<(Id, NodeId)>,
     /// The noted configurations, each with its log entry.
     configurations: Vec<(Id, Configuration)>,
-    /// The first information that is missing to know every log.
+    /// The first reason why the log of a node is unknown. Once this is set, no property of logs can pass.
     pub(super) gap: Option<Missing>,
     pub(super) leases: Leases,
     /// Whether any node noted an appended entry. Without such notes, all logs are unknown.
@@ -384,7 +384,7 @@ impl Model {
         self.open_turn.is_some()
     }
 
-    /// Whether an event comes after the open turn. A decision is taken within a turn.
+    /// Whether an event comes after the open turn. A `Decide` injects a fault in the middle of a turn, so it ends none.
     pub(super) fn ends_turn(&self, event: &Event<'_>) -> bool {
         match event {
             Event::Cause(cause) => !matches!(cause, Cause::Decide { .. }),
@@ -400,7 +400,7 @@ impl Model {
         Some(NodeStep { event, at, node, transition: Transition::TurnEnded, error: None })
     }
 
-    /// Processes a fact that is in no event.
+    /// Processes information about a node for which there is no note.
     pub(super) fn sighted(
         &mut self,
         EventRef { event, at }: EventRef,

@@ -151,7 +151,7 @@ pub struct Programs {
     reached: Reached,
     /// The places of the loops that raftbox has paused.
     loops: std::collections::BTreeSet<String>,
-    /// The list that [`failures`](Self::failures) lends, until the next event.
+    /// The cached result of [`failures`](Self::failures), which returns a reference. The next event clears it.
     released: OnceLock<Vec<Failure>>,
 }
 
@@ -317,7 +317,7 @@ impl Programs {
                     self.client_checks.reported(self.last, property, holds, &text);
                 }
                 ClientLine::Undecided { property, why } => self.client_checks.undecided(property, &why),
-                // The replicas have read a state as a line of that server.
+                // `Replicas` has already taken a `State` line as the state of that server.
                 ClientLine::State { .. } | ClientLine::Sends { .. } => {}
             }
         } else if resembles_entry(line) {
@@ -509,7 +509,7 @@ impl Programs {
         &self.assertions.counts
     }
 
-    /// How often the cluster has done what a hunt must reach. A count is 0 only if it could be more.
+    /// Counts the things that a hunt must reach, such as changes of leader. A count of 0 is listed only if this cluster could reach it.
     #[doc(hidden)]
     #[must_use]
     pub fn reached(&self) -> BTreeMap<String, u64> {

@@ -34,7 +34,7 @@ const BYTES_MAX: usize = 500;
 /// Go's own packages, by their first name. A failure is not in their frames.
 const LIBRARY: &str = "archive bufio bytes cmp compress container context crypto database encoding errors fmt hash html internal io iter \
     log maps math mime net os panic path reflect regexp runtime slices sort strconv strings sync syscall testing text time unicode";
-/// The loggers of Go. The schedule of goroutines skips them, so this list is part of the meaning of a seed.
+/// The loggers of Go. The schedule of goroutines skips them, so a change of this list changes the run of a seed.
 const LOGGERS: [&str; 11] = [
     "log.",
     "log/slog.",

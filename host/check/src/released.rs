@@ -1,6 +1,6 @@
 //! Verdicts and violations in the form of earlier releases, which is text.
 //!
-//! Released functions and old ledgers also hand such texts back. Only this file takes facts from the sentences of the checkers, and only for them.
+//! Released functions and old ledgers pass such texts back to raftbox. Only this file parses the checkers' sentences, and only for them.
 
 pub(crate) mod violation;
 

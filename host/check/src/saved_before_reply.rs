@@ -27,7 +27,7 @@ impl SavedBeforeReply {
         }
     }
 
-    /// The votes of the others can elect a node. After a crash it could win that term again, and create other entries in it.
+    /// Checks that a leader has saved its term. Otherwise it could win that term again after a crash, and create other entries in it.
     fn lead(&mut self, step: &NodeStep, model: &Model, term: u64) {
         if model.node(step.node).hard.term < term {
             self.finding.violated(|| {

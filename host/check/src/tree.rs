@@ -27,13 +27,12 @@ pub(super) struct Entry {
     /// The hash of the log up to it, by [`chain`](raftbox_abi::chain).
     pub(super) prefix: u64,
     parent: Id,
-    /// Another at the same index.
+    /// The next older tree node at the same index, or the root if there is none.
     other: Id,
     /// The last change of the members up to it, or the root.
     change: Id,
 }
 
-/// The tree.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tree {
     entries: Vec<Entry>,

@@ -1,6 +1,6 @@
 //! The words in which checkers describe a violation.
 
-/// The vocabulary of a reader.
+/// The kind of user for whom a violation is described.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum Wording {
     /// For the author of a guest, who sees its notes, its disk and the numbers of events.
@@ -23,7 +23,7 @@ impl Wording {
         }
     }
 
-    /// Returns the one of two phrases that fits the reader.
+    /// Returns the phrase `lab` for a student in a lab, and `guest` for all other users.
     pub(crate) fn choose<'a>(self, guest: &'a str, lab: &'a str) -> &'a str {
         if self == Self::Lab { lab } else { guest }
     }

@@ -27,7 +27,7 @@ struct OldDisk {
     removal: Id,
 }
 
-/// Follows the numbers that are used again.
+/// Follows the node IDs that are used again with another disk.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Numbers {
     old: Vec<OldDisk>,

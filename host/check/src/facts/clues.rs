@@ -86,7 +86,7 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> V
     if let Some(FactStep { life, .. }) = own {
         clues.insert(0, Clue::Fact(life.machine, breach.event));
     }
-    // The second fact is the data, after the reply.
+    // The first fact found that is no reply has the unsaved data. The next sync after it came too late.
     if let (Some(FactStep { life, .. }), "saved-before-reply") = (own, &*breach.property) {
         let data = found.iter().find(|step| !matches!(step.change, Change::Vote { .. } | Change::Ack { .. }));
         let sync = data.and_then(|data| all.machines.of(life.machine).sync_after(data.moment.event));

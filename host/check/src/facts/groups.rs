@@ -16,11 +16,11 @@ pub(super) struct FactGroup<'a> {
     pub(super) steps: Vec<FactStep<'a>>,
     /// The number of each ID for the judge.
     pub(super) nodes: BTreeMap<&'a str, NodeId>,
-    /// If it is one node of a larger group, the thing that raftbox lacks to judge them together.
+    /// Set if this is one node of a larger group, and is judged alone. It says what raftbox needs to judge them together.
     pub(super) alone: Option<&'static str>,
 }
 
-/// The servers of a group by the cluster file, and its name in the facts.
+/// The number of a group of servers in the cluster file, and the name of a group in their facts.
 type Space<'a> = (usize, Option<&'a str>);
 
 /// The facts of one [`Space`], which can be several Raft groups.
@@ -112,7 +112,7 @@ fn has_twins(steps: &[FactStep<'_>]) -> bool {
     })
 }
 
-/// A node has the number of its machine, and ten more for each earlier node there. In a test, the nodes count from 1.
+/// Numbers the nodes for the judge. For example, the nodes on machine 2 get 2, 12, 22 and so on. In a test, the nodes count from 1.
 fn numbers<'a>(steps: &[FactStep<'a>], has_machines: bool) -> BTreeMap<&'a str, NodeId> {
     let started = lives(steps).map(|life| (life.id, has_machines.then_some(life.machine)));
     let others = steps.iter().flat_map(|step| named(&step.change)).map(|id| (id, None));

@@ -19,7 +19,7 @@ pub(super) struct MachineHistory {
     pub(super) writes_files: bool,
     /// The syncs that have begun, by their numbers.
     pending: BTreeMap<u64, EventRef>,
-    /// In the order of their ends, without those that a later one has overtaken.
+    /// The successful syncs, in the order of their ends. One is left out if a sync that began later has ended before it.
     syncs: Vec<FinishedSync>,
     /// The arrivals of its packets with data at other servers, each with the event that sent it. Overtaken ones are left out.
     packets: Vec<(u64, EventRef)>,
@@ -32,7 +32,8 @@ impl MachineHistory {
         self.boots
     }
 
-    /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable.
+    /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable. Without a sync it
+    /// returns 1, because `SavedTimes` gives the event 0 to data that came from the disk.
     pub(super) fn synced_from(&self, event: u64) -> u64 {
         let ended = self.syncs.partition_point(|sync| sync.ended <= event);
         self.syncs[..ended].last().map_or(1, |sync| sync.began.event)

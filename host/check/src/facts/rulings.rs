@@ -11,7 +11,8 @@ use std::collections::BTreeSet;
 /// The rules that need the clients or the disks of guests.
 const OF_GUESTS: [&str; 6] =
     ["read-safety", "lease-safety", "exactly-once", "guest-trap", "durable-is-synced", "read-is-confirmed"];
-/// Facts have no states of state machines, and of some libraries no members of entries. So they can break these rules, but not show them.
+/// The rules that facts can violate, but never confirm. Facts lack the state of the state machine, and some libraries omit the members in
+/// an entry.
 const IN_PART: [&str; 4] = ["state-machine-safety", "snapshot-safety", "members-follow-log", "notes"];
 /// The rules that need only the facts of one node.
 const OF_ONE_NODE: [&str; 4] = ["term-monotonic", "leader-append-only", "commit-monotonic", "saved-before-reply"];
@@ -70,7 +71,7 @@ pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'
         let lacking = lacking.map(|(_, facts)| *facts);
         // Votes alone can break the rule on replies.
         let needs_only_votes = property == "saved-before-reply" && sight.covers(Sight::HARD_STATE);
-        // Without this, even a violation proves nothing.
+        // If this is `Some`, the rule is off, and even a violation proves nothing. The text says what would switch it on.
         let needed_to_fail = if has_large_ids {
             Some("IDs below 1000 for openraft, or its feature `single-term-leader`")
         } else if lacking.is_some() && !needs_only_votes {
@@ -80,7 +81,7 @@ pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'
         } else {
             None
         };
-        // Without this, the rule has seen only a part of the run.
+        // If this is `Some`, a violation counts, but a pass does not: the rule has seen only a part of the run.
         let needed_to_hold = if lacking.is_some() {
             lacking
         } else if without_disk.is_some() && OF_DISKS.contains(&property) {

@@ -10,11 +10,12 @@ struct TimedTerm {
     vote: Option<NodeId>,
 }
 
-/// The data of one life. Each question has `synced`, the event in which the newest finished sync began.
+/// The events in which a node got its terms and entries since its last start. In the methods, `synced` is the event in which the newest
+/// finished sync began.
 #[derive(Clone, Debug, Default)]
 pub(super) struct SavedTimes {
     terms: Vec<TimedTerm>,
-    /// The last index of the log from an event on. Both grow.
+    /// Pairs of an event and the last index of the log from that event on. Both rise from pair to pair.
     log: Vec<(u64, u64)>,
 }
 
@@ -37,7 +38,7 @@ impl SavedTimes {
         }
     }
 
-    /// Adds the entries up to an index. With the event 0 they are saved already.
+    /// Adds the entries up to `last`, which the node got in the event `since`. With `since` 0, they are already on the disk.
     pub(super) fn add_entries(&mut self, since: u64, last: u64) {
         if since == 0 {
             self.log.clear();

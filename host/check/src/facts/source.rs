@@ -172,7 +172,7 @@ impl FactSource<'_> {
         let prefix = log.filter(|log| *log != ROOT).map_or(0, |log| model.tree.entry(log).prefix);
         let vote = vote.unwrap_or(if promised.term == term { promised.vote } else { 0 });
         let has_promised = model.node(node).voted(term).is_some();
-        // A log from before the run is unknown, and no mistake.
+        // At the node's first start, an unknown log comes from before the run. That is no violation.
         if log.is_none() && began == 0 {
             model.lose_recovered(node);
         } else {
@@ -227,7 +227,7 @@ impl FactSource<'_> {
 
     fn append(&mut self, index: u64, term: u64, kind: EntryKind, hash: Option<u64>, voters: Option<&str>) {
         let (members, model) = (voters.map(|voters| self.configuration(voters, "")), &self.judge.model);
-        // A witness has entries without their data.
+        // A witness, which is a voter that stores no commands, reports no hash. Use the hash that another node has reported.
         let known = model.tree.twin(index, term, ROOT).map(|id| model.tree.entry(id).hash);
         let hash = match &members {
             Some(members) => members.hash(),
@@ -322,7 +322,7 @@ impl FactSource<'_> {
             // Only the first commit of an entry needs a quorum.
             _ => return self.note(Body::Commit { index }),
         };
-        // Each founder of a group writes the first members into its log, and commits them alone.
+        // Each of the first members writes the first configuration into its own log, and commits it without a quorum.
         if model.tree.end(entry).1 <= 1 && model.leadership(model.tree.end(entry).1).is_none() {
             self.judge.model.commit(id, index);
             return;

@@ -4,7 +4,7 @@ use raftbox_event::NodeId;
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, Start};
 
-/// A Raft node, from a start to its end.
+/// One life of a Raft node: from a fact `start` until the node stops or starts again.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Life<'a> {
     pub(super) id: &'a str,

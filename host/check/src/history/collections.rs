@@ -170,7 +170,7 @@ pub(super) fn rewrite(entries: &mut [Entry<'_>], pairs: &[Pair], has_lists: bool
     Ok(found)
 }
 
-/// A released operation has no field for its collection, so the values that this module gives it stand for that.
+/// The released `Operation` has no field for its kind of collection. So these methods infer that from the values that this module wrote.
 #[doc(hidden)]
 impl Operation {
     /// Returns the name that its client used, if it changes a set, a queue or a lock. Also returns the reason why no order can have it.

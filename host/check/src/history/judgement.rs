@@ -83,7 +83,7 @@ pub struct Judgement<'a> {
 }
 
 impl Recorded {
-    /// Whether a contradiction needs the reads that found no value. Knossos takes such a read of a register for one with any value.
+    /// Whether the history is linearizable without its reads that found no value. Knossos lets such a read match any value of a register.
     #[doc(hidden)]
     pub fn needs_empty_reads(
         &self,

@@ -201,7 +201,7 @@ impl Versions {
             return Err("expected 0 or the next version as the Version in the Output of a put");
         }
         let (f, value) = match (*reply, expected) {
-            // Such a put creates the key, so no state explains the answer.
+            // A put of version 0 creates the key, so `ErrNoKey` is always wrong. It becomes a read of a value that nobody writes.
             (Reply::NoKey, 0) => ("get", Form::text("ErrNoKey for a put of version 0")),
             (Reply::NoKey, _) => ("get", Form::Nil),
             _ => ("cas", Form::List(vec![state(expected, None), state(expected + 1, Some(&request.value))])),

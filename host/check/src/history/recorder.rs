@@ -26,7 +26,6 @@ pub struct Recorder {
     times: Vec<(u64, Micros)>,
 }
 
-/// A client.
 #[derive(Clone, Debug, Default)]
 struct Client {
     /// Its operations that may still get an answer, in order.

@@ -1,6 +1,7 @@
-//! The weaker promise of servers whose reads may be stale. The usual check judges all operations that this promise does not explain.
+//! Removes the reads that `stale_reads = true` allows from a history. The usual check then judges the other operations.
 //!
-//! A read may return any value that a write has offered by then, or none. But one of the final reads of each key must be current.
+//! A read may return no value, or any value whose write began before the read ended. But one of the final reads of each key must be
+//! current.
 
 use super::{Answer, Call, Operation, by_key};
 use std::collections::{BTreeMap, BTreeSet};
@@ -42,7 +43,7 @@ fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64) -> V
             last_write = *asked;
         }
     }
-    // A value that no write has offered by the end of the read is never allowed.
+    // A read is never allowed if no write of its value began before the read ended.
     reads.retain(|(_, end, value)| written.get(value).is_some_and(|span| span.first_start < *end));
     // A value from after the pause says nothing about the writes before it.
     let is_final =

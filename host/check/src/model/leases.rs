@@ -95,7 +95,7 @@ impl Leases {
         }
     }
 
-    /// Why the lease of a node proves nothing: the clocks did not agree for its whole length.
+    /// Describes the clock fault that excuses a broken lease of this node; `None` if the clocks agreed during the whole lease.
     pub(crate) fn doubt(&self, holder: NodeId) -> Option<String> {
         // A lease begins before its note, but not earlier than the longest lease would.
         let begins = self.by_node.get(&holder)?.noted.saturating_sub(self.longest);

@@ -21,7 +21,8 @@ impl Model {
         Transition::HardState { change: HardChange { before: now, ..change } }
     }
 
-    /// Returns the log that ends with an entry. If that is the first one, it has these members. The first unknown log becomes the base.
+    /// Finds the log that a node has recovered, by its `last` entry. `first` has the members in that entry, if it is the only one.
+    /// Otherwise, while the tree is empty, the log becomes its base.
     pub(crate) fn find_recovered(&mut self, last: (u64, u64), first: Option<Configuration>) -> Option<Id> {
         if self.tree.base() == 0
             && let Some(members) = first
@@ -42,7 +43,8 @@ impl Model {
 
     /// Before a node reports the log that it has recovered, drops the promises that need not hold any more. Returns the others.
     ///
-    /// With `may_forget`, its disk was damaged or is not judged. Also, a crash can come between the removal of an entry that a leader contradicts, and the fact about that.
+    /// With `may_forget`, its disk was damaged or is not judged. Also, a node may remove an entry that a leader contradicts, and crash
+    /// before it prints the fact about that.
     pub(crate) fn limit_promises(&mut self, id: NodeId, recovered: Option<Id>, may_forget: bool) -> (HardState, u64) {
         let node = self.node(id);
         let promised = node.at(node.durable).unwrap_or(ROOT);

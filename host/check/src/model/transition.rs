@@ -82,7 +82,7 @@ pub(crate) enum Transition {
     Lease { until: u64 },
     /// A prefix of the log became durable.
     Durable,
-    /// A node set its commit index to `index`, where its log has the entry `id`.
+    /// A node set its commit index to `index`, where its log has the entry `id`. With `new`, no node had committed that entry before.
     Committed { index: u64, id: Id, before: u64, new: bool, clash: Option<Clash>, term: u64 },
     /// A node applied an entry.
     Applied { index: u64, term: u64, command: u64, result: u64, before: u64 },

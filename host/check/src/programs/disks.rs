@@ -31,7 +31,7 @@ struct Disk {
     lies: bool,
     /// Whether it has ever lost or changed data.
     has_lost: bool,
-    /// Whether it had syncs that ext4 might have answered otherwise.
+    /// Whether it has synced by the POSIX rule for names. A crash can then lose a file name that ext4 would keep.
     is_posix: bool,
     /// The damage that the current process can read.
     readable: Option<DiskTrouble>,
@@ -89,7 +89,7 @@ impl Disk {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Disks {
     all: BTreeMap<NodeId, Disk>,
-    /// The first crash of a machine with syncs that ext4 might have answered otherwise.
+    /// The event of the first crash of a machine whose disk has `is_posix`.
     posix_crash: Option<u64>,
 }
 

@@ -1,7 +1,7 @@
 //! Judges how programs end.
 //!
-//! A program fails if it exits with another code than 0, or if the host has to stop it. So does a server that leaves its
-//! clients. Only a deliberate end can have an excuse: a disk fault, a signal, or the key `restart`.
+//! A program fails if it exits with another code than 0, or if the host has to stop it. So does a server that exits while clients still
+//! run. Only a deliberate end can have an excuse: a disk fault, a signal, or the key `restart`.
 
 use super::disks::Disks;
 use super::members::Members;
@@ -56,7 +56,6 @@ pub(super) fn predicate(kind: &BreachKind) -> String {
     test.as_ref().map_or_else(|| message.clone(), |test| format!("fails {test}: {message}"))
 }
 
-/// A program that runs.
 #[derive(Clone, Debug, Default)]
 struct Running {
     has_ended: bool,
@@ -192,7 +191,7 @@ impl Exits {
     fn is_expected(&self, node: NodeId, ending: Ending) -> bool {
         let is_needed = node <= SERVERS_MAX && (self.starts.restarts(node) || self.running_clients().next().is_some());
         match self.running[&node].signalled {
-            // `TestMain` can drop the result of the tests.
+            // A client with a failed test has failed even with exit code 0, because `TestMain` can drop the result.
             _ if node > SERVERS_MAX && reasons::has_failed_test(&self.running[&node].output) => false,
             Some(code) => [Ending::Code(0), Ending::Code(code)].contains(&ending),
             None => ending == Ending::Code(0) && !is_needed,
@@ -218,7 +217,7 @@ impl Exits {
         if program.signalled.is_some() {
             return Some(Ground::Signal);
         }
-        // A member that exits with code 0 takes itself for removed, and the operator knows better.
+        // A member that exits with code 0 believes that it was removed. The operator has not removed it, so it has no excuse.
         if succeeds && members.operating.changes_members && members.roster.server(node).is_member() {
             return None;
         }
@@ -238,7 +237,7 @@ impl Exits {
         self.is_over = true;
         for node in Vec::from_iter(self.running_clients()) {
             let client = self.running(node);
-            // Its last line is no reason for the end of the run.
+            // The client has timed out, so its last line explains nothing. The time 0 keeps that line out of the message.
             (client.has_ended, client.printed) = (true, 0);
             self.failures.extend(self.failures_of(now, node, Ending::Timeout, disks));
         }

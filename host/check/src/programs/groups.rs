@@ -95,7 +95,7 @@ impl Groups {
         let is_private = |name: &String| !name.is_empty() && logs.servers_in(name) < 2;
         let is_unsure = self.has_unknown_logger || self.loggers.iter().any(is_private);
         match self.merged.values().find_map(|judge| judge.breach_of(election_safety::NAME)) {
-            // Each of these groups has its own leader, so equal terms are the rule.
+            // Each of several groups has its own leader, so two leaders in one term are normal, and prove nothing.
             _ if is_unsure && logs.has_several_groups() => None,
             Some(breach) if is_unsure => ruling(Status::Unknown(format!(
                 "{}, but their lines name no common Raft group; add a rule `log.leader` with {{term}}, and with {{group}} if there are several",

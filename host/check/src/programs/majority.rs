@@ -98,7 +98,7 @@ impl Majority {
         }
     }
 
-    /// An operation can need each Raft group.
+    /// Whether these servers are a majority of each Raft group, since an operation can need any group.
     fn is_majority(&self, some: &[NodeId]) -> bool {
         self.group_of.iter().all(|group| {
             let counts = |node: &NodeId| {

@@ -33,7 +33,7 @@ pub(super) struct Members {
     confirmed: BTreeSet<Change>,
     /// The last refusal of each server since the last success.
     refusals: BTreeMap<NodeId, String>,
-    /// The mistake in the last list of each server.
+    /// The first mistake in each server's last list of members: a number, and the standing that the list gives it. `None` if it is right.
     lists: BTreeMap<NodeId, Option<(u8, Standing)>>,
     /// The time of the last start or confirmation that the operator has caused on each machine.
     touched: BTreeMap<NodeId, Micros>,
@@ -68,7 +68,7 @@ impl Members {
     pub(super) fn rulings(&self, now: EventRef, calm: &Range<Micros>, running: Option<NodeSet>) -> Vec<Ruling> {
         let waited = seconds(now.at.max(calm.end) - calm.start);
         let breach = |property, what: String| Breach::new(property, now, format!("{waited} after the faults, {what}"));
-        // The run goes on while the operator has work, unless the clients have ended before the faults.
+        // A run ends early if its clients do. Then it is judged only if the operator has nothing left to wait for.
         let running = running.filter(|running| now.at >= calm.end || self.is_content(*running));
         let mut rulings = Vec::new();
         if self.pending.is_some() || !self.confirmed.is_empty() {
@@ -170,7 +170,7 @@ impl Members {
             _ => format!("S{node} lists {name} as {}, although that server is {}", listed.words(), standing.words()),
         };
         let alike = members.filter(|other| self.lists.get(&other) == Some(&Some((number, listed))));
-        // The operator reports the first mistake of a list. So a text that matches no reply makes the first such member seem missing.
+        // If the text `voter` or `learner` of `[operator]` matches no reply, each list seems to lack the first such member.
         let mut earlier =
             (1..machine).filter(|other| self.operating.group.has(*other)).map(|other| self.roster.server(other));
         let is_first = !earlier.any(|other| (other.standing, other.or) == (standing, None));

@@ -36,7 +36,7 @@ pub(super) struct Replicas {
     confirmed: BTreeMap<NodeId, u64>,
     /// The highest applied index of each server and group, with its line.
     advances: BTreeMap<(NodeId, String), (u64, EventRef)>,
-    /// The entries that were applied when the clients had ended, or half of the time after the faults.
+    /// The indexes that all servers must reach: those applied when the clients ended, or halfway through the time after the faults.
     goal: Option<Goal>,
     /// The first two different hashes at one index.
     divergence: Option<Breach>,
@@ -88,7 +88,7 @@ impl Replicas {
         Some(report)
     }
 
-    /// From now on, more entries need not reach all servers.
+    /// Sets `goal` to the indexes applied so far, unless it is set. Later entries need not reach all servers.
     pub(super) fn fix_goal(&mut self) {
         self.goal.get_or_insert_with(|| self.progress.goal());
     }
@@ -129,7 +129,7 @@ impl Replicas {
     /// Returns the ruling on hashes, if the logs have any.
     pub(super) fn ruling(&self, disks: &Disks) -> Option<Ruling> {
         let divergence = self.divergence.clone().map(|breach| disks.name_loss(breach));
-        // A rule can take a fixed word of the line for the hash.
+        // If all indexes have the same hash, the log rule probably takes a fixed word of the line for the hash.
         let all = Vec::from_iter(self.hashes.values().map(|first| &first.hash));
         let hashes = match all.len() > 1 && all.iter().all(|hash| *hash == all[0]) {
             _ if let (None, Some(why)) = (&divergence, &self.cut_hash) => Status::Unknown(why.clone()),

@@ -117,7 +117,7 @@ impl Demand {
             .is_some_and(|other| rest(other).starts_with(suffix))
     }
 
-    /// The emptied list, for the next search.
+    /// Clears the cache of ranges and returns it, so that the next search can reuse its memory.
     pub(super) fn into_ranges(self) -> Ranges {
         let mut ranges = self.ranges;
         for value in ranges.known.drain(..) {
@@ -195,7 +195,7 @@ impl Demand {
         self.starts.as_ref().is_none_or(|starts| starts.can_begin(expected))
     }
 
-    /// Among the operations that can come next: a write whose value is read only by others of them.
+    /// Finds a write in `next` that is the only remaining writer of its value, and whose remaining readers are all in `next` too.
     pub(super) fn closed_write(&mut self, ops: &[Op], next: &[usize], values: &Values) -> Option<usize> {
         if self.register.is_none() || self.any > 0 {
             return None;

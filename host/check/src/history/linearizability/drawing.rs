@@ -38,7 +38,6 @@ rect{fill:var(--fill);stroke:var(--faint)}.conflict rect{fill:var(--bad-soft);st
 .culprit rect{fill:var(--bad);stroke:var(--bad)}.culprit text{fill:var(--paper);font-weight:700}\
 .wrote rect{stroke:var(--wrote);stroke-width:2}.open rect{stroke-dasharray:5 4}";
 
-/// The role of an operation in the counterexample.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum OperationRole {
     Culprit,
@@ -74,7 +73,6 @@ impl Bar<'_> {
     }
 }
 
-/// The width of a text.
 fn width(text: &str) -> usize {
     text.chars().count() * LETTER
 }

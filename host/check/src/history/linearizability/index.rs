@@ -24,7 +24,6 @@ impl Index {
         number
     }
 
-    /// The number of items.
     pub(super) fn len(&self) -> usize {
         self.hashes.len()
     }

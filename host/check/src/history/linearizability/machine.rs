@@ -11,7 +11,7 @@ pub(super) struct Op {
     /// The number of its key.
     pub(super) key: u32,
     pub(super) step: Step,
-    /// Whether it may have no effect.
+    /// Whether it may have no effect, for example because it has no answer.
     pub(super) open: bool,
     pub(super) asked: u64,
     /// The last time at which it may take effect; unlimited without an answer.

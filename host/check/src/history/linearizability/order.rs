@@ -3,12 +3,12 @@
 use super::machine::Op;
 use super::values::ValueId;
 
-/// The situation of a search besides the placed operations.
+/// The state of a search, apart from the set of operations that it has placed in the order.
 #[derive(Clone, Copy)]
 pub(super) struct Now {
     /// The state of the keys.
     pub(super) state: u32,
-    /// The state before it was lost, or the same as `state`.
+    /// The value before `state` became `LOST` (see `search.rs`), or else the same as `state`.
     pub(super) held: u32,
     /// Whether the last operation changed the key, and no operation has read it since.
     pub(super) unseen: bool,
@@ -33,7 +33,7 @@ pub(super) struct Frame {
     pub(super) situation: Now,
     /// Whether no alternative need be tried.
     pub(super) forced: bool,
-    /// The number of operations that had expired before it.
+    /// The length of `Order::expired` before this step.
     pub(super) expired: usize,
 }
 

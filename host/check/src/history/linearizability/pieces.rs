@@ -20,7 +20,7 @@ use raftbox_event::sorted::SharedSort as _;
 /// The number of answers in a piece.
 const PIECE: usize = 256;
 
-/// The most steps of a search that does not begin at the first operation, for each operation.
+/// The step limit of a search that begins at a later checkpoint, for each operation in its piece.
 const STEPS: u64 = 1_000;
 
 /// The most checkpoints at which [`Pieces::fits`] begins.

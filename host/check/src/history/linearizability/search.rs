@@ -58,7 +58,7 @@ pub(super) struct Bounds<'a> {
     pub(super) is_over: &'a dyn Fn() -> bool,
 }
 
-/// The number of steps after which a search asks again whether it is over.
+/// The number of steps between two calls of `Bounds::is_over`.
 const STEPS_A_QUESTION: u64 = 50_000;
 
 /// The cost of a search.
@@ -92,7 +92,6 @@ const WATCHED_MAX: usize = 32;
 /// The state of a key whose value is overwritten before any operation reads it.
 const LOST: ValueId = u32::MAX;
 
-/// The search.
 struct Search<'a> {
     ops: &'a [Op],
     values: &'a mut Values,
@@ -138,7 +137,7 @@ impl Search<'_> {
         if self.done.has(twin) || other.answered <= self.now.latest {
             return false;
         }
-        // This one must be lost instead of its twin, and earlier lost writes come before both.
+        // A twin that needs no place comes first only if the two can swap roles, so that this operation is left out instead.
         let exchanged = if self.demand.is_some() { !other.returns() && self.is_free(number) } else { op.open };
         !self.is_free(twin) || exchanged
     }

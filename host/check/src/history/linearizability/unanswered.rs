@@ -41,7 +41,7 @@ impl Unanswered {
         }
     }
 
-    /// The operations that can matter to these others, which end before the operation `end`.
+    /// Returns the unanswered operations before number `end` that can affect `others`. With `is_fresh`, it includes those already placed.
     ///
     /// Between two others, an order never needs the same write twice: after the second one, the key is as it was after
     /// the first. So it needs each write at most once more than there are others. Of the writes whose values no

@@ -30,7 +30,7 @@ pub(super) struct Values {
     read: u64,
     /// The total size of the values in bytes.
     bytes: u64,
-    /// A list that one search after the other uses.
+    /// A cache of `Demand`. It is kept here, so that each search reuses its memory.
     pub(super) ranges: Ranges,
 }
 
