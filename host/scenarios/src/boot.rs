@@ -30,7 +30,7 @@ pub struct ProgramBoot {
     pub placeholders: Vec<(String, String)>,
     /// The time of the random faults.
     pub window: Window,
-    /// The requests of `admin`. A shrunk run has fewer than its client.
+    /// The requests of `admin` that this run sends. `swarm` and shrinking can leave out some of those in the file.
     pub admin: Vec<String>,
     /// The operator's machine.
     pub operator: Option<NodeId>,
@@ -45,7 +45,7 @@ pub struct ProgramBoot {
 pub struct Window {
     /// Its start.
     pub from: Micros,
-    /// Its end, or 0.
+    /// Its end; 0 for the end of the fault window.
     pub until: Micros,
     /// Whether both count from the time at which a fact is true, or the setup has ended.
     pub waits: bool,
@@ -56,7 +56,7 @@ impl Window {
     #[must_use]
     pub fn of(Scenario { faults, setup, .. }: &Scenario) -> Self {
         let (from, until) = (faults.from.0, faults.until.0);
-        // A client starts after the setup, so it need not wait for a window without limits.
+        // A client starts only after the setup. So with the default window, where both times are 0, it has nothing to wait for.
         Self { from, until, waits: faults.once.is_some() || setup.is_some() && (from, until) != (0, 0) }
     }
 }

@@ -47,7 +47,7 @@ impl Scenario {
         self.guest_names().filter(|name| is_module(name)).for_each(|name| *name = new(name));
     }
 
-    /// Makes the paths of modules relative to the current folder, if the scenario is a file in this one.
+    /// Makes the paths of modules relative to the current folder. `folder` is that of the scenario file.
     pub fn locate_modules(&mut self, folder: &Path) {
         self.rename_modules(|name| named(&folder.join(name)));
     }

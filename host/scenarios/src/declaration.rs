@@ -123,7 +123,7 @@ impl Scenario {
     /// Fits a scenario to a guest, except for some keys. The page calls this without a reader for TOML.
     fn fit_except(&mut self, declaration: &Declaration, has: &dyn Fn(&str) -> bool) {
         let is_written = |key: &str| has(&format!("draw.{key}"));
-        // An empty list stays, since a link has only the differences from the profile.
+        // The keys stay, with empty lists: a link stores only the differences from the profile, and cannot remove a key.
         let stays = |key: &str| is_written(key) || self.faults.walk && SWITCHES.contains(&key);
         self.draw.iter_mut().filter(|(key, _)| !stays(key)).for_each(|(_, values)| values.clear());
         if self.faults.swarm || self.faults.walk {

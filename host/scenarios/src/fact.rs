@@ -76,7 +76,7 @@ pub struct Fact {
     subject: QuantityRef,
     relation: Relation,
     value: Operand,
-    /// Only the facts of [stored](crate::stored) steps have this.
+    /// In a [stored](crate::stored) step, a newer action that the released `Act` has no variant for. Otherwise `None`.
     pub(crate) carried: Option<Box<Carried>>,
 }
 
@@ -112,7 +112,7 @@ impl Fact {
         Self::new(Quantity::Lines(Endpoint::Node(node)), Relation::DoesRare, Value::Number(0))
     }
 
-    /// Its quantities. Those of `leader` and `crashed` are of any node.
+    /// Returns its quantities. S1 stands in for the nodes `leader` and `crashed`.
     #[doc(hidden)]
     pub fn quantities(&self) -> impl Iterator<Item = Quantity> {
         let other = match &self.value {

@@ -33,7 +33,7 @@ pub enum FaultTrait {
     Request,
     /// Only programs have it. It has draws of its own, so it changes no other fault of a seed. Bursts do not have it.
     OfPrograms,
-    /// It must happen also with the profile `chaos`, whose other kinds need not fit each cluster.
+    /// A search reports a gap if it never happens, also with the profile `chaos`. The other kinds of `chaos` need not fit each cluster.
     Required,
 }
 
@@ -364,7 +364,7 @@ impl Faults {
     /// If there is no such kind. The message has the names of all kinds, or the similar one.
     pub fn switch_off(&mut self, kind: &str) -> Result<(), String> {
         let Some(known) = FaultKind::named(kind) else { return Err(unknown("random fault", kind, Self::KINDS)) };
-        // A cluster gets the kinds of programs only when its pace is known, which can be later.
+        // A cluster gets the kinds of programs only after raftbox has timed its elections, so `has` can still be false for them.
         if (self.has(known) || self.walk || known.is(FaultTrait::OfPrograms)) && !self.is_off(known) {
             self.without.push(kind.to_owned());
             self.without.shared_sort();
@@ -404,7 +404,7 @@ impl Faults {
         if self.walk && has_programs {
             return no("walk", "only Raft guests take large steps; use the profile `chaos`".into());
         }
-        // Together they could damage a majority.
+        // A walk draws its own faults. Together with other random faults, they could damage a majority.
         if self.walk
             && let Some((kind, _)) = self.clone().every().first()
         {

@@ -122,7 +122,7 @@ pub fn failures(
     let expect = scenario.expect.as_ref().filter(|_| expectations.is_none_or(|all| !all.is_empty()));
     let expected = |property: &str| expect.is_some_and(|expect| expect.violates.iter().any(|one| one == property));
     let is_shown = |property: &str| expect.is_some_and(|expect| is_only_shown(property, &expect.violates));
-    // An expected violation can leave other properties undecided. But programs that print a history without any result have shown nothing.
+    // An expected violation can leave other properties undecided. Programs must still decide each one, unless they are expected to fail.
     let needs_all =
         expect.is_none_or(|expect| expect.violates.is_empty()) || scenario.has_programs() && !expected(PROGRAMS);
     let failure = |Ruling { property, status }: &Ruling| match status {

@@ -1,9 +1,9 @@
-//! Lessons with steps, as release 0.1.3 has them. The command and the page show each step as a beat.
+//! Lessons in the format of release 0.1.3, which has steps. `teaching` converts them to the current format, which has beats.
 //!
 //! Each step covers a part of the run of a scenario. Some steps first ask a question, which the
 //! run answers: each option is a [fact](crate::fact) about the run of the scenario or a variant, and exactly
-//! one of them is true. A goal is a task for the reader; facts and checkers notice when it is reached. A [`challenge`]
-//! is a goal with a broken node and a limited number of moves.
+//! one of them is true. A goal is a task for the student; facts and checkers notice when it is reached. A [`challenge`] is a goal with a
+//! broken node and a limited number of moves.
 //!
 //! ```
 //! # mod raftbox { pub use raftbox_scenario as scenario; }
@@ -100,7 +100,7 @@ pub struct Lesson {
     /// The questions before the run.
     #[serde(default)]
     pub question: Vec<Question>,
-    /// The task for the reader.
+    /// The task for the student.
     pub goal: Option<Goal>,
 }
 
@@ -138,7 +138,7 @@ pub struct Question {
     pub told: String,
 }
 
-/// A task for the reader.
+/// A task for the student.
 #[derive(Clone, Debug, PartialEq, Eq, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Goal {

@@ -1,7 +1,7 @@
 //! The inputs of a run: a scenario, a seed, and interventions.
 //!
 //! Shrinking, sharing and branching change the [`Plan`] and run it again. The [`Header`] adds the guests and the
-//! version of the boundary. A run's digest starts with the [identity](Header::bytes) of its header.
+//! version of the ABI between guest and host. A run's digest starts with the [identity](Header::bytes) of its header.
 
 mod identity;
 
@@ -24,7 +24,7 @@ pub struct Plan {
 /// A plan, with the guests that run it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Header {
-    /// The version of the boundary.
+    /// The version of the ABI between guest and host.
     pub abi: u32,
     /// The SHA-256 of each guest, in hex, in the order of [`Scenario::guests`].
     pub guests: Vec<String>,

@@ -1,4 +1,4 @@
-//! Programs: what the machines of a cluster run, if they are no Raft guests.
+//! The tables `[program]`, `[client]` and `[setup]`: the ordinary programs that machines run in place of Raft guests.
 
 mod check;
 mod client;
@@ -393,7 +393,7 @@ impl Scenario {
         })
     }
 
-    /// Makes the paths of programs relative to the current folder, if the scenario is a file in this one.
+    /// Makes the paths of programs relative to the current folder. `folder` is that of the scenario file.
     pub fn locate_programs(&mut self, folder: &Path) {
         for program in self.program_tables() {
             program.change_paths(&|path| if path.is_absolute() { path.into() } else { folder.join(path) });

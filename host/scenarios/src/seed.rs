@@ -5,7 +5,6 @@ use serde::de::{self, Deserialize, Deserializer, Visitor};
 use std::fmt;
 use toml::Table;
 
-/// The key.
 pub(crate) const KEY: &str = "seed";
 
 /// The largest number that TOML can write.

@@ -1,4 +1,4 @@
-//! The parts of a world: its nodes with their guests, and its clients.
+//! The input from which the simulator builds its world: the nodes with their guests and boot arguments, and the clients.
 
 use crate::plan::Header;
 use crate::swarm::mix;
@@ -8,7 +8,7 @@ use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
-/// The encoded arguments of a node's boots: from which one on each is given, in order, the first from 1.
+/// The encoded boot arguments of a node, each with the first boot that gets it. They are in order, and begin with boot 1.
 pub type Boots = Vec<(u32, Vec<u8>)>;
 
 /// The parameters of a world.
@@ -48,7 +48,7 @@ impl Setup {
             .map(move |place| if place > servers { place - servers + SERVERS_MAX } else { place })
     }
 
-    /// The node that gets messages to an endpoint. Only a client that is a program is one.
+    /// Returns the node that receives the messages to an endpoint. A client has such a node only if it is a program.
     #[inline]
     #[doc(hidden)]
     pub fn receiver(&self, to: Endpoint) -> Option<NodeId> {

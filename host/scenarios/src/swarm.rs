@@ -1,8 +1,7 @@
-//! The mix of faults of a seed, where each seed is to have its own (swarm testing: Groce et al., 2012), and the settings of its
-//! nodes.
+//! Draws the mix of faults and the settings of the nodes for one seed (swarm testing: Groce et al., 2012).
 //!
-//! A run in which everything happens all the time never gets to what takes a quiet hour. So some kinds are left out, and what
-//! is there is more or less of it, as the seed draws it.
+//! If every fault happens all the time, a run never reaches the states that need a long time without one of them. So each seed leaves out
+//! some kinds of faults, and draws how often the others happen.
 
 use crate::{FaultKind, FaultTrait, Scenario, Setting};
 use raftbox_abi::hash;
@@ -10,23 +9,24 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::units::Span;
 use raftbox_event::units::{Range, Ratio};
 
-/// How many of the kinds are left out.
+/// The chance that a seed leaves out a kind of fault.
 const LEFT_OUT: Ratio = Ratio { times: 1, of: 3 };
 
-/// Where the members may change, neither may anybody be damaged for good nor a majority alone be healed; so mostly they do
-/// not.
+/// The chance that a seed leaves out `members`, and likewise `replace`. It is high, because a run whose members may change can have no
+/// lasting disk damage, and cannot heal only a majority.
 const MEMBERS_STAY: Ratio = Ratio { times: 3, of: 4 };
 
-/// The same share for programs with an operator, whose file asks for changes.
+/// The same chance for programs with an operator. It is low, because their file asks for changes of members.
 const OPERATOR_RESTS: Ratio = Ratio { times: 1, of: 5 };
 
-/// The share of their seeds that is quiet, and that of the other kinds which such a seed leaves out. Some bugs need many changes under one leader.
+/// The share of seeds with an operator that are *quiet*: they leave out most other faults. Some bugs need many changes under one leader.
 const QUIET: Ratio = Ratio { times: 1, of: 4 };
+/// The chance that a quiet seed leaves out one of those other faults.
 const LEFT_OUT_IF_QUIET: Ratio = Ratio { times: 15, of: 16 };
-/// Its changes come this many times as often, because they end sooner.
+/// In a quiet seed, changes of members come this many times as often, because they end sooner.
 const CHANGES_IF_QUIET: u64 = 4;
 
-/// The share of the quiet seeds in which the operator gives up a change. A restart or a snapshot would wipe out the traces of that.
+/// The share of quiet seeds in which the operator gives up a change. In other seeds, a restart or a snapshot would erase its traces.
 const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
 
 /// The setting that says how long a log gets before a node takes a snapshot. Seeds also draw it with `at` of the random fault `compact`.
@@ -35,7 +35,7 @@ pub(crate) const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 /// The random faults that ask a Raft guest for something. Programs have only `members` and `replace`, with an operator.
 pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "transfer"];
 
-/// The scenario of a seed: as it is, unless each seed is to have its own mix, or its own settings.
+/// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it draws.
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
@@ -74,7 +74,7 @@ fn fit_walk(mixed: &mut Scenario, scenario: &Scenario, seed: u64) {
     let place = Draw::new(seed, Concern::Swarm, [0, 3, 0]).below(sizes.len() as u64);
     mixed.voters = mixed.voters.or(sizes.get(usize::try_from(place).expect("there are few sizes")).copied());
     let is = |mixed: &Scenario, key: &str, is_on: bool| mixed.node.get(key) == Some(&Setting::Switch(is_on));
-    // A lease needs voters that keep their promise, and these need a leader that steps down.
+    // `lease` needs `sticky_leader`, which needs `check_quorum`. The second pair can switch `sticky_leader` off, so the first repeats.
     for (key, needed) in [("lease", "sticky_leader"), ("sticky_leader", "check_quorum"), ("lease", "sticky_leader")] {
         if is(mixed, key, true) && is(mixed, needed, false) {
             let (drawn, is_on) = if scenario.node.contains_key(needed) { (key, false) } else { (needed, true) };
@@ -85,7 +85,7 @@ fn fit_walk(mixed: &mut Scenario, scenario: &Scenario, seed: u64) {
     }
 }
 
-/// Draws whether a seed with an operator is quiet, which requests of `admin` it has, and whether the operator gives up. Returns whether it is quiet.
+/// For a seed with an operator, draws the requests of `admin` and whether the operator gives up. Returns whether the seed is quiet.
 fn swarm_operator(mixed: &mut Scenario, seed: u64) -> bool {
     let happens = |name: &str, ratio| Draw::new(seed, Concern::Swarm, [hash(name.as_bytes()), 4, 0]).happens(ratio);
     let is_quiet = happens("quiet", QUIET);
@@ -172,7 +172,7 @@ fn swarm(mixed: &mut Scenario, seed: u64) {
     }
 }
 
-/// The mix of a seed, in words; empty where all seeds have the same.
+/// Describes the faults and settings that a seed has drawn. The text is empty if the scenario draws none.
 #[must_use]
 pub fn told(scenario: &Scenario, seed: u64) -> String {
     let mut mixed = mix(scenario, seed);

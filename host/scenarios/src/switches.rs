@@ -28,7 +28,7 @@ pub(super) fn apply(under: &mut Table, over: &mut Table) -> Result<(), String> {
     let below = under.get_mut(FAULTS).and_then(Value::as_table_mut).unwrap_or(&mut none);
     let mut off: Vec<Value> = below.get(WITHOUT).and_then(Value::as_array).cloned().unwrap_or_default();
     let before = off.clone();
-    // A walk has its kinds without tables.
+    // A walk draws its faults itself, so a switch is valid there without a table for its kind.
     let walks = below.get("walk") == Some(&Value::Boolean(true));
     let mut unknown = None;
     own.retain(|key, value| {

@@ -64,9 +64,9 @@ pub struct About {
     pub learnt: String,
     /// Sections for further reading.
     pub read: Vec<String>,
-    /// The value that C1 writes. The reader can replace it, and C1 is called "You".
+    /// The value that C1 writes. The student can replace it, and C1 is called "You".
     pub word: Option<String>,
-    /// The rule that the reader can switch.
+    /// The rule that the student can switch off.
     pub rule: Option<Rule>,
 }
 
@@ -146,7 +146,7 @@ pub struct Question {
     pub is_about_end: bool,
 }
 
-/// A task for the reader, in the sandbox.
+/// A task for the student, in the sandbox.
 #[derive(Clone, Debug)]
 pub struct Task {
     /// Its text.

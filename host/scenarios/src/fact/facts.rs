@@ -134,7 +134,7 @@ impl Facts {
         self.elected
     }
 
-    /// Processes an event of a program as the one that a guest would have.
+    /// Translates an event of a program into the note or the crash that a guest would have, and processes that.
     fn translate(&mut self, observed: &Observed<'_>) {
         let Some(logs) = &mut self.logs else { return };
         if let Some((node, operation)) = Operating::of(observed.event) {
@@ -183,7 +183,7 @@ impl Facts {
             Quantity::Node(OfNode::Membership, _) if self.logs.is_some() => return None,
             Quantity::Node(OfNode::Membership, _) => (kind::CONFIG, "Config"),
             Quantity::Node(OfNode::VotesRefused | OfNode::AppendsRefused | OfNode::RequestsRefused, _) => {
-                // A node that never refuses anything has nothing to note. But a log with a wrong end was refused before it was cut.
+                // A node that never refuses anything writes no such note. But a node that has dropped entries has refused an append first.
                 let was_due = self.counts.iter().any(|counts| counts.dropped > 0);
                 return (was_due && !self.notes.has(kind::REFUSED)).then_some("Refused");
             }
@@ -200,7 +200,7 @@ impl Facts {
             && logs.matches().all(|(key, ..)| key != "commit")
     }
 
-    /// An index of a node's log, as facts have it.
+    /// Converts a log index to the one that facts use. With `only_requested`, that counts only the entries of clients.
     fn count(&self, node: &Node, index: u64) -> u64 {
         if self.only_requested { node.log.requested(index) } else { index }
     }

@@ -58,7 +58,7 @@ impl QuantityRef {
         }
     }
 
-    /// The quantity, of any node if a step decides which one.
+    /// Returns the quantity. S1 stands in for the nodes `leader` and `crashed`.
     pub(super) fn of_any(self) -> Quantity {
         self.quantity
     }

@@ -1,4 +1,4 @@
-//! The subject of a step: the parts of the cluster that the reader should look at.
+//! The subject of a step: the parts of the cluster that the student should look at.
 
 use crate::mistake::unknown;
 use raftbox_event::ClientId;

@@ -62,7 +62,7 @@ impl Scenario {
                 _ => Ok(()),
             };
         }
-        // A browser opens recorded runs of programs, and begins none.
+        // The page only opens recorded runs of programs, and starts none. So it needs no code for these checks.
         if cfg!(target_family = "wasm") {
             return Ok(());
         }

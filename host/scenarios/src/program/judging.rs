@@ -17,7 +17,7 @@ impl Plan {
         let groups = scenario.groups();
         let first = groups.iter().map(|own| groups.iter().take_while(|group| *group != own).count()).collect();
         let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
-        // Without a client nothing is healed, and a person can break the cluster again.
+        // Recovery is not judged without a client, since no fault is healed then, or with manual steps, which can break the cluster again.
         let calm = (scenario.client_programs() > 0 && interventions.is_empty()).then_some(calm);
         let patience = calm.as_ref().filter(|_| scenario.shows_all_faults()).map(|calm| calm.end - calm.start);
         let programs = Programs::new(first, scenario.logs(), calm).with_starts(scenario.start_checks());

@@ -164,7 +164,8 @@ impl Operator {
 }
 
 impl Scenario {
-    /// Gives the operator and a request of `[setup]` the protocol of the client, unless they have their own. A step that sends a request needs an operator.
+    /// Gives the operator and a request of `[setup]` the protocol of the client, unless they have their own. It also adds an operator if a
+    /// step `send` needs one.
     pub(crate) fn complete_operator(&mut self) {
         if self.has_programs() && self.step.iter().any(|step| matches!(step.act, Act::Operate(Task::Send(..)))) {
             self.operator.get_or_insert_default();
@@ -216,7 +217,7 @@ impl Scenario {
         (1..).zip(self.groups()).filter(|(_, group)| group.is_empty()).map(|(node, _)| node).collect()
     }
 
-    /// Returns the first place of each machine of that group.
+    /// Returns the standing with which each machine of that group begins: voter, learner or spare.
     pub fn first_standings(&self) -> impl Iterator<Item = (NodeId, Standing)> + use<> {
         let (machines, learners) = (self.main_group(), self.learners.unwrap_or(0));
         let voters = self.voters.unwrap_or(machines.len().saturating_sub(learners));
@@ -234,7 +235,7 @@ impl Scenario {
             && self.first_standings().any(|first| first == (node, Standing::Spare))
     }
 
-    /// Returns the place of the program that servers are upgraded to.
+    /// Returns the index in `programs` of the program that servers are upgraded to.
     #[must_use]
     pub fn upgrade_program(&self) -> Option<usize> {
         self.programs().position(|(_, program)| program.upgrade)
@@ -259,7 +260,7 @@ impl Scenario {
         self.programs().map(name).collect()
     }
 
-    /// Returns the place of the program that a machine runs in a boot, unless the operator has chosen another one.
+    /// Returns the index in `programs` of the program that a machine runs in a boot, unless the operator has chosen another one.
     #[must_use]
     pub fn program_at(&self, node: NodeId, boot: u32) -> usize {
         self.programs_of(node).into_iter().rfind(|(from, _)| *from <= boot).map_or(0, |(_, place)| place)

@@ -9,11 +9,11 @@ use toml::{Table, Value};
 
 const CHAOS: &str = "chaos";
 const CHANGES: &str = include_str!("../../profiles/chaos-of-programs.toml");
-/// More of them for a cluster with an operator.
+/// More changes to the profile, for a cluster with an operator.
 const OF_OPERATOR: &str = "faults.members.every = '1s'\nfaults.replace = { every = '4s', lasts = ['0s', '300ms'] }";
-/// The time of an election for which these changes are written.
+/// The election time that `CHANGES` and `OF_OPERATOR` assume. Their times are scaled to that of the real servers.
 const ELECTION: Micros = 300_000;
-/// The share of packets that are lost. TCP waits 200 ms for each, however quick the servers are.
+/// The share of packets that are lost. It is not scaled: TCP waits 200 ms for each, however quick the servers are.
 const LOSS: &str = "1/200";
 
 /// How quickly servers elect a leader.

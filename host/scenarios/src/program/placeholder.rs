@@ -12,7 +12,7 @@ pub(super) const NODES: [&str; 2] = ["{node}", "{node0}"];
 pub const PEER: &str = "{peer}";
 /// The placeholder for a list of servers.
 pub const MEMBERS: &str = "{members}";
-/// The placeholders of a joining server: for the number of a voter, for all members, and for its own first place.
+/// The placeholders of a joining server: for the number of a voter, for all members, and for whether it joins as a voter or a learner.
 pub const JOINS: [&str; 3] = [PEER, MEMBERS, "{role}"];
 
 /// Returns each pair of braces without braces in it, with the text before it.
@@ -30,7 +30,7 @@ fn is_name(pair: &str) -> bool {
     name.starts_with(char::is_alphabetic) && name.chars().all(|one| one.is_alphanumeric() || "_-+.".contains(one))
 }
 
-/// Replaces the last placeholders of a text by numbers. Then `\{name}` becomes `{name}`.
+/// Replaces two placeholders by numbers. This must be the last replacement in a text, because it also turns `\{name}` into `{name}`.
 #[must_use]
 pub fn fill(text: &str, names: [&str; 2], numbers: [u64; 2]) -> String {
     let values = names.into_iter().zip(numbers);
@@ -44,7 +44,7 @@ pub fn replace(text: &str, name: &str, value: &str) -> String {
     Vec::from_iter(text.split(&escaped).map(|part| part.replace(name, value))).join(&escaped)
 }
 
-/// Does that for the number of a machine.
+/// Replaces `{node}` and `{node0}` by the number of a machine, as `fill` does.
 #[must_use]
 pub fn fill_node(text: &str, number: u32) -> String {
     fill(text, NODES, [number, number - 1].map(u64::from))

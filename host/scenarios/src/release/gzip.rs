@@ -8,7 +8,7 @@ use std::io::{Read as _, Write as _};
 /// Compresses bytes. The same bytes always give the same result.
 ///
 /// # Panics
-/// Never: memory takes everything.
+/// Never: a write to a `Vec` cannot fail.
 #[must_use]
 pub fn pack(bytes: &[u8]) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Compression::best());

@@ -6,13 +6,13 @@ use crate::release::{self, Release};
 use crate::stored::{Header, Scenario};
 use crate::{swarm, teaching, whole};
 
-/// The scenario of a seed: as it is, unless each seed is to have its own mix, or its own settings.
+/// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it draws.
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     swarm::mix(&scenario.load(), seed).store()
 }
 
-/// The mix of a seed, in words; empty where all seeds have the same.
+/// Describes the faults and settings that a seed has drawn. The text is empty if the scenario draws none.
 #[must_use]
 pub fn told(scenario: &Scenario, seed: u64) -> String {
     swarm::told(&scenario.load(), seed)

@@ -1,9 +1,9 @@
-//! Words a key or a value that does not fit a scenario, with the facts that its types lack.
+//! Describes a key or a value that does not fit a scenario, and adds hints for common mistakes.
 
 use crate::reader::{Kind, Misfit, Part, tables};
 use crate::{Scenario, node_settings, seed};
 
-/// All programs have one type. These are the keys of `[program]`, and `[client]` has the others.
+/// `[program]` and `[client]` have the same type. In hints, these keys belong to `[program]`, and the others to `[client]`.
 const OF_SERVERS: [&str; 14] = [
     "go", "go_test", "wasm", "rust", "flags", "args", "env", "files", "log", "without", "other", "start", "restart",
     "group",

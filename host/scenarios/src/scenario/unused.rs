@@ -39,7 +39,7 @@ impl Scenario {
             self.unused_by_programs(&mut unused);
             self.unused_facts(&mut unused);
         }
-        // `members = false` asks for nothing.
+        // A kind that the file switches off, as in `members = false`, is no unused key.
         let is_off = |key: &str| self.faults.without.iter().any(|kind| key.strip_prefix("faults.") == Some(kind));
         unused.0.retain(|WrongKey { key, .. }| own.has(key) && !is_off(key));
         unused.0
@@ -56,7 +56,7 @@ impl Scenario {
             ("late_delay", network.late_delay != usual.late_delay && network.late.is_never(), "late", "1/50"),
             ("reorder_delay", network.reorder_delay != usual.reorder_delay && is_in_order, "reorder", "1/50"),
         ] {
-            // A file that writes `spike = 0` means it.
+            // A file that writes the needed key itself, as in `spike = 0`, switches it off on purpose.
             let is_unused = is_alone && !own.has(&format!("network.{needed}"));
             let why = format!("`{key}` needs `{needed}`, for example {needed} = {example:?}");
             unused.add(is_unused, &format!("network.{key}"), &why);

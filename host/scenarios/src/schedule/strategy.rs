@@ -1,4 +1,4 @@
-//! The ways to choose interruptions, and their names.
+//! The ways to choose where goroutines are interrupted, and their names. A *point* is a moment at which raftbox can interrupt one.
 
 use std::fmt;
 use std::str::FromStr;
@@ -19,7 +19,7 @@ pub enum Strategy {
     Pairs,
 }
 
-/// The strategies of consecutive seeds. They are part of the meaning of a seed.
+/// The strategies of consecutive seeds. A change of this list changes the runs of seeds.
 const CYCLE: [Strategy; 8] = {
     use Strategy::{None, OneIn, Pairs, Priorities, Sites};
     [None, OneIn(2), Sites, Priorities, OneIn(5), Pairs, Sites, OneIn(32)]

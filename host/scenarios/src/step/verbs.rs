@@ -287,7 +287,7 @@ impl Table {
         }
     }
 
-    /// The node. A verb that needs one has it.
+    /// Returns the key `node`. Only verbs that require it call this, so the default is never used.
     fn node(&self) -> Target {
         self.node.unwrap_or(Target::Leader)
     }

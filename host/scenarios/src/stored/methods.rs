@@ -147,7 +147,7 @@ impl Scenario {
         self.load().logs()
     }
 
-    /// Makes the paths of programs relative to the current folder, if the scenario is a file in this one.
+    /// Makes the paths of programs relative to the current folder. `folder` is that of the scenario file.
     pub fn locate_programs(&mut self, folder: &Path) {
         self.change(|scenario| scenario.locate_programs(folder));
     }

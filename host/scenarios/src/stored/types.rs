@@ -31,7 +31,7 @@ pub struct Plan {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Header {
-    /// The version of the boundary.
+    /// The version of the ABI between guest and host.
     pub abi: u32,
     /// The SHA-256 of each guest, in hex, in the order of [`Scenario::guests`].
     pub guests: Vec<String>,

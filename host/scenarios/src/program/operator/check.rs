@@ -40,7 +40,7 @@ impl Scenario {
         checked.map_err(|wrong| wrong.within("operator"))
     }
 
-    /// Checks that the operator can give some servers a place.
+    /// Checks that the operator has the request that makes these servers voters or learners, or removes them.
     pub(crate) fn check_change(&self, nodes: &[NodeId], standing: Standing) -> Result<(), String> {
         let can = |operator: &Operator| match standing {
             Standing::Voter if operator.adds_voters() => true,
