@@ -1,4 +1,4 @@
-//! A lesson with the runs of its scenarios. Each of its claims is checked against them.
+//! Reads a lesson, runs its scenarios, and checks each claim of the lesson against those runs.
 
 use crate::Error;
 use crate::cluster::guests::Guests;
@@ -43,7 +43,7 @@ pub(crate) struct Run {
 }
 
 impl Run {
-    /// Returns the header with the steps of a reader.
+    /// Returns the header with the steps that a student adds to the scenario.
     pub(crate) fn with(&self, interventions: &[Step]) -> Header {
         let plan = Plan { interventions: interventions.to_vec(), ..self.header.plan.clone() };
         Header { plan, ..self.header.clone() }
@@ -78,12 +78,12 @@ impl Checked {
         checked.missing.take().map_or(Ok(checked), Err)
     }
 
-    /// Does the same, but leaves out the scenarios of a built-in lesson whose nodes are missing.
+    /// Like `read`, but leaves out the scenarios of a built-in lesson whose broken nodes are not installed.
     pub(crate) fn read_partly(name: &str, environment: &Environment) -> Result<Self, Error> {
         Self::read_as(name, None, environment)
     }
 
-    /// Does the same, and gives a file another name in the page.
+    /// Like `read_partly`. `in_page` replaces the name of the lesson in the page.
     pub(crate) fn read_as(name: &str, in_page: Option<&str>, environment: &Environment) -> Result<Self, Error> {
         let (path, is_file) = (Path::new(name), Recipe::is_file(name));
         if is_file && !path.exists() {
@@ -158,7 +158,7 @@ impl Checked {
     }
 }
 
-/// Returns a name for addresses, from which the page can make the title again.
+/// Turns a title into a name for URLs: "My lesson" becomes `My-lesson`. The page derives the title from that name.
 fn slug(title: &str) -> String {
     let words: Vec<&str> =
         title.split(|letter: char| !letter.is_alphanumeric()).filter(|word| !word.is_empty()).collect();

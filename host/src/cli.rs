@@ -476,7 +476,7 @@ fn setting(text: &str) -> Result<(String, String), String> {
     pair.ok_or_else(|| "expected NAME=VALUE, for example election_min=300ms".into())
 }
 
-/// Returns the output for notes and warnings. In JSON every line is an object, so it has none.
+/// Returns the writer for notes and warnings. It discards them if the output is JSON, where every line must be an object.
 fn notes(is_text: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
     if is_text { Box::new(out) } else { Box::new(io::sink()) }
 }

@@ -173,7 +173,7 @@ impl Cluster {
         Ok(self.built.get_or_init(|| built))
     }
 
-    /// Works on a seed. A bug in raftbox ends that with an error.
+    /// Builds the nodes, and calls `work`. A bug in raftbox during that seed becomes an error.
     fn with_seed<T>(&self, seed: u64, work: impl FnOnce(&Built) -> Result<T, Error>) -> Result<T, Error> {
         let built = self.built()?;
         bug::catch_in(Some(seed), || work(built))

@@ -68,8 +68,8 @@ impl Environment {
         self.compile_with(name, module, Compiler::Optimizing)
     }
 
-    /// Compiles a program quickly, and returns it with a place for faster code. Another thread makes that, unless the user has chosen a
-    /// compiler.
+    /// Compiles a program with the quick baseline compiler. A background thread then fills `Optimized` with faster code, unless
+    /// `RAFTBOX_COMPILER` selects a compiler.
     #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
     pub(crate) fn compile_in_tiers(&self, name: &str, module: &[u8]) -> Result<(Program, Optimized), Error> {
         let (program, optimized) = (self.compile_with(name, module, Compiler::Baseline)?, Optimized::default());

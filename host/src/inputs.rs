@@ -1,4 +1,4 @@
-//! Shows a ledger the files that programs read.
+//! Gives a ledger the files that the programs of a search have read, so that it skips a passed seed only while they are unchanged.
 
 use raftbox_programs::Disk;
 use raftbox_tools::search::Inputs;

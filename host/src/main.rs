@@ -15,7 +15,7 @@ fn handle(received: Signal) {
 #[allow(clippy::disallowed_methods, reason = "a signal can only stop the command")]
 fn handle_signals() {
     use signal_hook::consts::{SIGABRT, SIGINT, SIGTERM};
-    // When memory ends, Rust says so and aborts. That is no result, which has the exit code 3.
+    // Rust aborts when an allocation fails. That gives no result, so the exit code is 3.
     drop(signal_hook::flag::register_conditional_shutdown(SIGABRT, 3, std::sync::Arc::new(true.into())));
     let Ok(mut signals) = signal_hook::iterator::Signals::new([SIGINT, SIGTERM]) else { return };
     std::thread::spawn(move || {

@@ -72,7 +72,7 @@ fn read(file: &Path) -> Result<(Head, Vec<Vec<u8>>), Error> {
     Ok((head, parts.ok_or_else(|| damaged(file))?))
 }
 
-/// Returns a recorder that has read everything below these paths.
+/// Returns a disk that has recorded every file below these paths.
 fn everything(disk: &Disk, paths: impl IntoIterator<Item = PathBuf>) -> Result<Disk, Error> {
     let (disk, mut room, mut paths) = (disk.recorder(), FILES_MAX, Vec::from_iter(paths));
     paths.sort();

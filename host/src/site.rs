@@ -31,7 +31,7 @@ const INSTALL: &str = "install raftbox with `--features full`, or run it in a ch
 /// Returns the folder of the page.
 pub(crate) fn page(environment: &Environment, out: &mut dyn Write) -> Result<PathBuf, Error> {
     if let Some((folder, held)) = packed::folder(environment)? {
-        // The page is read until the process ends.
+        // The lock keeps other processes from trimming this folder out of the cache. It must last until this process ends.
         std::mem::forget(held);
         return Ok(folder);
     }
@@ -119,8 +119,8 @@ mod packed {
     use std::io::Read as _;
     use std::path::{Path, PathBuf};
 
-    /// Returns the folder with the contents of the archive, which stays until the file beside it is dropped. The first
-    /// call unpacks it.
+    /// Returns the folder with the contents of the archive, and a lock that keeps it in the cache until the lock is dropped.
+    /// The first call unpacks the archive.
     pub(super) fn folder(environment: &Environment) -> Result<Option<(PathBuf, Option<File>)>, Error> {
         let site = raftbox_site::SITE;
         if site.is_empty() {

@@ -6,9 +6,9 @@
 //! | `runner` | runs, judges and shrinks one of them |
 //! | `go` | runs each Go test alone, and finds the failed ones |
 //! | `count` | counts the tests that ran, for the scope |
-//! | `judge` | the interface for those who know more about a failure than its output |
+//! | `judge` | the trait `Judge`, which runs a test and can add a diagnosis to its failure |
 //! | `needs` | finds the unusual parts of a schedule that a failure needs |
-//! | `v0_1_4` | the second runs of schedule 4 |
+//! | `v0_1_4` | runs a failed test of schedule 4 again, without the pauses in its loops |
 //! | `lab` | the judge for the Raft lab of a course, and raftbox's own faults in it |
 //! | `course` | shrinks those faults, and records a run for the page |
 
@@ -156,7 +156,7 @@ impl Test {
         Ok(runners)
     }
 
-    /// Works on a seed. A bug in raftbox ends that with an error.
+    /// Builds the tests, and calls `work`. A bug in raftbox during that seed becomes an error.
     fn with_seed<T>(&self, seed: u64, work: impl FnOnce(&[Runner]) -> Result<T, Error>) -> Result<T, Error> {
         let built = self.built()?;
         bug::catch_in(Some(seed), || work(built))

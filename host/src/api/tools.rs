@@ -122,7 +122,7 @@ pub mod search {
     }
 }
 
-/// Share links: a plan and a position in its run, as a text that fits after the `#` of a web address.
+/// Share links: a plan and a position in its run, as a text that fits after the `#` of a URL.
 ///
 /// Details: [`raftbox_tools::share_link`].
 pub mod share_link {

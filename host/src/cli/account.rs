@@ -1,4 +1,4 @@
-//! Finds and prints the accounts of failures, with the answers that need more runs.
+//! Builds and prints the accounts of failures. It runs a failing plan again to find the faults that it needs, and for `--likelihood`.
 
 use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::waiting::Waiting;
@@ -36,17 +36,17 @@ pub(super) struct Explained {
     likelihood: Option<Likelihood>,
 }
 
-/// Asks about failures.
+/// Builds the accounts of failures, by running their plans again.
 pub(super) struct Inquirer<'a> {
     pub(super) nodes: &'a Nodes,
     pub(super) threads: usize,
     pub(super) environment: &'a Environment,
-    /// The place for progress.
+    /// The writer for progress messages.
     pub(super) err: &'a mut dyn Write,
 }
 
 impl Inquirer<'_> {
-    /// Explains each cause of a plan's failures. The questions are about the first one.
+    /// Returns an account for each cause of a plan's failures. `--likelihood` applies only to the first one.
     pub(super) fn explain(
         &mut self,
         header: &Header,
@@ -85,7 +85,7 @@ impl Inquirer<'_> {
         Ok(Some(explained))
     }
 
-    /// Explains the shortest run of the most frequent causes of a search. The questions are about its first failing seed.
+    /// Explains the shortest run of the most frequent causes of a search. `--likelihood` applies only to its first failing seed.
     pub(super) fn explain_search(
         &mut self,
         built: &Built,
@@ -108,7 +108,7 @@ impl Explained {
         Self { seed: header.plan.seed, event: account.breach.event, account, likelihood: None }
     }
 
-    /// Returns it as a file for the page.
+    /// Returns the account as the content of `findings.json`, which the page reads.
     pub(super) fn findings(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("it has no maps")
     }

@@ -41,13 +41,13 @@ fn picture(report: &Path, number: usize) -> Result<PathBuf, Error> {
     files::check_new(FLAG, &file, PICTURE_MARK, "picture by raftbox").map(|()| file)
 }
 
-/// Reads a file of a stack, whose path begins at the root of a module or a workspace. It must be the only one with that path.
+/// Reads a source file that a stack names by its path in a Go module or Cargo workspace. Returns `None` if several files match.
 fn read_source(sources: &[&Path], file: &str) -> Option<String> {
     if !Path::new(file).components().all(|part| matches!(part, Component::Normal(_))) {
         return None;
     }
     let find = |source: &&Path| {
-        // A module that is already built can be older than the files around it.
+        // Only folders count: the sources beside a prebuilt `.wasm` file can have changed since its build.
         let source = fs::canonicalize(source).ok().filter(|source| source.is_dir())?;
         let is_root = |folder: &&Path| ["go.mod", "Cargo.toml"].iter().any(|name| folder.join(name).is_file());
         source.ancestors().filter(is_root).map(|root| root.join(file)).find(|path| path.is_file())
@@ -99,7 +99,7 @@ impl BugReport {
                 .create(true)
                 .open(&file)
                 .and_then(|mut file| file.write_all(text.as_bytes()));
-            // A container can have the variable without the file, and the user has asked for neither.
+            // This is only a note: a container can have the variable without the file, and the user did not ask for a summary.
             if let (Err(error), false) = (written, text.is_empty()) {
                 writeln!(out, "note: cannot add the report to {SUMMARY}, {}: {error}", file.display())?;
             }

@@ -22,10 +22,10 @@ pub(super) struct Args {
     clear: bool,
 }
 
-/// The variable with the limit.
+/// The environment variable that sets the size limit of the cache.
 const VARIABLE: &str = "RAFTBOX_CACHE_MAX";
 
-/// The limit without the variable.
+/// The default size limit.
 const LIMIT: Size = Size(4 << 30);
 
 /// Returns the limit of the cache.
@@ -50,7 +50,6 @@ pub(super) fn keep_small(environment: &Environment) -> Option<String> {
     }
 }
 
-/// Returns a size in MiB, rounded up.
 fn mebibytes(bytes: u64) -> String {
     format!("{:>7} MiB", grouped(bytes.div_ceil(1 << 20)))
 }

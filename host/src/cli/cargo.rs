@@ -41,7 +41,7 @@ pub(super) struct Test {
     shrink: Shrink,
 }
 
-/// Returns `None`. In release 0.1.2, cargo called the command in place of rustc.
+/// Always returns `None`. It remains for callers of release 0.1.2, in which cargo called `raftbox` in place of rustc.
 #[doc(hidden)]
 #[must_use]
 pub fn wrap_rustc() -> Option<i32> {

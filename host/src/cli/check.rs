@@ -155,7 +155,7 @@ fn read(file: &Path) -> Result<Source, Error> {
     parse(file, &without_colours(&text), text.starts_with(files::PRINTED_MARK))
 }
 
-/// Reads a history. If the programs of a cluster printed it, its order is right, whatever their clocks say.
+/// Parses a history. If the programs of a cluster printed it, the lines are in the true order, so their timestamps are ignored.
 fn parse(file: &Path, text: &str, is_printed: bool) -> Result<Source, Error> {
     let recorded = if is_printed { edn::parse(text) } else { edn::parse_by_time(text) };
     let recorded = recorded.map_err(|edn::Mistake { line, what }| {

@@ -182,7 +182,7 @@ impl Results<'_> {
                     self.verdicts[number] = Some(verdict);
                     bar.inc(1);
                     bar.set_message(format!("{failed} failed"));
-                    // The output keeps its first error itself.
+                    // `DeferredErrors` stores a failed write, and reports it at the end.
                     bar.suspend(|| drop(self.tell_complete(out)));
                 }
                 Ok(Ok(None)) | Err(RecvTimeoutError::Timeout) => {}
@@ -311,7 +311,7 @@ impl Results<'_> {
         Ok(out.flush()?)
     }
 
-    /// Returns a result in a format for programs.
+    /// Returns a result as JSON.
     fn line(&self, case: &Case, verdict: &Verdict) -> serde_json::Value {
         let mut line = json!({
             "group": case.group, "scenario": case.name, "seed": case.seed, "command": self.args.command(case),
@@ -341,7 +341,7 @@ impl Results<'_> {
     }
 }
 
-/// Lists names. A name that occurs several times has their number.
+/// Joins names with commas. A repeated name appears once, as in `chaos (5 seeds)`.
 fn listed(names: &[&str]) -> String {
     let each = names.chunk_by(|one, other| one == other).map(|same| match same {
         [name] => (*name).to_owned(),

@@ -80,7 +80,7 @@ impl Course {
     }
 }
 
-/// Prints what the watcher has judged in all seeds.
+/// Prints how many RPCs, leaders and committed entries raftbox has observed in the lab, over all seeds.
 pub(super) fn tell(report: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
     let out = &mut notes(is_text, out);
     let [rpcs, leaders, entries] = [report.rpcs, report.leaders, report.committed].map(grouped);

@@ -68,12 +68,12 @@ pub(super) fn is_idle(summary: &Summary) -> bool {
         && summary.scope().total(Topic::Test) == Some(0)
 }
 
-/// Whether the command of one of some searches has run no test. A search may lack tests, if another one of its command has some.
+/// Whether the command that ran `summary` has run no test at all. One package may lack tests, if another one of the command has some.
 pub(super) fn command_lacks_tests(summary: &Summary, all: &[Summary]) -> bool {
     all.iter().filter(|other| other.about.invocation == summary.about.invocation).all(is_idle)
 }
 
-/// Whether that is true of any command.
+/// Whether any of the commands behind these searches has run no test at all.
 pub(super) fn lack_tests(summaries: &[Summary]) -> bool {
     summaries.iter().any(|summary| command_lacks_tests(summary, summaries))
 }
@@ -190,7 +190,7 @@ impl<'a> Printer<'a> {
         out.flush()
     }
 
-    /// Prints the different ones of some failures, and the command that runs their seed again. `whose` stands in front of each.
+    /// Prints the distinct failures, each after the prefix `whose`, and then the command that repeats their seed.
     fn failures(&self, whose: &str, seed: u64, failures: &[Failure], out: &mut dyn Write) -> io::Result<()> {
         let mut seen = BTreeSet::new();
         for failure in failures.iter().filter(|one| one.exit.is_none() || seen.insert(&one.cause)) {
@@ -201,12 +201,12 @@ impl<'a> Printer<'a> {
         self.about.command(seed).map_or(Ok(()), |command| writeln!(out, "  {FAINT}{command}{FAINT:#}"))
     }
 
-    /// Prints the result. `remark` follows that of a test that has run all seeds.
+    /// Prints the result of a search. `remark`, such as `[no test files]`, is part of that line unless the search stopped early.
     pub(super) fn summary(&self, summary: &Summary, remark: &str, out: &mut dyn Write) -> io::Result<()> {
         self.explained(summary, &[], remark, out)
     }
 
-    /// The same with the accounts of some seeds.
+    /// Like `summary`, and also prints these accounts.
     pub(super) fn explained(
         &self,
         summary: &Summary,
@@ -226,7 +226,7 @@ impl<'a> Printer<'a> {
         let (failed, ran, name) = (summary.failures.len(), counted(summary.seeds), &self.about.name);
         let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
         let rest = match summary.skipped_seeds() {
-            // A hunt has them in its title.
+            // A hunt prints the number of skipped seeds in its title.
             skipped @ 1.. if !self.is_hunt() => format!("{rest}; {} passed before", counted(skipped)),
             _ => rest,
         };
@@ -264,7 +264,7 @@ impl<'a> Printer<'a> {
 
     /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
     pub(super) fn single(&self, summary: &Summary, seed: u64, status: &str, out: &mut dyn Write) -> io::Result<()> {
-        // A round number is probably meant as a count.
+        // A user who writes `--seeds 100` probably wants 100 seeds, and not seed 100.
         if summary.is_well() && seed > 0 && seed.is_multiple_of(10) {
             writeln!(out, "note: only seed {seed} ran; --seeds 0..{seed} runs {seed} seeds")?;
         }

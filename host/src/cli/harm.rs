@@ -18,7 +18,7 @@ pub(super) fn check(file: &Path) -> Result<(), Error> {
     files::check_new("--harm", file, SHRUNK_MARK, "cluster with aimed faults")
 }
 
-/// Looks for the harm of the first wrong step of each seed, until it can write a cluster file.
+/// Continues each seed from its first broken rule of Raft. Writes the first run in which a client sees harm as a cluster file.
 pub(super) fn write(
     file: &Path,
     built: &Built,

@@ -26,7 +26,7 @@ impl Signal {
     }
 }
 
-/// The exit code of the first signal, or 0.
+/// The exit code of the first signal, or 0 before any signal.
 static FIRST: AtomicU8 = AtomicU8::new(0);
 /// The number of signals.
 static COUNT: AtomicU8 = AtomicU8::new(0);
@@ -73,7 +73,7 @@ pub(super) fn received() -> Option<Signal> {
     [Signal::Interrupt, Signal::Terminate].into_iter().find(|signal| signal.code() == first)
 }
 
-/// Returns the flag of the first signal, for a search that then returns its best result.
+/// Returns a flag that the first signal sets. Shrinking and similar work poll it, and then return their best result so far.
 pub(super) fn ends_search() -> &'static AtomicBool {
     IS_HANDLED.store(true, Ordering::Relaxed);
     &IS_RECEIVED

@@ -25,7 +25,7 @@ fn new_folder(folder: &Path, seed: u64) -> io::Result<PathBuf> {
     Ok(new)
 }
 
-/// Writes a file below a folder, whatever its path is.
+/// Writes a file below a folder. The root and each `..` of its path are dropped, so it cannot end up outside.
 fn write(folder: &Path, WrittenFile { path, bytes, is_removed }: &WrittenFile) -> io::Result<PathBuf> {
     let own = Path::new(path).components().filter(|part| matches!(part, Component::Normal(_)));
     let file = if *is_removed { folder.join("removed") } else { folder.to_owned() }.join(own.collect::<PathBuf>());

@@ -62,7 +62,7 @@ pub(super) fn lesson(args: &Args, environment: &Environment, out: &mut dyn Write
     teach(name, environment, is_terminal.then_some(&mut lines), out)
 }
 
-/// Prints a lesson. With `answers`, it reads the reader's answer to each question.
+/// Prints a lesson. With `answers`, it reads the student's answer to each question.
 fn teach<'a>(
     name: &'a str,
     environment: &'a Environment,
@@ -138,7 +138,7 @@ fn plain(text: &str) -> String {
 /// Prints a lesson.
 struct Teller<'a> {
     width: Option<usize>,
-    /// The lines of the reader.
+    /// The input from which the student's answers are read.
     answers: Option<&'a mut dyn BufRead>,
     out: &'a mut dyn Write,
 }
@@ -161,7 +161,7 @@ impl Teller<'_> {
         Ok(writeln!(self.out, "\n{FAINT}{}{FAINT:#}", paint::wrap(Figure::LEGEND, 0, self.width))?)
     }
 
-    /// Prints all beats. With the rule on, the run begins just before the first difference.
+    /// Prints all beats (steps) of a lesson. A lesson about a rule runs twice: without the rule, then with it from where the runs diverge.
     fn sides(&mut self, Checked { lesson, beats, .. }: &Checked) -> Result<(), Error> {
         let (Some(rule), [off, on]) = (&lesson.about.rule, &beats.sides[..]) else {
             return self.beats(&beats.sides[0], 0);
@@ -209,7 +209,7 @@ impl Teller<'_> {
         Ok(())
     }
 
-    /// Waits for the reader's answer, if there are options. Returns its place, or `None` if the reader only pressed Enter.
+    /// Waits for the student's answer, if there are options. Returns its index, or `None` if the student only pressed Enter.
     fn answer(&mut self, letters: &[char]) -> Result<Option<usize>, Error> {
         let Some(lines) = self.answers.as_mut().filter(|_| !letters.is_empty()) else { return Ok(None) };
         loop {

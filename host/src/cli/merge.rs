@@ -39,7 +39,7 @@ struct Failures<'a, 'b>(&'a Printer<'a>, &'a mut DeferredErrors<'b>);
 
 impl Observer for Failures<'_, '_> {
     fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool) {
-        // The output keeps its first error itself.
+        // `DeferredErrors` stores a failed write, and reports it at the end.
         drop(self.0.seed(seed, failures, is_new, self.1));
     }
 }

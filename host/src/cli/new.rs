@@ -85,7 +85,7 @@ impl Servers {
     }
 }
 
-/// The files of the crate, with `NAME` for its name. Their names here keep cargo and git from reading them as their own.
+/// The files of the crate, with `NAME` for its name. The template has no `Cargo.toml` or `.gitignore`, which cargo and git would obey.
 const FILES: [(&str, &str); 8] = [
     ("Cargo.toml", include_str!("../../template/manifest.toml")),
     (".gitignore", "/target\n"),
@@ -97,7 +97,7 @@ const FILES: [(&str, &str); 8] = [
     ("tests/raft.rs", include_str!("../../template/tests/raft.rs")),
 ];
 
-/// Names that mean another crate in Rust's own libraries, or here.
+/// Crate names that Rust's own libraries or the template already use.
 const TAKEN: [&str; 6] = ["alloc", "core", "proc_macro", "raftbox_abi", "std", "test"];
 
 /// Returns the name of the crate in this folder.

@@ -91,7 +91,7 @@ pub(super) fn earlier(release: Option<&Release>) -> Option<&'static str> {
     release.filter(|release| !Guests::are_current(release)).map(|release| release.version)
 }
 
-/// Does the same for a file or a link in a format. Two releases can have the same node, and then have different formats.
+/// Like `earlier`, for a run file or a link. Two releases can have the same node, so the number of the format tells them apart.
 pub(super) fn recorder(with_node: Option<&Release>, format: u32) -> Option<&'static str> {
     let own = (1..).zip(release::RELEASES).find(|(own, _)| *own == format).map(|(_, release)| release);
     earlier(own.filter(|own| with_node.is_some_and(|release| release.guest == own.guest)).or(with_node))
@@ -146,8 +146,8 @@ impl Opened {
     }
 }
 
-/// Returns a line for each time without a unit, and if no node can ever win an
-/// election. Only the settings of the built-in node are known.
+/// Returns a warning for each time setting without a unit, and one if no node can ever win an election.
+/// Only the built-in node gets them, because raftbox does not know the settings of other nodes.
 pub(super) fn warnings(scenario: &Scenario, changes: &Changes, environment: &Environment) -> String {
     let of_built_in = || scenario.times_without_unit().into_iter().chain(scenario.no_leader_possible());
     let settings = (changes.guest.is_none() && !scenario.has_programs()).then(of_built_in).into_iter().flatten();
@@ -158,7 +158,7 @@ pub(super) fn warnings(scenario: &Scenario, changes: &Changes, environment: &Env
 /// Returns the command that reproduces a run with this seed.
 pub(super) fn reproduce(args: &Run, seed: u64) -> String {
     match &args.link {
-        // A link allows no other of these flags than --guest.
+        // `--guest` is the only flag of `What` that can accompany `--link`.
         Some(link) => {
             let current = if args.current { " --current" } else { "" };
             format!("raftbox run --link {}{current}{}", quoted(link), args.what.changes().flags())

@@ -178,7 +178,7 @@ impl<'a> Session<'a> {
         Scheduling { steps: self.course.steps(), ..self.options.scheduling() }
     }
 
-    /// Describes a search without a program. A ledger knows it by the command that the program would have.
+    /// Describes a search whose program did not build or has no tests. A ledger identifies it by the command that would have run it.
     fn about(&self, name: &str, command: &[String; 2]) -> About {
         let first = self.summaries.first().and_then(|first| first.about.invocation.clone());
         let invocation = first.or_else(|| Some(format!("{name}{}", command[1])));
@@ -285,7 +285,7 @@ impl<'a> Session<'a> {
         Ok(())
     }
 
-    /// Does that for several programs of one command, until a signal comes.
+    /// Calls `run` for each program of one command, until a signal arrives.
     pub(super) fn run_all(
         &mut self,
         binaries: Vec<Binary>,
@@ -318,7 +318,7 @@ impl<'a> Session<'a> {
         }
     }
 
-    /// Returns the exit code of a signal that asks the command to run no more programs. Before the first search, one ends it at once.
+    /// Returns the exit code of a signal, if one has arrived. Before the first search, a signal ends the process instead.
     pub(super) fn signal(&self) -> Option<u8> {
         self.summaries.first().and_then(|_| interrupts::received()).map(super::Signal::code)
     }
@@ -352,12 +352,12 @@ impl<'a> Session<'a> {
 /// Runs a single seed. If it `is_live`, its output is printed while it runs.
 fn watch(runner: &Runner, seed: u64, is_live: bool, see: See<'_>, out: &mut dyn Write) -> Result<Outcome, Error> {
     interrupts::ends_seeds_at_once();
-    // The output keeps its first error itself.
+    // `DeferredErrors` stores a failed write, and reports it at the end.
     let print = &mut |bytes: &[u8]| drop(is_live.then(|| out.write_all(bytes).and_then(|()| out.flush())));
     Ok(runner.watch(seed, print, see)?)
 }
 
-/// Names the first causes that need a late goroutine or an unusual choice. A test that relies on a short sleep does.
+/// Prints a note for each failure that needs a late goroutine or a choice of `--vary`, such as a test that relies on a short sleep.
 fn tell_needs(runner: &Runner, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
     const CAUSES_MAX: usize = 20;
     let task = if runner.binary.language == Language::Go { "goroutine" } else { "thread" };
@@ -386,7 +386,7 @@ fn tell_output(run: &Run, is_wanted: bool, is_printed: bool, out: &mut dyn Write
     if (is_wanted || is_printed) && !run.output.is_empty() && !run.output.ends_with(b"\n") {
         writeln!(out)?;
     }
-    // After the word FAIL at the end of a Go test everybody expects this code.
+    // As in `go test`, exit code 1 after a last line `FAIL` is not printed.
     if let Ending::Exit(code) = run.ending
         && code != 0
         && !(code == 1 && run.output.ends_with(b"FAIL\n"))
@@ -396,7 +396,7 @@ fn tell_output(run: &Run, is_wanted: bool, is_printed: bool, out: &mut dyn Write
     Ok(())
 }
 
-/// Describes an exit code, as `go test` does. A program that dies of a signal has 128 and its number.
+/// Describes an exit code, as `go test` does. A program that a signal kills has the code 128 plus the number of the signal.
 fn exit_status(code: u32) -> String {
     const SIGNALS: [(u32, &str); 9] = [
         (1, "hangup"),

@@ -128,7 +128,7 @@ fn write_report(args: &Replay, accounts: &[Explained], out: &mut dyn Write) -> R
     args.bug_report.write(accounts.iter(), &mut notes(args.show.format.is_text(), out))
 }
 
-/// Returns the accounts of a replay's failures. If it `is_shown`, the replay has only shown the events of the file.
+/// Returns the accounts of a replay's failures. `is_shown` means that the replay diverged, so the file's recorded events are used.
 fn explain(
     file: &RunFile,
     is_shown: bool,
@@ -177,7 +177,7 @@ fn divergence(file: &RunFile, nodes: &Nodes) -> Result<Option<Divergence>, Error
     Ok(Some(Divergence { parting, correction: corrections::explain(servers.version, recorded, replayed) }))
 }
 
-/// Runs a file of a cluster of release 0.1.1 again.
+/// Replays a cluster run that release 0.1.1 saved.
 fn of_0_1_1(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let name = args.run.to_string_lossy();
     if args.guest.is_some() || args.current || args.show.lists_events() {

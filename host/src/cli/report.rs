@@ -125,7 +125,7 @@ fn remarks(remarks: &[Remark]) -> Vec<String> {
 }
 
 impl Report<'_> {
-    /// Makes this the report of a new test, which passes only if it has the faults and checks of its file.
+    /// Adds the faults and checks that the scenario asks for to the scope. The run then passes only if they happened.
     pub(super) fn asked_by(mut self, built: &Built) -> Self {
         self.scope.merge(&built.scope);
         Self { is_test: true, ..self }
@@ -149,7 +149,7 @@ impl Report<'_> {
 
     /// Returns the errors that guests logged, each with its node.
     fn errors(&self) -> impl Iterator<Item = String> {
-        // The verdict has the reason of the first trap already.
+        // Level 1 is an error. The message of the first trap is skipped, because the verdict already shows it.
         let is_new = |line: &LogLine| line.level == 1 && self.record.trap() != Some(line.line.as_str());
         let errors = self.record.log.iter().filter(move |(_, line)| is_new(line)).take(ERRORS_SHOWN);
         errors
@@ -177,7 +177,7 @@ impl Report<'_> {
         Outcome { seed, digest, events, failures: self.failures(), tally: self.counts.clone() }
     }
 
-    /// Returns the end of the command. A run that differs from its recording is a failure.
+    /// Returns the conclusion of the command. A run that differs from its recording is a failure.
     pub(super) fn compared(&self, as_recorded: bool) -> Conclusion {
         if as_recorded { self.conclusion() } else { Conclusion::Failure }
     }
@@ -250,8 +250,8 @@ impl Report<'_> {
         Ok(())
     }
 
-    /// Puts the violations first, in the order of the run. One bug of a guest breaks many rules, so the second list has those that need only
-    /// their names: all but the first one, the expected ones, and those that have a cause of their own.
+    /// Sorts the rulings, violations first, into those to print in full and those to print only by name. One bug breaks many rules, so a
+    /// violation is printed in full only if it is the first, is expected, is seen by clients, is a trap, or comes from a program's output.
     fn order<'r>(&self, mut rulings: Vec<&'r Ruling>) -> (Vec<&'r Ruling>, Vec<&'r Ruling>) {
         rulings.sort_by_key(|ruling| ruling.breach().map_or(u64::MAX, |breach| breach.event));
         let (scenario, first) = (&self.header.plan.scenario, rulings.first().map(|first| first.property));

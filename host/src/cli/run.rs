@@ -47,7 +47,7 @@ pub(super) fn run(
     built.check_settings(header.plan.seed)?;
     let watch = Watch::new(nodes, &header, &args.show, environment, out);
     let report = watch.run(nodes.engine_on(&disk)?, &identity, kept(args))?;
-    // A link asks only for the run that it was made of.
+    // A link only repeats a run, so a fault or a check that never happened does not prevent a pass.
     let report = if link.is_none() { report.asked_by(&built) } else { report };
     let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest(), args.current));
     let conclusion = report.compared(opened.as_ref().is_none_or(Opened::is_well));
@@ -97,7 +97,7 @@ pub(super) fn run(
     Ok(scope::exit_code(conclusion))
 }
 
-/// Returns the address of a link in the site that `--site` names, or else the link.
+/// Returns the URL that opens a link in the site that `--site` names. Without that flag, returns the link.
 fn in_site(link: String, args: &Run, header: &Header) -> String {
     let own_node = args.what.guest.as_ref().and(header.guests.first());
     SiteAddress::of_link(args.sharing.site.as_ref(), link, own_node)
@@ -158,7 +158,7 @@ fn kept(args: &Run) -> Keep {
     }
 }
 
-/// Adds the keys of a search with one seed to the report of programs. Release 0.1.2 printed these, in lines.
+/// Adds the keys of a one-seed search to the JSON of a run of programs, because release 0.1.2 printed them.
 fn as_search(run: &json::Run, built: &Built, report: &Report<'_>) -> Value {
     let (mut json, outcome, about) = (serde_json::json!(run), report.outcome(), built.about("hunt"));
     json["command"] = about.command(outcome.seed).into();
@@ -225,7 +225,7 @@ impl<'a> Files<'a> {
         self.paths().next().is_some()
     }
 
-    /// Writes the files of a run that has read from this recorder. Returns the size of the run file, if the user wants one.
+    /// Writes the files of a run. `disk` has recorded the files that its programs read. Returns the size of the run file, if there is one.
     fn write(
         &self,
         header: &Header,

@@ -23,7 +23,7 @@ pub(super) fn exit_code(conclusion: Conclusion) -> u8 {
 pub(super) struct Sign {
     pub(super) mark: char,
     pub(super) style: Style,
-    /// The start of a last line of `go test`.
+    /// The first word of the result line of `go test`, such as `ok` or `FAIL`.
     pub(super) word: &'static str,
 }
 
@@ -37,7 +37,7 @@ impl Sign {
     }
 }
 
-/// Prints the excuses and the parts that were left out, and then those gaps that a report lacks.
+/// Prints the excuses and the parts that were left out, and then the gaps that `lacks` selects.
 pub(super) fn tell(
     scope: &Scope,
     lacks: &dyn Fn(&Gap) -> bool,

@@ -83,7 +83,7 @@ impl ClusterSearch<'_> {
         ClusterSearch { execution, ..self }.search(&built, &files, inquirer, out)
     }
 
-    /// Writes a failed build into all outputs but the text, which gets the error. Otherwise they could show an earlier pass.
+    /// Records a failed build in the JSON, the ledger and the JUnit report, so none shows an earlier pass. The caller prints the error.
     fn report_failed_build(&self, execution: &Execution, messages: &str, out: &mut dyn Write) -> Result<(), Error> {
         let about = About { seeds: self.seeds.clone().unwrap_or(0..1), ..self.changes.about(self.tool(), self.name) };
         let summary = execution.without_program(About { build: Some(messages.to_owned()), ..about })?;
@@ -173,7 +173,7 @@ impl ClusterSearch<'_> {
         Ok(code_of(summaries))
     }
 
-    /// Writes the report, and gives the `accounts` all that the page needs. The output can lack them.
+    /// Writes the bug report. It first adds the accounts that the report and the page need, but that the terminal output did not.
     fn report(
         &self,
         built: &Built,

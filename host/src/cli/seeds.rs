@@ -1,4 +1,4 @@
-//! The options of a search, and its progress: the bar, signs of life, and the reasons to stop early.
+//! The options of a search, and its progress: the bar, the progress lines for CI logs, and the reasons to stop early.
 
 use super::deferred::DeferredErrors;
 use super::findings::{Printer, counted};
@@ -110,7 +110,7 @@ impl Execution {
         self.jobs.threads()
     }
 
-    /// Whether a single seed needs no more than one run.
+    /// Whether this process must run the first seed: no ledger can skip it, and it belongs to this shard.
     pub(super) fn is_plain(&self) -> bool {
         self.ledger.is_none() && self.has_first_seed()
     }
@@ -132,7 +132,7 @@ impl Execution {
         format!("{shard}, on {jobs} thread{}", if jobs == 1 { "" } else { "s" })
     }
 
-    /// Runs the seeds, and prints each failure. The results are there also after the errors that follow them.
+    /// Runs the seeds, and prints each failure. An error during the search, such as a failed write, is returned beside the summary.
     pub(super) fn search(
         &self,
         subject: Searchable<'_>,
@@ -165,12 +165,12 @@ fn shard(text: &str) -> Result<(u64, u64), String> {
     parts.filter(|(one, of)| (1..=*of).contains(one)).ok_or_else(|| "expected I/N, for example 2/4".into())
 }
 
-/// The time after which a command says how far it is. Each later sign comes after twice the time.
+/// The time of the first progress line. Each later one comes at twice the time of the previous one.
 const FIRST_SIGN: Duration = Duration::from_secs(30);
-/// The longest time between two signs. Some CI systems end a job that is silent for ten minutes.
+/// The longest time between two progress lines. Some CI systems end a job that is silent for ten minutes.
 const SIGNS_APART: Duration = Duration::from_secs(300);
 
-/// Returns the time of the sign after the one at `last`.
+/// Returns the time of the progress line after the one at `last`.
 fn next_sign(last: Duration) -> Duration {
     last + last.min(SIGNS_APART)
 }
@@ -188,7 +188,7 @@ struct Progress<'a, 'b> {
     err: &'a mut dyn Write,
 }
 
-// The output keeps its first error itself.
+// Failed writes are ignored here: `DeferredErrors` stores the first one, and reports it at the end.
 impl Observer for Progress<'_, '_> {
     fn begin(&mut self, before: &Before, wanted: u64) {
         // From here on, an interrupt prints the results.

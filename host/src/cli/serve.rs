@@ -4,7 +4,7 @@
 //! folder. A browser asks for each file every time, and receives it only if it has changed. The content security policy
 //! forbids scripts from other servers.
 //!
-//! The page cannot run programs. So if it shows a cluster of programs, it sends the plan with the steps of the reader, and the
+//! The page cannot run programs. So if it shows a cluster of programs, it sends the plan with the steps that the user added, and the
 //! server runs the cluster again. Only this one path accepts `POST`, and only from the page itself.
 //!
 //! The server is not made for other machines. It listens on the loopback address, and answers only requests to that
@@ -56,7 +56,7 @@ pub struct Site {
     lesson: Option<String>,
     /// The files of a lesson or of findings. They hide those of the folder.
     own: BTreeMap<String, Vec<u8>>,
-    /// Runs the built-in lessons whose beats the folder lacks.
+    /// The environment for running a built-in lesson on demand, if the folder lacks its JSON file.
     environment: Option<Environment>,
 }
 
@@ -255,7 +255,7 @@ impl Server {
         self.address
     }
 
-    /// Returns the address of the page. It includes the run or the lesson, if there is one.
+    /// Returns the URL of the page. It includes the run or the lesson, if there is one.
     #[must_use]
     pub fn url(&self) -> String {
         if let Some(name) = &self.site.lesson {

@@ -146,7 +146,7 @@ fn print_each(
     inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
-    // The result names the modules of a cluster with several.
+    // If the scenario names its modules, the shrunk scenario names them too, so its command needs no `--guest`.
     let guest = built.changes.guest.as_deref().filter(|_| built.scenario.modules().next().is_none());
     for (seed, property) in examples::to_shrink(summary).into_iter().take_while(|_| interrupts::received().is_none()) {
         match Reduced::find(inquirer, &built.header(seed), Some(property), guest, &mut |_| ())? {
@@ -197,7 +197,7 @@ fn write_one(
     };
     let title = format!("Reduced from seed {seed} of {}", built.name);
     let write = |shrunk: &Shrunk| write_cluster("--shrink", file, shrunk.clone(), &title);
-    // The last write reports an error. A pipe gets only that one.
+    // Only the final write below reports errors. A pipe or a device cannot be overwritten, so it gets only that write.
     let save = &mut |better: &Shrunk| drop((!files::is_device(file)).then(|| write(better)));
     let Some(Reduced { shrunk, is_interrupted, explained, .. }) =
         Reduced::find(inquirer, &built.header(seed), None, None, save)?
@@ -243,8 +243,8 @@ struct Reduced {
 }
 
 impl Reduced {
-    /// Shrinks a run, and keeps the violation of a property, or its first one. `guest` reproduces it. Returns `None` if the run violates
-    /// nothing, or a signal came before any result. `save` gets each better result.
+    /// Shrinks a run, and keeps its violation of `property`, or its first one. `guest` is only for the printed command. `save` gets each
+    /// better result. Returns `None` if the run violates nothing, or a signal came before any result.
     fn find(
         inquirer: &mut Inquirer<'_>,
         header: &Header,
@@ -335,7 +335,7 @@ impl Reduced {
         Ok(writeln!(out, "{}", self.text())?)
     }
 
-    /// Returns the result in a format for programs.
+    /// Returns the result as a line of JSON.
     fn json(&self) -> Line {
         Line::ShrunkRun {
             shrunk: self.shrunk.property.clone(),

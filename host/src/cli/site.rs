@@ -30,7 +30,7 @@ pub(super) struct Args {
     url: Option<SiteAddress>,
 }
 
-/// Writes the site, and prints the addresses in it.
+/// Writes the site, and prints the URLs of its pages.
 pub(super) fn site(args: &Args, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     let own = args.own.iter().map(|path| sources(path)).collect::<Result<Vec<_>, _>>()?;
     let mut site = Published::new(environment, out)?;

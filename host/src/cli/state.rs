@@ -30,8 +30,8 @@ pub(super) struct Place {
 }
 
 impl Place {
-    /// The node of the first violation, if the last step of the run brought it. A node that is down has no state. Then its
-    /// state before the step counts.
+    /// Returns the node and the place of the first violation, if the last step of the run caused it. A node that is down has no state,
+    /// so its place is before that step.
     pub(super) fn of_violation<E: Engine<Turn>>(simulation: &mut Simulation<E>, steps: usize) -> Option<Self> {
         let record = simulation.record();
         let violation = record.checkers.first_breach()?;

@@ -24,7 +24,7 @@ use std::io::{self, Write};
 use std::rc::Rc;
 use std::time::Instant;
 
-/// Returns a function that describes datagrams. It uses a node of its own.
+/// Returns a function that describes datagrams. Only a guest can decode its messages, so this starts an extra node outside the run.
 pub(super) fn describer<E: Engine<Turn>>(engine: &E) -> Result<impl FnMut(&[u8]) -> Option<String> + use<E>, Error> {
     let mut node = engine.node(0)?;
     Ok(move |datagram: &[u8]| node.describe(datagram))

@@ -31,7 +31,7 @@ impl Nodes {
             let compiler = unwind::compiler(module).map(|name| format!(", by {name}"));
             format!("module {sha256:.12}{}", compiler.unwrap_or_default())
         };
-        // The built-in client is no module.
+        // The built-in client has a configuration in place of a WebAssembly module, so it has no version.
         modules.into_iter().filter(|(module, _)| module.starts_with(b"\0asm")).map(version).collect()
     }
 

@@ -39,7 +39,7 @@ fn build(folder: &Path) -> Result<PathBuf, String> {
     require_target(folder)?;
     let mut cargo = Command::new("cargo");
     cargo.args(BUILD).stderr(Stdio::inherit());
-    // The first build takes some seconds, so cargo shows its progress.
+    // Only the first build takes some seconds, so only that one shows cargo's progress.
     if folder.join("target").exists() {
         cargo.arg("--quiet");
     }

@@ -26,7 +26,7 @@ use std::sync::OnceLock;
 /// The guests of a run. Either one guest runs all nodes, or each of several guests runs some of them.
 pub(crate) struct Guests {
     pub(super) all: Vec<Guest>,
-    /// The guests as an account needs them for its stacks.
+    /// The guests with line tables, for the stacks in an account. They are built at their first use.
     pub(super) readable: OnceLock<Readable>,
 }
 
@@ -58,7 +58,7 @@ impl Guest {
     pub(super) fn admit(&self, module: &[u8], arena: u64) -> Result<gate::Admitted, Error> {
         match &self.from {
             None => Ok(built_in(arena)),
-            // The guests of releases are known to end their turns.
+            // The guests of releases never loop forever, so they run without the budget that limits a turn.
             Some(from) if release::guest(&self.sha256).is_some() => admit(module, arena, from),
             Some(from) => admit(module, arena, from).map(gate::Admitted::metered),
         }
@@ -254,7 +254,7 @@ pub(crate) fn admit(bytes: &[u8], arena: u64, from: &str) -> Result<gate::Admitt
     gate::admit(bytes, Some(arena)).map_err(|refusal| wrong(format!("{from}: {refusal}")))
 }
 
-/// Reads what a user's guest declares of itself.
+/// Reads the declaration in a user's guest.
 pub(crate) fn declaration(file: &Path) -> Result<Declaration, Error> {
     Ok(gate::declaration(&crates::read_guest(file)?))
 }

@@ -1,4 +1,4 @@
-//! Asks more of a run by running it again: the faults that its failure needs, its likelihood, a trace, and the files of its machines.
+//! Runs a plan again to learn more: the faults that its failure needs, its likelihood, a trace, and the files of its machines.
 
 use super::{Nodes, with_engine};
 use raftbox_check::Breach;
@@ -41,7 +41,7 @@ macro_rules! on_engines {
     };
 }
 
-/// An interrupt can end a program in the middle of its turn, which is no error.
+/// Discards the result after an interrupt, which can abort a program in the middle of its turn. That abort is no error.
 fn unless_ended<T>(result: Result<Option<T>, Abort>, ends: &AtomicBool) -> Result<Option<T>, Abort> {
     if ends.load(Ordering::Relaxed) { Ok(None) } else { result }
 }
@@ -67,7 +67,7 @@ impl Nodes {
         Ok(unless_ended(tried, ends)?.map(|tried| tried.words(account.shrink_command())))
     }
 
-    /// Adds the order of folders to the faults that a failure needs, if its run passes with sorted listings.
+    /// Runs the plan with sorted folder listings. If it then passes, this adds the order of listings to `faults`, the text of its needs.
     pub(crate) fn try_sorted_listings(
         &self,
         header: &Header,

@@ -23,13 +23,13 @@ use std::sync::atomic::Ordering;
 const RUNS: u64 = 3;
 /// The longest time for each of the two elections.
 const PATIENCE: Micros = 20_000_000;
-/// The time for which the first leader leads.
+/// The time between the first election and the crash of its winner.
 const REIGN: Micros = 500_000;
-/// The same in a second attempt. Servers that join the first leader may not have been members yet.
+/// The same for a second attempt, after no successor appeared. The other servers may have needed more time to join the cluster.
 const LONG_REIGN: Micros = 15_000_000;
 /// The pace of servers whose elections raftbox cannot measure.
 const ASSUMED: Pace = Pace { start: 1_000_000, election: 600_000 };
-/// The shortest election that counts. Quicker faults would outrun TCP and restarts.
+/// The lower limit of the measured election time. With less, faults would come faster than TCP and restarts can recover.
 const QUICKEST: Micros = 100_000;
 
 /// Returns the cluster without faults, except a crash of its first leader.
@@ -71,7 +71,7 @@ fn elections(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
     {}
     Ok(match (first, crash, second) {
         (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }),
-        // A cluster without events and clients has waited to its end.
+        // Without clients, a run can end early because no event is left. Then no leader would have appeared later either.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
             Succession::Missing
         }
@@ -108,7 +108,7 @@ fn successions(built: &Built, needs_successor: bool, environment: &Environment) 
     Ok(all)
 }
 
-/// Replaces the scenario by the one that `paced` reads for its servers. A leader without a successor prevents a pass.
+/// Measures the servers, and replaces the scenario by the one that `paced` returns for that pace. A missing successor prevents a pass.
 pub(super) fn fit(
     built: &mut Built,
     paced: &dyn Fn(Pace) -> Result<Scenario, Error>,

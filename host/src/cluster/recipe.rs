@@ -312,7 +312,7 @@ fn add_files_beside(program: &mut Program, folder: &Path) {
     let Some(own) = program.wasm.as_deref().and_then(Path::parent) else { return };
     for entry in std::fs::read_dir(folder.join(".")).into_iter().flatten().flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
-        // The machine has these folders itself.
+        // The simulated machine has its own `/dev`, `/etc`, `/home` and `/tmp`.
         if !own.join(&name).exists() && entry.path().exists() && !matches!(&*name, "dev" | "etc" | "home" | "tmp") {
             program
                 .files

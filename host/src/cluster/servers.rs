@@ -30,10 +30,10 @@ pub(crate) struct Servers {
     pub(super) sha256: Vec<String>,
     /// The modules, compressed.
     packed: OnceLock<Vec<PackedGuest>>,
-    /// The files of the machine that built them.
+    /// The files of the host that the programs can read.
     pub(crate) disk: Disk,
     is_tested: bool,
-    /// The version of the machine that saved them, or the current one.
+    /// The version of the simulated machine: the current one, or the one that saved the run.
     pub(crate) version: Version,
     /// The names of the variables that the programs get from the user's shell.
     pub(crate) inherited: BTreeSet<String>,
@@ -47,7 +47,7 @@ struct Surroundings {
     settings: Vec<Settings>,
     /// Whether the client is a Go test.
     is_tested: bool,
-    /// The version of the machine.
+    /// The version of the simulated machine.
     #[serde(default = "unnumbered")]
     version: Version,
     machine: Recording,
@@ -66,7 +66,7 @@ pub(crate) struct Packed {
 }
 
 impl Packed {
-    /// Reads the modules, which their surroundings follow. Returns `None` if they are damaged.
+    /// Reads the parts of a run file or a pack: the modules, and then their `Surroundings`. Returns `None` if they are damaged.
     pub(crate) fn read(mut modules: Vec<Vec<u8>>) -> Option<Self> {
         let last = modules.pop()?;
         let (line, mut rest) = last.split_at(last.iter().position(|byte| *byte == b'\n')? + 1);
@@ -159,7 +159,7 @@ impl Servers {
         serde_json::json!(Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings.environment))).to_string()
     }
 
-    /// Returns all that determines a run besides its plan and the files of the machine, as a text.
+    /// Returns a cache key: the hashes and the settings of the programs. The plan and the host's files also determine a run.
     pub(super) fn key(&self) -> String {
         serde_json::json!((&self.sha256, Vec::from_iter(self.kinds.iter().map(|kind| &kind.settings)))).to_string()
     }
@@ -171,7 +171,7 @@ impl Servers {
         sources.flat_map(|source| (1..=CLIENTS_MAX).map(move |node| fill_node(&source, node).into()))
     }
 
-    /// Returns the settings of the programs, and what they have read from a recorder.
+    /// Serializes the `Surroundings`: the settings of the programs, and the host's files that `disk` has recorded.
     pub(crate) fn surroundings(&self, disk: &Disk) -> Result<Vec<u8>, Error> {
         let mut machine = disk.take_recording();
         let read = std::mem::take(&mut machine.files);

@@ -19,7 +19,7 @@ use std::path::Path;
 
 /// The flags with which Go builds the same program in any folder. Those of the user follow, and can undo them.
 const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
-/// The flag that gives a Go program the library of `raftbox go test`.
+/// The entry of `flags` that builds a Go program with the standard library of schedule 4, instead of that of schedule 3.
 const NEWEST_LIBRARY: &str = "--schedule=4";
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
@@ -157,7 +157,7 @@ fn go(
     let portable = PORTABLE.iter().filter(|_| !is_test).map(|flag| (*flag).to_owned());
     let of_go = words.iter().filter(|word| *word != NEWEST_LIBRARY).cloned();
     let mut flags = Flags::split(&portable.chain(of_go).collect::<Vec<_>>()).map_err(wrong)?;
-    // The command of a cluster names no schedule, so those that 0.1.3 printed repeat only with its library.
+    // Schedule 3 is the default: the commands that 0.1.3 printed for clusters name no schedule, and must still give the same runs.
     flags.schedule = Some(if words.iter().any(|word| word == NEWEST_LIBRARY) { 4 } else { 3 });
     (flags.is_for_cluster, flags.tap) = (true, *tap);
     if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {

@@ -12,10 +12,10 @@ use raftbox_sim::stacks::{Events, Wanted};
 use std::path::Path;
 use std::sync::atomic::Ordering;
 
-/// Guests whose stacks can be read, each with its reader if it is the user's own. The error is a reason for the account.
+/// The guests with line tables, and an unwinder for each of the user's own. The error tells an account why it has no stacks.
 pub(super) type Readable = Result<(Compiled, Vec<Option<Unwinder>>), String>;
 
-/// Builds the crates of guests again with line tables. A module must have them already.
+/// Builds the crates of guests again with line tables. A guest that is given as a `.wasm` file must have them already.
 fn readable(guests: &Guests, arena: u64, environment: &Environment) -> Readable {
     let (mut admitted, mut unwinders) = (Vec::new(), Vec::new());
     for guest in &guests.all {

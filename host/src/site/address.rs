@@ -1,15 +1,15 @@
-//! The public address of a site.
+//! The public URL of a site that `raftbox site` has written, and the URLs of links in it.
 
 use std::str::FromStr;
 
-/// The address of the folder with the page. It ends with a slash.
+/// The URL of the folder with the page. It ends with a slash.
 #[derive(Clone, Debug)]
 pub(crate) struct SiteAddress(String);
 
 impl FromStr for SiteAddress {
     type Err = String;
 
-    /// Also accepts the address of any page of the site, as a browser shows it.
+    /// Also accepts the URL of any page of the site, as a browser shows it.
     fn from_str(text: &str) -> Result<Self, String> {
         let expected =
             || "expected an address that begins with https:// or http://, such as https://example.org/raft/".to_owned();
@@ -30,12 +30,12 @@ impl FromStr for SiteAddress {
 }
 
 impl SiteAddress {
-    /// Returns the address of a path in a site, or only the path if the site is unknown.
+    /// Returns the URL of a path in a site, or only the path if the site is unknown.
     pub(crate) fn of(site: Option<&Self>, path: &str) -> String {
         format!("{}{path}", site.map_or("", |site| &site.0))
     }
 
-    /// Returns the address that opens a link in a site, or only the link if the site is unknown. `node` is the hash of a user's node.
+    /// Returns the URL that opens a link in a site, or only the link if the site is unknown. `node` is the hash of a user's node.
     pub(crate) fn of_link(site: Option<&Self>, link: String, node: Option<&String>) -> String {
         match (site, node) {
             (None, _) => link,

@@ -42,7 +42,7 @@ fn replace(folder: &Path, earlier: &BTreeSet<&str>, files: &BTreeMap<String, Vec
             _ => {}
         }
     }
-    // The list comes first, so that the same command can complete an interrupted site.
+    // The list is written first. After an interruption, the same command then recognises its own files, and can overwrite them.
     fs::write(folder.join(LIST), String::from_iter(files.keys().flat_map(|path| [path, "\n"])))?;
     for (path, bytes) in files {
         let file = folder.join(path);

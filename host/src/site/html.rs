@@ -61,7 +61,7 @@ const APART: [&str; 20] = [
 /// The path of the run that a document opens.
 const RUN: &str = "given.run";
 
-/// The path of the account that the command has found, with the answers that need more runs.
+/// The path of the failure's account. The command computes it, because parts of it need further runs.
 pub(crate) const FINDINGS: &str = "findings.json";
 
 /// The files that show a lesson, and its task.
@@ -97,7 +97,7 @@ impl<'a> Page<'a> {
         Ok(Self { file, folder: site::page(environment, &mut io::stderr())?, environment })
     }
 
-    /// Writes the document with a run, whose digest starts with this identity, and with the findings of more runs.
+    /// Writes the document with a run, whose digest starts with `identity`. `findings` is the account of its failure, as JSON.
     pub(crate) fn write(
         &self,
         nodes: &Nodes,

@@ -1,6 +1,6 @@
 //! The lessons as the page reads them. `lessons.js` has the types.
 //!
-//! `lessons.json` lists them, and `lessons/NAME.json` has the beats of one with their figures. So a lesson needs no engine in the browser.
+//! `lessons.json` lists them, and `lessons/NAME.json` has the beats (steps) of one with their figures. So the browser needs no engine.
 
 use crate::Error;
 use crate::checked_lesson::Checked;

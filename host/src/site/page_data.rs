@@ -1,7 +1,7 @@
 //! Writes the built-in scenarios, lessons and guests, as the page reads them.
 //!
-//! `cargo web` calls this, and so does an installed command when it unpacks its page. So an installation compiles the library
-//! for this machine only once.
+//! `cargo web` calls this, and so does an installed command when it unpacks its page. If the build of the page did it, an
+//! installation would have to compile this library twice.
 
 mod opening;
 
@@ -39,7 +39,7 @@ pub fn write(
 }
 
 /// Writes the beats of all lessons into the folder of the page. This compiles each broken node that they show, so an installed command
-/// leaves it out, and its server runs a lesson when a reader opens it.
+/// leaves it out, and its server runs a lesson when a user opens it.
 ///
 /// # Errors
 /// If a claim of a lesson is false, or a file cannot be written.
@@ -50,8 +50,8 @@ pub fn write_beats(page: &Path, environment: &Environment) -> Result<()> {
     Ok(())
 }
 
-/// Writes each built-in scenario and each of its variants as a run file that holds its plan alone, under seed 1, a list of them,
-/// and the broken nodes that they name.
+/// Writes a run file for each built-in scenario and variant, with only its plan under seed 1. Also writes a list of them, and the
+/// broken nodes that they name.
 fn scenarios(folder: &Path, guests: &Path, broken: impl FnOnce(&[&str]) -> Result<BrokenNodes>) -> Result<()> {
     fs::create_dir_all(folder)?;
     let names = LIBRARY.iter().map(|(name, text)| (*name, variants(name, text)));
@@ -114,10 +114,10 @@ fn released(guests: &Path, gzip: fn(&[u8]) -> Vec<u8>) -> Result<()> {
     Ok(fs::write(guests.join("list.json"), serde_json::to_vec(&list)?)?)
 }
 
-/// Writes a run file that holds the plan of a header alone.
+/// Writes a run file with a plan and no events.
 fn write_plan(file: &Path, header: &Header) -> Result<()> {
     let trace = Trace::new(&header.bytes(), Keep::Nothing);
-    // The name may have dots, so none of it is an ending.
+    // The name can contain dots, so `with_extension` would cut off a part of it.
     fs::write(format!("{}.run", file.display()), RunFile::of(header.store(), &trace).write())?;
     Ok(())
 }

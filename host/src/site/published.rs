@@ -1,4 +1,4 @@
-//! The whole page for a static host, with a teacher's own lessons and nodes.
+//! Assembles the site of `raftbox site`: the whole page for a static host, with a teacher's own lessons and nodes.
 
 use super::address::{SiteAddress, node_path};
 use super::{folder, html, lessons};
@@ -24,7 +24,7 @@ use std::path::{Path, PathBuf};
 pub(crate) struct Published<'a> {
     /// Its files by their paths.
     pub(crate) files: BTreeMap<String, Vec<u8>>,
-    /// The kind and the address of each own lesson and node.
+    /// The kind and the relative URL of each lesson and node that the teacher has added.
     pub(crate) own: Vec<(&'static str, String)>,
     environment: &'a Environment,
 }
@@ -65,7 +65,7 @@ pub(crate) fn sources(path: &Path) -> Result<Vec<PathBuf>, Error> {
     Ok(all)
 }
 
-/// Returns the name of a file in addresses. Its prefix keeps it apart from the built-in names, also from those of later releases.
+/// Returns the name of a file in URLs. The prefix `our-` avoids clashes with built-in names, also with those of later releases.
 fn name_of(path: &Path) -> String {
     let path = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
     let plain = |letter: char| match letter {
@@ -117,7 +117,7 @@ impl<'a> Published<'a> {
     fn add_node(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
         let module = read_guest(source)?;
         admit(&module, Scenario::default().arena.0, &source.display().to_string())?;
-        // A link of the command knows only the hash of its node.
+        // The module is stored twice, because a link from `raftbox run --share` knows only its hash.
         let (named, hashed) = (format!("guests/{name}.wasm"), node_path(&sha256(&module)));
         let address = format!("sandbox.html#scenario=practice&guest={named}");
         let title = source.file_stem().map_or(name.into(), |stem| stem.to_string_lossy());
@@ -135,7 +135,7 @@ impl<'a> Published<'a> {
         Ok(())
     }
 
-    /// Writes the site. The previews of links need its address.
+    /// Writes the site. Link previews need an absolute URL for their picture, so `address` is put into each HTML file.
     pub(crate) fn write(&mut self, folder: &Path, address: Option<&SiteAddress>) -> Result<(), Error> {
         let preview = format!("content=\"{}\"", escaped(&SiteAddress::of(address, "preview.png")));
         for (_, page) in self.files.iter_mut().filter(|(path, _)| path.ends_with(".html")) {

@@ -60,7 +60,7 @@ pub(crate) struct Binary {
     /// Its package, its main source file or its path.
     pub(crate) name: String,
     pub(crate) language: Language,
-    /// It is empty if raftbox can run none of the tests.
+    /// The module. It is empty if raftbox can run none of the tests.
     #[serde(skip)]
     pub(crate) module: Vec<u8>,
     pub(crate) settings: Settings,
@@ -96,7 +96,7 @@ impl Binary {
         }
     }
 
-    /// Returns its name, unless that is a path. Its first argument is the name of the file then.
+    /// Returns its package, or nothing for a WASI command: that has only a path, and its first argument already names the file.
     pub(super) fn package(&self) -> String {
         if self.language == Language::Wasi { String::new() } else { self.name.clone() }
     }
@@ -210,7 +210,7 @@ pub(crate) fn cargo(
     if errors.is_empty() { Ok(cargo) } else { Err(wrong(errors.join("\n"))) }
 }
 
-/// Returns the choices in the builds of some programs.
+/// Returns a scope that lists how these modules were built, such as the C compiler and replaced allocators.
 pub(crate) fn scope_of_builds<'a>(modules: impl IntoIterator<Item = &'a Vec<u8>>) -> Scope {
     let mut scope = Scope::default();
     for choice in modules.into_iter().flat_map(|module| built_with(module)) {

@@ -44,8 +44,8 @@ pub(super) fn of_program(run: &Run) -> Census {
 
 /// Counts the tests in an instance of a Go program that has passed.
 ///
-/// Go names skipped tests only with `-v`, which changes the output and so the digest. So one more run of seed 0 has this flag, and
-/// stands for all seeds. Only if no test has a result there, each seed runs again.
+/// Go names skipped tests only with `-v`, which changes the output and so the digest. So raftbox runs seed 0 once more with `-v`, and
+/// uses that count for all seeds. Only if no test has a result in that run, each seed runs again with `-v`.
 #[derive(Default)]
 pub(super) struct GoCounter(OnceLock<Result<Census, Failure>>);
 

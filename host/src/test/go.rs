@@ -14,7 +14,7 @@ use std::sync::OnceLock;
 
 /// The number of seeds that must agree before a test counts as dependent on earlier ones.
 const SAMPLES: u64 = 4;
-/// Texts of errors that come from a limit, each with that limit. Each error has all of its texts.
+/// Error texts that point to a limit of raftbox, each with that limit. An error matches if it contains all texts of an entry.
 const LIMITS: [(&[&str], &str); 8] = [
     (&["fork/exec", "function not implemented"], CHILDREN),
     (&["executable file not found in"], CHILDREN),
@@ -64,14 +64,14 @@ fn duration(mut text: &str) -> Option<u64> {
     sum.try_into().ok()
 }
 
-/// Removes the last line of a test program, which the sum of all tests has only once.
+/// Removes the final `PASS` or `FAIL` from the output of one test. The combined output of all tests has that line only once.
 pub(super) fn without_result(output: &[u8]) -> &[u8] {
     let is_line = |rest: &&[u8]| rest.is_empty() || rest.ends_with(b"\n");
     let rest = output.strip_suffix(b"PASS\n").or_else(|| output.strip_suffix(b"FAIL\n")).filter(is_line);
     rest.map_or(output, |rest| rest.strip_suffix(NO_TESTS.as_bytes()).unwrap_or(rest))
 }
 
-/// Returns the length of the output so far that cannot become a part of that result.
+/// Returns how much of the output so far is safe to print: complete lines, except a warning that `without_result` may remove.
 pub(super) fn certain(output: &[u8]) -> usize {
     let output = output.strip_suffix(NO_TESTS.as_bytes()).unwrap_or(output);
     output.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1)
@@ -93,8 +93,8 @@ impl Tests {
         Some(test.pattern.clone()).filter(|_| is_dependent.get() != Some(&true))
     }
 
-    /// Whether a seed whose tests have passed alone, in this time, also runs them in one instance. Only there do parallel tests
-    /// overlap, can a test disturb a later one, and does `-timeout` apply to all.
+    /// Whether a seed also runs all tests in one instance, after they passed alone in `time`: every fifth seed, and any that exceeds
+    /// `-timeout`. Only in one instance can parallel tests overlap, a test disturb a later one, and `-timeout` apply to the sum.
     pub(super) fn also_run_together(&self, seed: u64, time: u64, settings: &Settings) -> bool {
         let timeout = settings.args.iter().rev().find_map(|arg| duration(arg.strip_prefix("-test.timeout=")?));
         self.all.len() > 1 && (seed % 5 == 2 || timeout.is_some_and(|timeout| timeout > 0 && time > timeout))

@@ -1,4 +1,4 @@
-//! A judge runs the instances of a test program, and may know more about a failure than the output shows.
+//! The trait `Judge` runs one instance of a test program. The judge of a lab also watches the RPCs, and adds a diagnosis to failures.
 
 use raftbox_check::reasons;
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
@@ -18,7 +18,7 @@ pub(super) trait Judge {
         schedule: Schedule,
     ) -> Result<(Run, Self::Notes), Failure>;
 
-    /// Whether the judge has seen the test of an instance at work. Then it neither depends on earlier tests, nor was it skipped.
+    /// Whether the notes prove that the test really ran. Then it was not skipped, and does not depend on earlier tests.
     fn has_worked(_notes: &Self::Notes) -> bool {
         false
     }
@@ -43,7 +43,7 @@ impl Judge for ByOutput {
 /// The name of a failure that belongs to no test.
 pub(super) const PROGRAM: &str = "program";
 
-/// Describes the end of a run that has failed. An exit has the line before it, which often has the reason.
+/// Describes the end of a failed run; `None` if it passed. An exit code comes with the last printed line, which often has the reason.
 pub(super) fn ended(run: &Run) -> Option<String> {
     Some(match &run.ending {
         Ending::Exit(0) => return None,

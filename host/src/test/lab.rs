@@ -1,4 +1,4 @@
-//! The Raft lab of a course: the findings of its watcher, and raftbox's own faults.
+//! Judges the Raft lab of a course with a `Watcher`, which checks the lab's RPCs. Also passes the steps of `--faults` to the lab.
 
 use super::judge::{Failed, Judge};
 use crate::Error;
@@ -51,7 +51,7 @@ impl Steps {
     }
 }
 
-/// Reads the names of fields from the folder of the tests.
+/// Reads the optional file in the folder of the tests that gives the lab's own names for the fields of RPCs.
 pub(super) fn names(Settings { environment, disk, .. }: &Settings) -> Result<Names, Error> {
     let folder = environment.iter().find(|(name, _)| name == "PWD").map_or("", |(_, folder)| folder);
     let (file, mut names) = (Path::new(folder).join(Names::FILE), Names::default());
@@ -72,7 +72,7 @@ fn explain(report: &mut Report, run: &Run, test: &str, failed: &mut Failed) -> S
         *failed = vec![(test.to_owned(), finding.summary())];
         return format!("{start}--- FAIL: {test}: raftbox stopped it at the first wrong step\n{finding}");
     }
-    // A panic or a wrong command ends a test at any moment, so a standstill at that time explains nothing.
+    // A panic or a wrong applied command can end a test at any moment. A diagnosis of missing progress does not explain such a failure.
     let is_sudden = |what: &str| {
         ["panic: ", "apply error", " applies "].iter().any(|word| what.contains(word)) && !what.contains("timed out")
     };

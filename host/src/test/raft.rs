@@ -13,7 +13,7 @@ pub(super) fn broken(run: &Run) -> impl Iterator<Item = (String, String)> {
     })
 }
 
-/// Adds the rules that were off, and unless they fail their tests, the broken ones.
+/// Adds the rules that were off to the scope. Without `--strict-raft`, it also adds the broken rules, as warnings.
 pub(super) fn add_to_scope(scope: &mut Scope, run: &Run, seed: u64, is_strict: bool) {
     run.raft.iter().for_each(|(_, judged)| scope.add_off(judged.off.clone()));
     for (test, what) in broken(run).filter(|_| !is_strict) {

@@ -109,7 +109,7 @@ pub(crate) struct Runner {
 /// A test program after its compilation.
 pub(crate) enum Compiled {
     Tests(Box<Runner>),
-    /// Its arguments select no test, or only these.
+    /// There is nothing to run: the arguments select no test, or only tests that the build has left out.
     Nothing(LeftOut),
 }
 
@@ -279,7 +279,7 @@ impl Runner {
             } else {
                 v0_1_4::run_fairly(judge, program, settings, seed, schedule)
             };
-            // A test that passes may work as much as it likes.
+            // If a test passes, its long loops are not reported.
             if let Ok((run, _)) = &mut run
                 && run.ending == Ending::Exit(0)
                 && settings.has_schedule_5
@@ -397,7 +397,7 @@ impl Runner {
             let running = scope.spawn(move || self.run(seed, &settings));
             for piece in pieces {
                 held.extend(assertions::shown(&piece).as_ref());
-                // The result of a single test may turn out to be its last line.
+                // Hold back a trailing `PASS` or `FAIL` of a single Go test: only the result of all tests is printed, below.
                 let (shown, is_last) = (if is_split { go::without_result(&held) } else { &held }, piece.is_empty());
                 let end = if is_last || !is_split { shown.len() } else { go::certain(shown) };
                 print(&held[..end]);
@@ -480,7 +480,7 @@ impl Runner {
         all.iter().map(output).collect()
     }
 
-    /// Returns at least one program for a search with the report of this command.
+    /// Describes a search of these programs; `all` must not be empty. `tool` is the subcommand in whose style the result is printed.
     pub(crate) fn subject<'a>(all: &'a [Self], tool: &str, see: See<'a>) -> Searchable<'a> {
         let (first, flags) = (&all[0], all[0].scheduling.flags());
         let each =
@@ -560,7 +560,7 @@ impl Runner {
     }
 }
 
-/// Removes items as long as a run with the others `fails`. Returns the number of runs, with the first one.
+/// Removes items as long as `fails` is true for the remaining ones. Returns the number of runs, including the original one.
 pub(super) fn keep_needed<T: Clone + Send>(
     items: &mut Vec<T>,
     threads: usize,

@@ -1,9 +1,9 @@
-//! The second runs of schedule 4, whose pauses can fail a correct test.
+//! Schedule 4 (raftbox 0.1.4) pauses long loops, which can make a correct test time out. This file runs such a failed test again.
 
 use super::judge::Judge;
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
 
-/// The instructions in loops that cost no time in a second run. They take some seconds.
+/// The instructions in loops that take no virtual time in the second run. They take some seconds of real time.
 const FREE_WORK: u64 = 20_000_000_000;
 
 /// Runs one instance. The pauses of a loop can make a finite piece of work miss its timeout. Then a run without them counts instead.

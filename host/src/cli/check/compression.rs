@@ -1,4 +1,4 @@
-//! Unpacks a history that gzip has compressed, and names other compressions.
+//! Unpacks a gzipped history. For other compressed formats, it returns an error with the command that unpacks them.
 
 use flate2::read::MultiGzDecoder;
 use raftbox_event::units::Size;
@@ -7,7 +7,7 @@ use std::io::{ErrorKind, Read as _};
 /// The most bytes of an unpacked history. A small file can unpack to a thousand times its size.
 pub(super) const UNPACKED_MAX: Size = Size(1 << 30);
 
-/// The formats that raftbox does not read: the place of their mark, the mark, and the command that unpacks them.
+/// The formats that raftbox does not read: the offset of their magic bytes, those bytes, and the command that unpacks them.
 const OTHERS: [(usize, &[u8], &str); 7] = [
     (0, b"\x28\xb5\x2f\xfd", "zstd -d"),
     (0, b"\xfd7zXZ\0", "xz -d"),

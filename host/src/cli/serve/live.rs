@@ -1,6 +1,6 @@
-//! A cluster for the page. It runs again from the start whenever the reader does something to it.
+//! Runs a cluster of programs for the page. The run starts again from the beginning whenever the user adds a step, such as a crash.
 //!
-//! A program that waits has a native stack, so there are no saved states from which a run could go on.
+//! A waiting program has a native stack, which raftbox cannot save. So a run cannot resume from a checkpoint.
 
 use crate::Error;
 use crate::cluster::Nodes;
@@ -9,7 +9,7 @@ use raftbox_scenario::plan::{Header, Plan};
 use raftbox_tools::run_file::RunFile;
 use std::sync::{Mutex, PoisonError};
 
-/// The number of runs to keep. So the reader sees an earlier branch at once.
+/// The number of runs to cache, so that the user can return to an earlier branch without a wait.
 const RUNS_KEPT: usize = 8;
 
 /// A cluster whose programs are ready.
@@ -28,7 +28,7 @@ impl Live {
         Self { runs: Mutex::new(vec![(header.plan.clone(), first.write())]), header, nodes }
     }
 
-    /// Returns the run file of a seed with these steps of the reader. It does not run the same plan twice.
+    /// Returns the run file of a plan, from the cache if possible.
     fn run(&self, plan: Plan) -> Result<Vec<u8>, Error> {
         // Runs use all of a processor, so there is only one at a time.
         let mut runs = self.runs.lock().unwrap_or_else(PoisonError::into_inner);

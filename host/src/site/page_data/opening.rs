@@ -1,4 +1,4 @@
-//! The film that the page plays while its engine is still on the way: the first seconds of the run that it opens with.
+//! Records the film that the page plays while its engine loads: the first seconds of the run that the page opens with.
 //!
 //! The page shows this film until its engine is loaded. The engine then continues the same run at the time that the
 //! film has reached.
@@ -19,9 +19,9 @@ use std::rc::Rc;
 
 /// The scenario that the page opens with, under seed 1.
 const FIRST: &str = "first-sight";
-/// How long the film is, in microseconds.
+/// The playing time of the film on the screen, in microseconds.
 const LASTS: u64 = 14_000_000;
-/// How much of the run is simulated for it.
+/// The virtual time to simulate for the film, in microseconds.
 const KNOWN: u64 = 12_000_000;
 
 /// The film, as JSON.
