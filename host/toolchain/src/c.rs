@@ -1,7 +1,7 @@
-//! The tools that build scripts get for C code. Each is the wrapper under another name, and passes its work on.
+//! The C compiler, archiver and linker for Rust builds. Each is a copy of the rustc wrapper that calls zig or Rust's linker.
 //!
-//! C code is compiled as for Unix, with threads. Its code for WASI is not that of production: SQLite's has no WAL and a lock that
-//! outlives a crash, and that of aws-lc has no mutexes. The wrapper contains this file, so it uses only the standard library.
+//! C code is compiled as for Unix, with threads, because its WASI variant differs from production. There, SQLite has no WAL and a lock
+//! that outlives a crash, and aws-lc has no mutexes. The wrapper contains this file, so it uses only the standard library.
 
 use std::path::Path;
 use std::process::Command;
@@ -20,15 +20,15 @@ pub(crate) const AR: &str = "raftbox-ar";
 pub(crate) const LD: &str = "raftbox-ld";
 
 pub(crate) const NO_CXX: &str = "needs C++, and raftbox builds only C code";
-/// The way around any crate.
+/// The advice on how to exclude any crate from a build for raftbox.
 pub(crate) const AVOID: &str = "To do without a crate in raftbox, move your dependency to \
     `[target.'cfg(not(target_env = \"p2\"))'.dependencies]`, and put its uses under the same `cfg`";
 
 /// The flags before those of a build script. zig would remove assertions, and WASI's headers hide what it only emulates.
 const FIRST: &str = "cc --target=wasm32-wasi -matomics -mbulk-memory -pthread -UNDEBUG -U__wasi__ -D__unix__ -D__unix \
     -D_WASI_EMULATED_MMAN -D_WASI_EMULATED_SIGNAL -D_WASI_EMULATED_GETPID -D_WASI_EMULATED_PROCESS_CLOCKS";
-/// The errors of code that compiles on Linux. WASI declares fewer functions, and the linker names the missing ones. Its `size_t` is
-/// a `long` of 32 bits.
+/// Compiler errors that are switched off, because code that compiles on Linux causes them. WASI's headers declare fewer functions (the
+/// linker names those that are really missing), and its `size_t` is a `long` of 32 bits.
 const FORGIVEN: [&str; 3] = ["implicit-function-declaration", "int-conversion", "incompatible-pointer-types"];
 /// The starts of the flags of a build script, or of the user's `CFLAGS`, that ours replace.
 const REPLACED: [&str; 7] = ["--target=", "--sysroot=", "-march=", "-mtune=", "-fPIC", "-O", "-g"];
@@ -39,7 +39,7 @@ const LAST: &str = "-O2 -g0 -fno-sanitize=undefined -fno-stack-protector -Wno-er
 fn of_package(package: &str) -> &'static [&'static str] {
     match package {
         "libsqlite3-sys" => &["-USQLITE_THREADSAFE", "-DSQLITE_THREADSAFE=1", "-D__linux__"],
-        // Its crate uses neither.
+        // The Rust crate uses neither the sockets nor the terminal code of aws-lc.
         "aws-lc-sys" => &["-DOPENSSL_NO_SOCK", "-DOPENSSL_NO_TTY"],
         _ => &[],
     }
@@ -65,12 +65,12 @@ pub(crate) fn tool(name: &str, args: &[String], variable: &dyn Fn(&str) -> Strin
 
 fn compiler_arguments(given: &[String], variable: &dyn Fn(&str) -> String) -> Vec<String> {
     let [package, sources, built] = ["CARGO_PKG_NAME", "CARGO_MANIFEST_DIR", "OUT_DIR"].map(variable);
-    // Such a folder replaces the C library, for targets without one.
+    // A `wasm-shim` folder has headers for targets without a C library. They would hide the real ones.
     let mut given = crate::wrapper::without(given.to_vec(), "-I", |folder| Path::new(folder).ends_with("wasm-shim"));
     given.retain(|arg| !REPLACED.iter().any(|start| arg.starts_with(start)));
     let mut args = Vec::from_iter(FIRST.split(' ').map(str::to_owned));
     args.push(format!("-I{}/include", variable(FOLDER)));
-    // `__FILE__` must be the same on any machine. zig reuses an object only for the same flags, so the second one needs a reason.
+    // `__FILE__` must be the same on any machine. `OUT_DIR` is mapped only if used: zig's cache reuses an object only for equal flags.
     args.push(format!("-ffile-prefix-map={sources}={package}"));
     if given.iter().any(|arg| arg.contains(&built) && !arg.ends_with(".o")) {
         args.push(format!("-ffile-prefix-map={built}={package}"));

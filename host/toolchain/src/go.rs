@@ -1,4 +1,4 @@
-//! Builds Go tests for the host, with the Go that the user has.
+//! Builds Go tests and programs for raftbox's simulated machine, with the Go that the user has.
 //!
 //! Go itself stays as it is. An *overlay* shows its compiler changed copies of a few files of the standard library. They are
 //! made from the sources of the Go in use, so they fit each version of it.
@@ -68,7 +68,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 #[derive(Clone, Debug)]
 pub struct Toolchain {
     root: PathBuf,
-    /// The link to it, if Go has downloaded it.
+    /// A symlink to `root`, if this Go lies in the module cache. The function `link` explains why.
     link: Option<PathBuf>,
     /// The modules of the workspace, if there is one.
     workspace: Vec<PathBuf>,
@@ -86,21 +86,21 @@ pub struct Toolchain {
     binaries: PathBuf,
     /// The parts of Go that could not be changed, because this version differs.
     pub missing: Vec<&'static str>,
-    /// Each warning of a build, and whether it was taken.
+    /// Each warning of a build, and whether `take_warnings` has returned it.
     warnings: Arc<Mutex<BTreeMap<String, bool>>>,
     /// The file of `go env -w`, and the value of `GOFLAGS`.
     settings_file: PathBuf,
     default_flags: String,
     /// The places that the builds have read.
     inputs: Arc<Mutex<program::Inputs>>,
-    /// Keeps the files in the cache.
+    /// A lock that keeps other processes from removing these files from the cache.
     _held: Arc<Option<File>>,
 }
 
 /// The newest version of the schedule.
 pub const SCHEDULE: u8 = 5;
 
-/// The systems for which Go can list files: that of the tests, and the one that they see.
+/// `GOOS` and `GOARCH` of the build. `LINUX` has those of the system whose source files the packages get.
 const WASI: [&str; 2] = ["wasip1", "wasm"];
 const LINUX: [&str; 2] = ["linux", "arm64"];
 /// The user's machine, with its own setting for cgo.
@@ -139,7 +139,7 @@ fn printed(args: &[String], place: Place<'_>, system: [&str; 2]) -> Result<Strin
         return Ok(String::from_utf8_lossy(&stdout).into_owned());
     }
     let text = [stdout, stderr].map(|text| String::from_utf8_lossy(&text).trim().to_owned()).join("\n");
-    // The command prints its own result.
+    // Go's own `FAIL` lines are dropped, because raftbox prints the result itself.
     let errors = text.lines().filter(|line| line.split('\t').next() != Some("FAIL"));
     Err(Failure(Vec::from_iter(errors).join("\n").trim().into()))
 }
@@ -162,8 +162,8 @@ fn workspace(file: &str, place: Place<'_>) -> Vec<PathBuf> {
     modules.lines().map(PathBuf::from).chain([PathBuf::from(file)]).collect()
 }
 
-/// Returns a link to a Go in its own cache of modules, to which Go downloads other versions of itself. It refuses changed copies
-/// of files there, but not behind a link.
+/// Returns a symlink to a Go that lies in the module cache, where Go downloads other versions of itself. Go refuses an overlay for
+/// files in that cache, but accepts one through a symlink.
 fn link(root: &Path, folder: &Path) -> Result<PathBuf, Failure> {
     let name = format!("go-{:016x}", xxhash_rust::xxh3::xxh3_64(root.to_string_lossy().as_bytes()));
     let link = folder.join(name);
@@ -191,8 +191,8 @@ fn current(flags: &Flags) -> Option<PathBuf> {
     flags.folder.as_deref().unwrap_or(Path::new(".")).canonicalize().ok()
 }
 
-/// Returns the folder above the nearest `src`, where sources without a module have their imports. Go allows relative imports only
-/// outside of it.
+/// Returns the `GOPATH` for sources without a module: the folder above the nearest `src`. Returns `None` if a file has a relative
+/// import, which Go allows only outside of `GOPATH`.
 fn gopath(flags: &Flags) -> Option<PathBuf> {
     let current = current(flags)?;
     let mut sources = current.ancestors().map(|folder| folder.join("src")).filter(|folder| folder.is_dir());
@@ -207,8 +207,8 @@ fn gopath(flags: &Flags) -> Option<PathBuf> {
     sources.parent().map(Path::to_owned).filter(|_| !texts.any(|text| text.lines().any(is_relative)))
 }
 
-/// Whether plain Go builds these packages without a module: its own, and files that import only those. With `GOPATH` it would give them
-/// the behaviour of Go 1.20.
+/// Whether plain Go builds these packages without a module: the standard library, and files that import only that. They must not get
+/// a `GOPATH`, which would give them the behaviour of Go 1.20.
 fn needs_no_module(flags: &Flags, root: &Path) -> bool {
     let is_own = |path: &str| !path.starts_with(['.', '/']) && root.join("src").join(path).is_dir();
     let has_own_imports = |file: &str| {
@@ -219,7 +219,7 @@ fn needs_no_module(flags: &Flags, root: &Path) -> bool {
     !flags.packages.is_empty() && flags.packages.iter().all(fits)
 }
 
-/// Returns the way from the folder in which Go runs to a path, as Go wants it.
+/// Returns a path relative to the folder in which Go runs. It begins with `.`, so that Go does not take it for an import path.
 fn relative(flags: &Flags, to: &Path) -> String {
     let (from, to) = (current(flags).unwrap_or_default(), to.canonicalize().unwrap_or(to.to_owned()));
     let common = from.components().zip(to.components()).take_while(|(one, other)| one == other).count();
@@ -358,7 +358,7 @@ impl Layout {
         let name = self.path.rsplit('/').next().unwrap_or(&self.path);
         let text = |path: &Path| path.to_string_lossy().into_owned();
         let zones = (ZONES.to_owned(), self.root.join("lib/time/zoneinfo.zip"));
-        // The test has a timeout of its own, which prints the stacks.
+        // No timeout of raftbox: Go's own `-test.timeout` ends the test, and prints the stacks.
         let mut settings = Settings { timeout: u64::MAX, work: WORK_MAX, ..Settings::new(format!("{name}.test")) };
         settings.has_schedule_5 = flags.has_schedule_5();
         settings.args.extend(flags.test.iter().cloned());
@@ -375,7 +375,7 @@ impl Layout {
             // With more memory the garbage collector runs less often. That saves a quarter of the time of large tests.
             ("GOGC".into(), "400".into()),
             ("GOMEMLIMIT".into(), "2048MiB".into()),
-            // On wasm the addresses of functions look like addresses of the heap, once that has grown.
+            // On wasm, the addresses of functions look like invalid pointers into a large heap. So Go's check for those must be off.
             ("GODEBUG".into(), debug.unwrap_or_default() + "invalidptr=0"),
         ]);
         if flags.is_steady() {
@@ -386,8 +386,8 @@ impl Layout {
     }
 }
 
-/// The most instructions without waiting. Tests with `testing/synctest` never wait for the host, and their timeout ends them
-/// earlier.
+/// The most instructions that a program may run without waiting. It is high, because tests with `testing/synctest` never wait for
+/// the host. Their own timeout ends them earlier.
 pub const WORK_MAX: u64 = 10_000_000_000_000;
 /// The path of the time zones that come with Go.
 const ZONES: &str = "/usr/share/zoneinfo.zip";

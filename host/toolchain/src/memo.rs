@@ -17,13 +17,13 @@ use xxhash_rust::xxh3::xxh3_128;
 /// The coarsest resolution of the times of files. A second change within it can leave the same time.
 const RESOLUTION: Duration = Duration::from_secs(2);
 
-/// The state of a file: its size, its number, and the times of its last changes.
+/// The metadata that shows whether a file has changed: its size, its inode, and its times.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Stamp {
     size: u64,
     inode: u64,
     modified: SystemTime,
-    /// Tools such as `cp -p` and `tar` set the other time. They cannot set this one.
+    /// The `ctime`. Tools such as `cp -p` and `tar` can set `modified`, but not this time.
     changed: SystemTime,
 }
 
@@ -44,7 +44,7 @@ impl Stamp {
     }
 }
 
-/// The place of one result.
+/// The cache file for one result.
 pub struct Memo {
     file: PathBuf,
     /// The time before the step began.
@@ -52,7 +52,7 @@ pub struct Memo {
 }
 
 impl Memo {
-    /// Returns the place for a key. Each build of raftbox has its own.
+    /// Returns the cache file for a key. Its name also depends on this executable, so another build of raftbox never reads it.
     #[must_use]
     pub fn new(cache: &Path, key: &str) -> Option<Self> {
         let own = Stamp::of(&std::env::current_exe().ok()?)?;
@@ -60,7 +60,7 @@ impl Memo {
         Some(Self { file: cache.join(name), began: SystemTime::now() })
     }
 
-    /// Whether the step has certainly seen this state of a file, and any later change gives another one.
+    /// Whether a file last changed well before the step began. Then the step read this version, and any later change alters the stamp.
     pub(crate) fn has_seen(&self, stamp: &Stamp) -> bool {
         stamp.changed + RESOLUTION < self.began
     }

@@ -1,4 +1,4 @@
-//! Hides WebAssembly from tests and their libraries. They leave out much there, for threads, panics and sockets that raftbox has.
+//! Makes `cfg` conditions for WebAssembly false in Rust tests. Crates use them to omit threads, panics and sockets, which raftbox has.
 //!
 //! No flag of rustc removes a `cfg` of the target. So rustc runs in an overlay of the workspace, where those conditions are false. All other
 //! files are links. Cargo gives relative paths, so messages and cargo's list of sources still name the originals.

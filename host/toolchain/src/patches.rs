@@ -119,7 +119,7 @@ pub(crate) fn is_emptied(package: &str, has_c: bool) -> bool {
 pub(crate) fn configured(args: Vec<String>, package: &str, has_c: bool) -> Vec<String> {
     match package {
         "getrandom" => [args, vec!["--cfg=getrandom_backend=\"custom\"".into()]].concat(),
-        // It refuses rayon on WebAssembly. Cargo builds it for all tests of a package with benchmarks.
+        // criterion refuses to compile with rayon on WebAssembly, and cargo builds it for all tests of a package with benchmarks.
         "criterion" => without(args, "--cfg", |feature| feature.contains("rayon")),
         "actix-http" | "actix-web" if !has_c => without(args, "--cfg", |feature| feature.contains("zstd")),
         "reqwest" if has_c && args.iter().any(|arg| arg == "feature=\"__rustls\"") => {

@@ -1,4 +1,4 @@
-//! Builds Rust programs and their tests for the host, with the Rust that the user has. Sources and lock files stay as they are.
+//! Builds Rust programs and tests for raftbox's simulated machine, with the user's Rust. Sources and lock files stay as they are.
 //!
 //! Crates are compiled for `wasm32-wasip2`, for which the standard library and tokio have sockets, but with threads. They are linked with
 //! the C library of `wasm32-wasip1-threads`, and with `rust/libc.rs`, which adds the sockets. So Rust and Go programs use the same calls of
@@ -126,7 +126,7 @@ fn run_or(command: &mut Command, explain: &dyn Fn(Failure) -> Failure) -> Result
     let missing = |error| Failure(format!("cannot run `{name}`: {error}; install Rust from https://rustup.rs"));
     let output = command.output().map_err(missing)?;
     let errors = String::from_utf8_lossy(&output.stderr);
-    // Tests that are left out must not look as if they had passed.
+    // The wrapper's warnings about left-out code are passed on, so that missing tests do not look as if they had passed.
     let warnings: BTreeSet<&str> =
         errors.lines().filter(|line| line.contains(LEFT_OUT) || line.contains(patches::UNTAPPED)).collect();
     warnings.iter().filter(|_| output.status.success()).for_each(|warning| eprintln!("{warning}"));
@@ -175,7 +175,7 @@ pub struct Cargo {
     workspace: PathBuf,
     /// The folder of the build, in the cache.
     build: PathBuf,
-    /// Keeps the files in the cache.
+    /// A lock that keeps other processes from removing these files from the cache.
     _held: Option<File>,
 }
 
@@ -222,7 +222,7 @@ impl Cargo {
             }
         }
         drop(lock);
-        // Cargo does not notice another wrapper, and confuses packages of one name in different workspaces.
+        // Each wrapper and workspace gets its own folder: cargo does not rebuild for a new wrapper, and confuses packages of one name.
         let key =
             format!("{} {workspace:?} {:?} {} {LIBC:?} {WRAPPER:?}", env!("CARGO_PKG_VERSION"), rust.parts, rust.key());
         let zig = Zig::find()?;
@@ -333,7 +333,7 @@ impl Cargo {
         // An incremental build gives another program than a fresh one.
         cargo.env("CARGO_INCREMENTAL", "0");
         for profile in ["DEV", "RELEASE"] {
-            // The wrapper asks for the lines. LTO would need a standard library with bitcode.
+            // The wrapper adds line tables itself. LTO would need a standard library with bitcode.
             cargo.envs(
                 [("DEBUG", "false"), ("LTO", "off")]
                     .map(|(key, value)| (format!("CARGO_PROFILE_{profile}_{key}"), value)),
@@ -391,7 +391,7 @@ impl Cargo {
         let messages =
             run(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.env("CARGO_TERM_QUIET", "true") });
         let messages = messages.map_err(|Failure(errors)| {
-            // The terminal has got the errors, so cargo must repeat them.
+            // The errors went to the terminal, so cargo runs again to capture them.
             let again =
                 is_shown.then(|| run(cargo.stderr(Stdio::piped()).env("CARGO_TERM_QUIET", "true")).err()).flatten();
             let shown = again.as_ref().map_or(&errors, |again| &again.0);
@@ -498,7 +498,7 @@ impl Cargo {
         let is_outside = |path: &str| !self.workspace.join(path).starts_with(&self.workspace);
         settings.environment.retain(|(name, path)| !(name.starts_with("SSL_CERT_") && is_outside(path)));
         surroundings::pass_on(&mut settings, &artifact.variables, &artifact.module);
-        // Every program reads the first one, and WASI has no backtraces.
+        // Every program reads `RUST_BACKTRACE`, so it would change runs, and WASI has no backtraces. The other one is set below.
         settings.environment.retain(|(name, _)| name != "RUST_BACKTRACE" && name != "CARGO_MANIFEST_DIR");
         // The test can have the paths of `OUT_DIR` and `CARGO_TARGET_TMPDIR` from its build, or from its variables.
         let built = artifact.variables.iter().filter(|(name, _)| name == "OUT_DIR").map(|(_, folder)| folder.into());
@@ -519,7 +519,7 @@ fn own_package(id: &str) -> Option<String> {
     native::package(id.strip_prefix("path+")?).map(|(name, version)| format!("{name}-{version}"))
 }
 
-/// Returns a program after its rewrite. The result stays beside it, after a hash of all that it depends on.
+/// Rewrites a linked program for the scheduler. The result is cached in a file beside it, which ends with a hash of its inputs.
 fn lowered(file: &Path, workspace: &Workspace) -> Result<Vec<u8>, Failure> {
     let linked =
         fs::read(file).map_err(|error| Failure(format!("{}: cannot read this program: {error}", file.display())))?;

@@ -34,8 +34,8 @@ pub fn describes_machine(name: &str) -> bool {
     })
 }
 
-/// Passes on the variables of an environment that the program can ask for: their names stand in its module. So the
-/// rest of the user's environment does not change a run.
+/// Gives a program the variables of `environment` whose names occur in the bytes of its module, because it may read them.
+/// So the rest of the user's environment does not change a run.
 pub fn pass_on(settings: &mut Settings, environment: &[(String, String)], module: &[u8]) {
     let mut unseen: Vec<&(String, String)> =
         environment.iter().filter(|(name, _)| name.len() > 1 && !SESSION.contains(&name.as_str())).collect();

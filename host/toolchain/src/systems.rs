@@ -77,7 +77,7 @@ pub(crate) struct Choices {
     pub(crate) overlay: Option<(PathBuf, Vec<String>)>,
 }
 
-/// Returns the exit code of the compiler. After a signal, no other way is tried: a program must not depend on the memory of the machine.
+/// Returns the exit code of rustc. A signal is an error without a fallback, or the host's free memory could decide which code is built.
 pub(crate) fn exit_code(status: ExitStatus) -> io::Result<i32> {
     status.code().ok_or_else(|| io::Error::other("a signal ended it, perhaps for lack of memory"))
 }
@@ -121,7 +121,7 @@ pub(crate) fn compile(
         }
         return io::stderr().write_all(&output.stderr).map(|()| 0);
     }
-    // The fewest errors are nearest to the cause.
+    // Every attempt failed. The one with the shortest messages probably shows the real cause.
     let Some((_, shown)) = failed.iter().min_by_key(|(_, one)| one.stderr.len()) else { return Ok(1) };
     io::stderr().write_all(&shown.stderr)?;
     exit_code(shown.status)

@@ -1,14 +1,14 @@
 //! Compares the version of a crate, a module or Go with those that raftbox's edits of it were tested with.
 //!
-//! An edit can fit another version as text, and not in meaning. So each such version gets a warning. `.ci/newest` tries the newest ones.
+//! An edit can apply cleanly to another version and still be wrong there, so raftbox warns. `.ci/newest` tries the newest versions.
 
 use semver::{Prerelease, Version};
 
 /// The oldest and the newest version that were tested.
 pub(crate) type Versions = [&'static str; 2];
 
-/// Returns the release that a version belongs to. A pre-release already has its sources. Before its first release, a Go module has 0.0.0
-/// with a date, which stays.
+/// Parses a version, and drops its pre-release suffix: `1.2.0-rc1` has nearly the sources of 1.2.0, so it counts as that. The suffix of
+/// 0.0.0 stays, because a Go module without a release has its date there.
 pub(crate) fn release(version: &str) -> Option<Version> {
     let version = version.trim_start_matches('v');
     let Version { major, minor, patch, pre, .. } =

@@ -5,7 +5,7 @@ use super::{Package, Toolchain, code};
 use serde_json::json;
 
 const MODULE: &str = "github.com/antithesishq/antithesis-sdk-go";
-/// Some versions of the SDK need the first tag, and the others have the second one to switch it off.
+/// Build tags. Some versions of the SDK are on only with the first one. The others are on unless the second one is set.
 const TAGS: [&str; 2] = ["enable_antithesis_sdk", "no_antithesis_sdk"];
 
 /// Returns the last list of tags among some flags.
@@ -18,7 +18,7 @@ pub(super) fn are_on(flags: &Flags) -> bool {
     tags(flags.build.iter().map(String::as_str)).is_some_and(|tags| tags.contains(TAGS[0]))
 }
 
-/// Returns the first argument of a call that is a string. Both texts begin after the opening parenthesis.
+/// Returns the first string literal among a call's arguments. `source` and its `masked` copy begin after the opening parenthesis.
 fn message(source: &str, masked: &str) -> Option<String> {
     let (mut depth, mut start) = (0, 0);
     for (place, byte) in masked.bytes().enumerate() {
@@ -63,7 +63,7 @@ pub(super) fn declaring(sibling: &str, lines: &str) -> Option<String> {
     let masked = code::masked(sibling);
     let (_, name) = code::package(&masked).filter(|_| !lines.is_empty())?;
     let lines = json!(lines);
-    // The output of a child can be a pipe to its parent, but this file is always the output of the run.
+    // A child's standard output can be a pipe to its parent, but `/dev/stdout` is always the output of the run.
     let write = format!(
         "fd, _ := raftboxOS.Open(\"/dev/stdout\", 1, 0); raftboxOS.Write(fd, []byte({lines})); raftboxOS.Close(fd)"
     );

@@ -98,7 +98,7 @@ impl Toolchain {
         let own = is_test.then(|| modules::own_sources(&linux_files::choose(&listings, &BTreeSet::new()), package));
         let programs = children::programs(&package.module, &own.unwrap_or_default()).into_iter();
         let programs = Vec::from_iter(programs.map(|(name, source)| (name, super::relative(flags, &source))));
-        // The test may never start them, so their errors count only then.
+        // The test may never start these programs. So a build error in one is stored in its place, and does not fail this build.
         let of_test = BTreeSet::from_iter(listings[0].keys().cloned());
         for (_, pattern) in &programs {
             drop(self.list_both(std::slice::from_ref(pattern), false, flags, &mut listings));
@@ -109,7 +109,7 @@ impl Toolchain {
                 self.complete(package, is_test, &all, flags, tests)?;
             let needs = Vec::from_iter(native::needs(&all).into_iter().filter(|need| of_test.contains(&need.path)));
             self.check(&needs, flags, &overlay)?;
-            // The testers of earlier years do not pass today's `go vet`.
+            // The test code of older labs does not pass today's `go vet`.
             let words = [verb, if is_course { &["-vet=off"] } else { &[] }].concat();
             let errors = match self.link(&words, &package.patterns(), &package.folder, flags, &overlay) {
                 Err(errors) => errors,

@@ -1,5 +1,5 @@
-//! Puts the watcher into the Raft lab of a course, such as MIT's 6.5840. Names of modules, folders and files do not matter: the lab has
-//! a package with `ClientEnd.Call`, and one with a function `Make` that takes such ends.
+//! Adds hooks to the Raft lab of a course, such as MIT's 6.5840, that report its RPCs to raftbox's checker, the *watcher*. A lab is
+//! recognised by its code, not by its paths: one package has `ClientEnd.Call`, and one has a function `Make` that takes such ends.
 
 use super::code;
 use super::edits::COURSE;
@@ -7,7 +7,7 @@ use super::signature::{Function, functions};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-/// The methods of the package of RPCs: the type, the name, and the statements for the start.
+/// The hooks in the lab's RPC package: the type, the method, and the statements for its start. `signature.rs` explains `$` and `#`.
 const NETWORK: [(&str, &str, &str); 5] = [
     (
         "*ClientEnd",
@@ -23,7 +23,7 @@ const END: &str = "type ClientEnd struct {";
 /// The call of a handler, after the name of its variable.
 const HANDLER: &str = ".Call([]reflect.Value{";
 
-/// The method by which a server of 2026 sends an annotation to the tester. There is no tester under raftbox's own faults.
+/// The method by which a server in the lab of 2026 sends an annotation to the tester. With `--faults` there is no tester to call.
 const ANNOTATOR: &str = ") RPCMarshall(";
 
 /// A change of a file: the place and its new text.
@@ -98,7 +98,7 @@ pub(super) fn watched(sources: &[(PathBuf, String)]) -> Option<Vec<(PathBuf, Str
     let mut files =
         Vec::from_iter(COURSE.map(|(name, text)| (network.join(name), text.replace("\npackage labrpc\n", &package))));
     let has_make = sources.iter().filter(|(_, text)| text.contains("func Make(") && text.contains(".ClientEnd"));
-    // Its name is the last one, so the other functions `init` of the package run before.
+    // Go runs `init` functions in the order of their file names, so `zz_` puts this one last.
     let joints = has_make
         .filter_map(|(file, text)| Some((file.with_file_name("zz_raftbox.go"), joint(text, &code::masked(text))?)));
     let joints = Vec::from_iter(joints);

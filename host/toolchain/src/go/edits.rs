@@ -22,7 +22,7 @@ macro_rules! text {
 /// The versions of Go that the edits of its library were tested with.
 pub(super) const GO: Versions = ["1.25", "1.27"];
 
-/// The edits of the standard library. Those of a file only work together. Each has the consequence if it does not fit.
+/// The edits of the standard library, each with the warning if it does not fit this Go. An `.edits` file applies whole or not at all.
 pub(super) const LIBRARY: [(&str, &str); 7] = [
     (text!("scheduler.edits"), "the order of goroutines cannot be changed"),
     (text!("netpoll.edits"), "a busy goroutine can starve the network"),

@@ -107,7 +107,7 @@ fn name_of(flag: &str) -> (&str, Option<&str>) {
     (name.strip_prefix("test.").unwrap_or(name), value)
 }
 
-/// Whether Go does not know the flag with this name.
+/// Whether Go does not know this flag, so that the test must define it itself.
 fn is_own(name: &str) -> bool {
     let known = [&VALUES[..], &BUILD_VALUES, &BUILD_SWITCHES, &TEST_VALUES, &TEST_SWITCHES].concat();
     !known.contains(&name) && REFUSED.iter().all(|(refused, _)| *refused != name)
@@ -124,7 +124,7 @@ pub(super) fn is_for_build(flag: &str) -> bool {
 }
 
 impl Flags {
-    /// Whether the program is built for schedule 3 or a later one.
+    /// Whether the program is built for schedule 3 or a later one. These are *steady*: printing does not change a run.
     #[must_use]
     pub fn is_steady(&self) -> bool {
         self.schedule.is_none_or(|version| version > 2)
@@ -142,7 +142,7 @@ impl Flags {
         self.schedule.is_none_or(|version| version > 3)
     }
 
-    /// Whether the program gets the times and the choices of schedule 5. In a cluster, the version chooses only the library.
+    /// Whether the program gets the times and choices of schedule 5. A cluster always does: there, `schedule` selects only Go's library.
     #[must_use]
     pub fn has_schedule_5(&self) -> bool {
         self.is_for_cluster || self.schedule.is_none_or(|version| version > 4)
@@ -174,7 +174,7 @@ impl Flags {
             }
             let has_value = VALUES.iter().chain(&BUILD_VALUES).chain(&TEST_VALUES).any(|one| *one == name);
             let (value, after) = match (given, after) {
-                // As in Go, the word after a flag of the test's own is no package.
+                // As in Go, the word after a flag that the test defines is its value, not a package.
                 (None, [value, after @ ..]) if is_own(name) && !value.starts_with('-') => {
                     flags.test.extend([arg, value].map(Clone::clone));
                     flags.words.extend([arg, value].map(Clone::clone));
@@ -230,7 +230,7 @@ impl Flags {
                 self.is_verbose |= name == "v" && value != "false";
                 self.test.push(format!("-test.{name}={value}"));
             }
-            // A flag of the test's own.
+            // The test defines this flag itself.
             _ => self.test.push(arg.to_owned()),
         }
         Ok(())

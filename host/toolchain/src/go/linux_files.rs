@@ -1,7 +1,7 @@
 //! Gives each package the files that Go chooses for `linux/arm64` without cgo, so that a run has the code of production.
 //!
-//! More modules know arm64 than any other processor but amd64, and fewer have assembler for it. A package that has some keeps its files
-//! for WASI, which are the portable ones.
+//! arm64 is a compromise: nearly as many modules support it as amd64, and fewer have assembler for it. A package with assembler keeps
+//! its files for WASI, which are the portable ones.
 
 use super::listing::{Listed, Listing};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
@@ -82,7 +82,7 @@ pub(super) fn choose<'a>(
         let is_portable = portable.contains(path) || linux.is_some_and(|linux| linux.files.is_empty());
         let package = if is_portable { wasi.or(linux) } else { linux.or(wasi) };
         let Some(package) = package.filter(|_| !all.contains_key(path)) else { continue };
-        // Its tests for WASI run if those for Linux do not compile.
+        // A package under test also needs its imports for WASI: its tests for WASI run if those for Linux do not compile.
         let imports =
             package.imports.iter().chain(wasi.filter(|wasi| wasi.is_root).into_iter().flat_map(|wasi| &wasi.imports));
         next.extend(imports.map(|import| (import.as_str(), Some(path))));

@@ -1,7 +1,7 @@
 //! Gives the package `syscall` for WASI the declarations that Go has for `linux/arm64`. They come from the user's Go.
 //!
-//! A name that is declared twice belongs to the first of these: raftbox's files, a function for WASI that does more than return
-//! `ENOSYS`, the files for Linux, the rest of those for WASI. The functions for Linux end in the table of `calls.go`.
+//! If a name is declared twice, the first of these wins: raftbox's files, a function for WASI that does more than return `ENOSYS`,
+//! the files for Linux, the rest of those for WASI. The functions for Linux make their system calls through the table in `calls.go`.
 
 use super::code::{identifier, masked};
 use crate::edit::Sources;
@@ -30,7 +30,7 @@ const NUMBERS: &str = "zsysnum_linux_arm64";
 /// The files for Linux whose functions and variables need its runtime. They give only types, constants and functions of one line.
 const TYPES: [&str; 2] = ["exec_linux", "exec_unix"];
 
-/// Something at the top of a formatted file, with the comments before it.
+/// A top-level declaration in a formatted Go file, with the comments before it.
 struct Declaration<'a> {
     /// The whole text.
     text: &'a str,
@@ -79,7 +79,7 @@ impl Declaration<'_> {
         starts.into_iter().filter_map(identifier).map(|name| (name.to_owned(), offset(name))).collect()
     }
 
-    /// Whether it is a function that does something, and no method.
+    /// Whether it is a function, not a method, that does more than return `ENOSYS`.
     fn works(&self) -> bool {
         let body: Vec<&str> = self.code.lines().skip(1).take(3).collect();
         self.is("func") && !self.is("func (") && !matches!(body[..], [only, "}"] if only.ends_with(" ENOSYS"))

@@ -91,7 +91,7 @@ impl Toolchain {
                 if linux.tests.contains(file) { Reason::Uncompiled } else { Reason::NativeTest },
             ));
         }
-        // The files that raftbox has not compiled can have mistakes too. A warning may name more of them.
+        // Files that raftbox has left out can have compile errors too, so plain Go checks them. A warning can also mean left-out files.
         let has_warned = !self.warnings.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
         if module.is_none() || !left_out.is_empty() || has_warned {
             self.compile_natively(package, flags, &["-vet=off"]).transpose()?;

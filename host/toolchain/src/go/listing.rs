@@ -60,7 +60,7 @@ fn read(lines: &str, listing: &mut Listing) {
     for line in lines.lines() {
         let parts: Vec<&str> = line.split('\t').collect();
         let [package, folder, is_dependency, path, version, own, file, ref lists @ ..] = parts[..] else { continue };
-        // A `vendor` folder has no folders of modules.
+        // Go reports no folder for a vendored module, so it is derived from the folder of the package.
         let package = paths.entry(folder).or_insert_with(|| plain(package));
         let inner = package.strip_prefix(path).unwrap_or_default().trim_start_matches('/');
         let vendored = || folder.strip_suffix(inner).unwrap_or(folder).trim_end_matches(['/', '\\']);

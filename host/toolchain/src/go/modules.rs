@@ -1,8 +1,8 @@
-//! Shows the changed files of modules to Go: those for Linux, and those with failpoints or assertions.
+//! Adds the changed files of modules to Go's overlay: those for Linux, and those with taps, failpoints or assertions.
 //!
-//! Go accepts no changed copies inside its cache of modules. So the compiler sees a `go.mod` of the user that names another folder for such
-//! a module, with the files that the build needs. Go writes that name into the program, so a server with `-trimpath` sees the folder
-//! beside its `go.mod`.
+//! Go refuses an overlay for files in its module cache. So the compiler sees the user's `go.mod` with a `replace`, which moves such a
+//! module to another folder with the files that the build needs. Go writes that path into the program. So a server with `-trimpath`
+//! gets a path relative to its `go.mod`, which is the same on any machine.
 
 use super::edits::{self, MODULES, STEADY, WATCH};
 use super::linux_files::Chosen;

@@ -42,7 +42,7 @@ pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay
         (SLICE, flags.has_schedule_5()),
         (GOB, schedule > 2),
         (OS, schedule > 3),
-        // Earlier versions of Go have other files for that.
+        // Earlier versions of Go lack the files that these edits change.
         (COPIES, schedule > 3 && root.join("src/internal/syscall/unix/kernel_version_ge.go").exists()),
         (FILES, schedule > 4),
         (YIELD, schedule > 4),

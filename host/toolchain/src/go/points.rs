@@ -69,7 +69,7 @@ fn file_calls(source: &str, names: &str) -> Option<String> {
         let (signature, body) = head.split_once(" {")?;
         let point = point(&format!("{FILE_CALL}{name}"), "&Stdin");
         Some(match receiver.strip_suffix(" *File") {
-            // Printing changes no run.
+            // Standard output and standard error get no point, because printing must not change a run.
             Some(file) => format!("{signature} {{ if {file} != Stdout && {file} != Stderr {{{point} }};{body}"),
             None => format!("{signature} {{{point}{body}"),
         })

@@ -13,7 +13,7 @@ use std::sync::PoisonError;
 const ENDINGS: [&str; 7] = ["go", "s", "S", "h", "c", "syso", "pgo"];
 /// The files in a folder, or above it, that choose its modules.
 const OF_MODULES: [&str; 5] = ["go.mod", "go.sum", "go.work", "go.work.sum", "vendor/modules.txt"];
-/// The flags by which a build depends on further files.
+/// The flags by which a build reads files that `Inputs` does not track. Such a build is not cached.
 const OPEN_FLAGS: [&str; 6] = ["-overlay", "-modfile", "-toolexec", "-pgo", "-pkgdir", "@"];
 
 /// A built program.
@@ -44,7 +44,7 @@ pub(super) struct Inputs {
     pub(super) packages: BTreeSet<PathBuf>,
     /// Other files, also missing ones.
     pub(super) files: BTreeSet<PathBuf>,
-    /// Whether there are more, because a pattern of `go:embed` can match any file.
+    /// Whether the build may have read further files, because a pattern of `go:embed` can match any. It is then not cached.
     pub(super) is_open: bool,
 }
 

@@ -99,8 +99,8 @@ fn run_group(
     Ok((one, tests))
 }
 
-/// Runs an instance. In half of the seeds, one that passes runs again with points at its calls on files and sockets, if threads have
-/// competed there. These points are not in the first run, so that the failing seeds of 0.1.3 keep their runs.
+/// Runs an instance. In half of the seeds, a passing one whose threads competed for files or sockets runs again, and can then be
+/// interrupted at those calls. The first run has no such interruptions, so that the failing seeds of 0.1.3 keep their runs.
 ///
 /// # Errors
 /// If `run` fails.
@@ -135,7 +135,7 @@ fn apart_from_exits<'a>(
             others.push(*name);
         }
     }
-    // The exit can need several tests.
+    // If no test exits by itself, only their combination does. Then each one runs alone.
     groups.extend(others.chunks(if groups.is_empty() { 1 } else { usize::MAX }).map(<[_]>::to_vec));
     Ok(groups)
 }
@@ -278,7 +278,7 @@ impl Tests {
         };
         let (ignored, names): (Vec<_>, Vec<_>) = self.all.iter().partition(|(_, is_ignored)| *is_ignored);
         ignored.iter().for_each(|(name, _)| tell(format!("test {name} ... ignored\n")));
-        // The reports of Antithesis' SDK do not say whose they are.
+        // The reports of Antithesis' SDK do not name their test, so such tests never share an instance.
         let has_reports = settings.environment.iter().any(|(name, _)| name == ASSERTIONS);
         let names = Vec::from_iter(names.iter().map(|(name, _)| name.as_str()));
         let mut left_out = Vec::from_iter(ignored.iter().map(|(name, _)| (Reason::Ignored, name.clone())));
@@ -337,7 +337,7 @@ impl Tests {
         let mut settings = Settings { listener: None, ..settings.clone() };
         settings.args.truncate(1);
         settings.args.extend(ARGUMENTS.map(Into::into));
-        // The output of a test that never ends must not stay in the harness.
+        // A single test runs with `--nocapture`: if it never ends, the harness would never print its output.
         match names.len() {
             1 => settings.args.extend(["--nocapture", "--test-threads=1"].map(Into::into)),
             _ => settings.args.extend(["--show-output".into()].into_iter().chain(self.threads.clone())),

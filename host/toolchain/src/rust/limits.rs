@@ -121,7 +121,7 @@ impl Limits {
 
     /// Reports the first line of a file with each text.
     fn source(&mut self, file: &Path, source: &str, of_tests: bool) {
-        // The overlay hides the family from tests.
+        // In tests, the overlay makes `target_family = "wasm"` false, so that text needs no warning.
         let is_test = of_tests || file.iter().any(|part| part == "tests");
         for text in FOR_WASM.into_iter().filter(|text| !is_test || !text.contains("wasm")) {
             let has_text = |line: &str| line.split("//").next().is_some_and(|code| code.contains(text));

@@ -1,6 +1,6 @@
 //! Reports what has become of the native code of a program: its compiler, a replaced allocator, and missing functions.
 //!
-//! The choices of a build are sections of its module. So they are part of its hash in a ledger, and stay with it in a pack.
+//! Such *choices* are stored as custom sections of the module. So they are part of its hash in a ledger, and stay with it in a pack.
 
 use super::zig::{TESTED, Zig};
 use crate::patches::ALLOCATORS;
@@ -35,7 +35,7 @@ pub(super) fn choices(messages: &[Value], zig: Option<&Zig>) -> Vec<String> {
         choices.push(format!("zig {version} for the C code of {}", Vec::from_iter(with_c).join(", ")));
         crate::tested::warning(version, TESTED).inspect(|warning| eprintln!("warning: zig {version} {warning}"));
     }
-    // Cargo's messages have the order of its threads.
+    // The order of cargo's messages varies from build to build, and the module must not.
     choices.sort();
     choices
 }

@@ -42,7 +42,7 @@ pub(super) fn of_failure(output: &str, read: &dyn Fn(&str) -> String) -> Option<
     if output.lines().any(|line| line.starts_with("memory allocation of ")) {
         return Some(MEMORY);
     }
-    // The test has survived the errors that it printed before.
+    // Only the panic or the last error counts: the test went on after earlier ones.
     let (_, report) = output.split_once(" panicked at ").or(output.rsplit_once("Error: "))?;
     let [function, statement] = failed_code(report, read).unwrap_or_default();
     let says = |parts: &[&str]| has(report, parts);
@@ -112,7 +112,7 @@ pub(super) fn of_native(messages: &str, has_c: bool) -> Option<String> {
     let is_from_cc = has(messages, &["error occurred in cc-rs", "CC_wasm32_wasip2", "CXX_wasm32_wasip2"]);
     // Cargo adds the folder of a local package in parentheses.
     let is_script_of_download = |line: &str| line.contains("failed to run custom build command") && !line.contains('(');
-    // A script that finds no library often compiles its own.
+    // A script that finds no library often compiles its own. So a message of pkg-config counts only if the C compiler did not fail.
     if messages.contains("unable to find library -l")
         || !is_from_cc && messages.contains("pkg-config has not been configured")
     {

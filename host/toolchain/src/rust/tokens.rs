@@ -2,7 +2,7 @@
 //!
 //! `syn` is no option: if a program links it, cargo builds it and `proc-macro2` a second time.
 
-/// A piece of Rust. Plain comments and characters leave none.
+/// A token of Rust source. Plain comments and character literals are skipped.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Token<'a> {
     /// A name, a number or one mark.
