@@ -93,10 +93,10 @@ impl Campaign<Wasmtime<Turn>> {
     pub fn wasm(guest: &[u8]) -> Self {
         let admit =
             |bytes: &[u8], arena| raftbox_gate::admit(bytes, Some(arena)).unwrap_or_else(|refusal| panic!("{refusal}"));
-        // The scenario, which sets the memory, is not known yet.
+        // This early check uses the largest memory, because the scenario that sets the real size is not known yet.
         admit(guest, raftbox_gate::MEMORY_BYTES_MAX);
         let ready = move |scenario: &Scenario, modules: &[Module]| -> Result<Make<Wasmtime<Turn>>, Abort> {
-            // A turn of the guest that does not end is a trap.
+            // `metered` gives each turn a budget, so that an endless loop in the guest traps.
             let used = chosen(scenario, modules);
             let admitted = used.map(|module| admit(&module.bytes, scenario.arena.0).metered()).collect();
             let compiled = Compiled::new(admitted, &Options::default())?;

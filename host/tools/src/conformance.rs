@@ -33,7 +33,7 @@ pub const GROUPS: [(&str, &str); 4] = [
     ("random", "random faults, and random large steps"),
 ];
 
-/// The scenario with random large steps, and the number of its seeds for each seed of the others. They take about as long together.
+/// The scenario with random large steps. It runs `WALKS_A_SEED` seeds for each seed of the other random scenarios, in about the same time.
 const WALK: &str = "deep";
 const WALKS_A_SEED: u64 = 25;
 
@@ -119,7 +119,7 @@ pub enum Verdict {
 }
 
 impl Case {
-    /// Runs the case with a guest of this hash. Without its `declaration`, no case is left out for that. Returns `None` if `ends` became true.
+    /// Runs the case with a guest of this hash. With a `declaration`, a case that needs more does not apply. `None` if `ends` became true.
     ///
     /// # Errors
     /// If the engine failed.
@@ -148,7 +148,7 @@ impl Case {
         }
         let Some((verdict, shown)) = run(own.clone())? else { return Ok(None) };
         let probe = |name| run(Scenario { arena: own.arena, ..scenario(name, None).expect("it is built in") });
-        // A node that knows the setting can still overlook a stalled disk here.
+        // If the node also fails the scenario `stalled-disk` by ignoring `disk_stall`, this case does not apply either.
         if own.node.contains_key("disk_stall")
             && matches!(&verdict, Verdict::Violated(failures) if failures[0].property == EXPECTATION)
             && let Some((lacks @ Verdict::NotApplicable(_), _)) = probe(STALLED_DISK)?
@@ -159,7 +159,7 @@ impl Case {
         else {
             return Ok(Some(verdict));
         };
-        // The node notes no refusals, or it wrongly refused nothing. In a split vote, each candidate refuses the other.
+        // The node either writes no `Refused` notes, or wrongly refused nothing. A split vote tells which: its candidates refuse each other.
         let Some((_, shown)) = probe("split-vote")? else { return Ok(None) };
         if shown.notes_refusals() {
             return Ok(Some(verdict));

@@ -51,8 +51,8 @@ pub fn read_scenario(file: &Path) -> Result<String, Error> {
     }
 }
 
-/// The reason why a text is no scenario, if it has no key. It would be a scenario with all defaults, but nobody means
-/// that.
+/// Returns an error text if a file is empty or has only comments. It would parse as a scenario with all defaults, which is
+/// almost certainly a mistake.
 fn without_keys(text: &str) -> Option<&'static str> {
     let lines = text.lines().map(|line| line.trim_matches(|c: char| c.is_whitespace() || c == '\0'));
     let mut filled = lines.filter(|line| !line.is_empty()).peekable();
@@ -197,7 +197,7 @@ pub fn write_run(file: &Path, run: &RunFile) -> Result<u64, Error> {
 
 /// Writes a temporary file and renames it, so other programs never read an incomplete file.
 pub fn write_new(flag: &str, file: &Path, bytes: &[u8]) -> Result<u64, Error> {
-    // Machines that share a folder can have processes with the same number.
+    // The process ID is not unique among machines that share a folder, so the temporary name also has a hash of the content.
     let own = xxhash_rust::xxh3::xxh3_64(bytes);
     let aside = file.with_file_name(format!(".raftbox.{}.{own:x}.tmp", std::process::id()));
     let written = if is_device(file) {

@@ -1,4 +1,4 @@
-//! Continues a run from its wrong step with aimed faults, until a client gets a wrong answer.
+//! `--harm`: continues a run from its *wrong step*, the first broken rule of Raft, with aimed faults until a client gets a wrong answer.
 //!
 //! A *recipe* waits for states of the nodes, and adds crashes and cuts at exactly those events. Correct Raft survives each of them. So a
 //! recipe can miss, but it cannot cause harm by itself.
@@ -38,7 +38,7 @@ pub struct Harm {
 
 #[derive(Clone, Copy)]
 enum Recipe {
-    /// The leader commits with this number of followers, from this one on. Then they lose their unsynced data, or else the leader does.
+    /// The leader commits with only `partners` followers, from index `first` on. Then they, or else the leader, lose unsynced data.
     LostCommit { partners: usize, first: usize, leader_forgets: bool },
     /// A leader commits entries of an earlier term, and another one overwrites them.
     Figure8,
@@ -170,7 +170,7 @@ impl<E: Engine<Turn>> Aim<'_, E> {
         self.wait(|aim| aim.nodes.iter().find_map(serves))
     }
 
-    /// Follows a recipe. In the end, a node leads that has missed something, and the network heals.
+    /// Follows a recipe. It ends when a node that may lack a committed write leads and commits. Then the network heals.
     fn follow(&mut self, recipe: Recipe, wrong: &Breach, delay: u64) -> Result<(), Stop> {
         let (leader, term) = self.recover(wrong, delay)?;
         let term = match recipe {
@@ -217,7 +217,7 @@ impl<E: Engine<Turn>> Aim<'_, E> {
         Ok(self.node(second).term)
     }
 
-    /// Returns the term of the forgotten leader.
+    /// Follows `Recipe::LostVotes`, and returns the term of the leader whose voters forgot it.
     fn lose_votes(&mut self, old: NodeId, term: u64) -> Result<u64, Stop> {
         self.act(Act::Pause(Target::Node(old)));
         self.cut_off(&[old]);
@@ -296,14 +296,14 @@ pub fn find<E: Engine<Turn> + 'static>(
         Box::new(move |recipe, is_dropped| {
             let is_ended = &|| is_dropped() || ends.load(Ordering::Relaxed);
             let (mut header, steps) = match recipe {
-                // The run may have its harm already.
+                // The first try adds no faults: a client may get a wrong answer in the original run already.
                 None => (whole.clone(), Some(Vec::new())),
                 Some(recipe) => (calm.clone(), aim(engine.clone()?, (calm, wrong), recipe, is_ended)?),
             };
             let Some(steps) = steps else { return Ok((false, None)) };
             let before = steps.len();
             header.plan.scenario.step.extend(steps);
-            // Only a run of the plan itself shows that its file repeats the harm.
+            // The plan runs again from its start, to prove that the saved file will repeat the harm.
             let mut run = Simulation::start(engine.clone()?, &header, Keep::Nothing)?;
             let found = wanted.run(&mut run, is_ended)?.flatten().map(|harm| Shrunk {
                 plan: header.plan,

@@ -251,7 +251,7 @@ fn first<E: Engine<Turn>>(event: u64, one: &mut Simulation<E>, other: &mut Simul
     };
     let mut what = lines(&|event| line(at, event));
     if what[0] == what[1] {
-        // Both events have the same description.
+        // The two events print as the same line, so their debug form must show the difference.
         what = lines(&|event| format!("{event:?}"));
     }
     Difference { event: event + found.event, at, what }

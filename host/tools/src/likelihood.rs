@@ -1,8 +1,8 @@
 //! Measures when a failure became certain.
 //!
 //! A *sample* repeats the run up to an event, and goes on with another seed: with other faults, delays, schedules and requests. It
-//! fails if it shows the same violation, at most [`PATIENCE`] later than the run. Halving finds the first event after which all samples
-//! fail, and the last one before it after which few do.
+//! fails if it shows the same violation, at most [`PATIENCE`] later than the run. A binary search finds the first event after which
+//! all samples fail, and the last one before it after which few do.
 
 use crate::needed::Start;
 use crate::shrink::Wanted;
@@ -152,7 +152,7 @@ pub fn measure<E: Engine<Turn> + 'static>(
     Ok(Some(Likelihood { samples: SAMPLES, points, rare: rare.map(point), certain: Some(point(certain)), runs }))
 }
 
-/// Returns the last place with few failures before the first one of those with only failures, and that one.
+/// Returns `(rare, certain)`: `certain` is the fork from which all samples fail, and `rare` the last earlier one at which few do.
 fn bounds<E>(last: usize, count: &mut dyn FnMut(usize) -> Result<u32, E>) -> Result<(Option<usize>, usize), E> {
     let mut known = BTreeMap::from([(0, count(0)?), (last, SAMPLES)]);
     if known[&0] == SAMPLES {

@@ -13,7 +13,7 @@ use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::sync::atomic::AtomicBool;
 
-/// The most faults that are tried, and the most that a sentence names.
+/// The most faults that are tried. `NAMED_MAX` is the most that a sentence names.
 const TRIED_MAX: usize = 64;
 const NAMED_MAX: usize = 6;
 
@@ -26,7 +26,7 @@ pub type Start<'a, E> = &'a (dyn Fn() -> Result<Rc<E>, Abort> + Sync);
 pub struct Needed {
     /// The faults without which the run passes.
     pub faults: Vec<String>,
-    /// The number of faults, each of which has needed one run.
+    /// The number of runs: one for each fault that was tried.
     pub runs: usize,
 }
 

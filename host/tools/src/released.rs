@@ -1,4 +1,4 @@
-//! The released signatures that raftbox itself no longer uses. Each converts its arguments, and calls the open function.
+//! The functions of earlier releases, which only users still call. Each converts its arguments, and calls the current function.
 
 #[cfg(not(target_family = "wasm"))]
 pub mod failures;

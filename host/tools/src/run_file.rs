@@ -284,7 +284,7 @@ impl RunFile {
     }
 
     fn head(line: &[u8]) -> Result<Head, Broken> {
-        // The version comes first, because a file of a newer version is not damaged.
+        // The version is checked first, so that a file of a newer version is not reported as damaged.
         let mark: Mark = serde_json::from_slice(line).map_err(|error| {
             let what = if error.is_data() { "has no \"raftbox_run\"" } else { "is not JSON" };
             Broken::Foreign(format!("its first line {what} ({error})"))

@@ -2,8 +2,8 @@
 //!
 //! Each run has a scope, and that of a search is their sum. All reports and the exit code derive from this value.
 //!
-//! An item with a count of 0 never happened, and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. Bad luck explains
-//! nothing from [`ENOUGH_SEEDS`] on, and never explains a search without any fault. The code that adds an item only names the reason
+//! An item with a count of 0 never happened, and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. It cannot in a
+//! search of [`ENOUGH_SEEDS`] or more seeds, or in one without any fault. The code that adds an item only names the reason
 //! for its [`Absence`], and [`Scope::gaps`] applies this rule.
 //!
 //! | file | adds |
@@ -48,15 +48,15 @@ pub enum Topic {
     Reached,
     /// The tests that ran.
     Test,
-    /// A ground for excuses. It counts the excused failures. Its reason is the flag that reports them, unless a key does.
+    /// A ground for excuses. It counts the excused failures. `why` is the flag that turns the excuse off; empty means `excuses = false`.
     Excused,
     /// A part of the input that did not run. Each run leaves out the same parts, so their counts do not add up.
     LeftOut,
-    /// A loop that raftbox has paused. It counts the loop's waits, so it is always a gap.
+    /// A busy loop that raftbox has paused. Its count is always 0, so that it is reported as a gap with a warning.
     Loop,
-    /// A property that a run could not judge, because it lacks a note or a key. Its reason is the one that it lacks.
+    /// A property that a run could not judge. `why` names the missing note or key.
     Off,
-    /// A test whose Raft nodes have broken a rule. It is always a gap.
+    /// A test whose Raft nodes have broken a rule. Its count is always 0, so that it is reported as a gap with a warning.
     Raft,
     /// A failure that the file accepts, with its reason. It counts the runs that had it.
     Known,
@@ -154,7 +154,7 @@ impl Item {
         Self { why: why.to_string(), ..self }
     }
 
-    /// Threads add their runs in any order, and the sum must not depend on it.
+    /// Adds the same item of other runs. Threads add their runs in any order, so the result must not depend on the order.
     fn merge(&mut self, other: &Self, topic: Topic) {
         self.count = if topic == Topic::LeftOut { self.count.max(other.count) } else { self.count + other.count };
         self.seed = self.seed.into_iter().chain(other.seed).min();

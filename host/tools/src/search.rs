@@ -173,7 +173,7 @@ impl<'a> Search<'a> {
         errors.into_iter().next().map_or(Ok(summary), Err)
     }
 
-    /// Runs the seeds, whatever the variables say. The results are there also after an error of a seed or of the ledger.
+    /// Runs the seeds, and ignores `RAFTBOX_SEED` and similar variables. Errors of a seed or the ledger are returned beside the summary.
     #[doc(hidden)]
     pub fn follow(self, observer: &mut dyn Observer) -> Result<(Summary, Vec<Error>), Error> {
         let (mut subject, Settings { seeds, jobs, shard, budget, fail_fast, twice, ledger }) =

@@ -1,6 +1,6 @@
-//! Share links: a plan and a position in its run, as a text that fits after the `#` of a web address.
+//! Share links: a plan and a position in its run, as a text that fits after the `#` of a URL.
 //!
-//! A [`ShareLink`] is encoded in a compact binary form, and written with the 64 characters that an address does not
+//! A [`ShareLink`] is encoded in a compact binary form, and written with the 64 characters that a URL does not
 //! escape. It contains the name of a built-in scenario. For any other scenario, it contains the differences from its
 //! profile in TOML, and the steps in the same form as interventions. So 100 interventions fit into less than 2,000
 //! characters. The first byte is the version, and the last bytes are a checksum. So raftbox can distinguish an
@@ -166,7 +166,7 @@ impl ShareLink {
         Written { link: self.clone(), format: FORMAT }.encode()
     }
 
-    /// Reads a link, or an address that ends with `#` and a link.
+    /// Reads a link, or a URL that ends with `#` and a link.
     ///
     /// # Errors
     /// If the link is not valid. The message says what to do.
@@ -207,7 +207,7 @@ impl Written {
         URL_SAFE_NO_PAD.encode(out)
     }
 
-    /// Reads a link, or an address that ends with `#` and a link.
+    /// Reads a link, or a URL that ends with `#` and a link.
     ///
     /// # Errors
     /// If the link is not valid. The message says what to do.
@@ -215,11 +215,11 @@ impl Written {
         Self::decode_with(Library::CURRENT, text)
     }
 
-    /// The same, if the texts of this version are those of `today`.
+    /// Like `decode`, with `today` in place of the built-in scenarios and profiles of this version.
     fn decode_with(today: Library<'_>, text: &str) -> Result<Self, Broken> {
         let text = text.trim();
         let text = text.rsplit_once('#').map_or(text, |(_, fragment)| fragment);
-        // The page shares a list of names and values.
+        // The page's own URLs have the form `#link=…&guest=…`.
         let text = text.split('&').find_map(|part| part.strip_prefix("link=")).unwrap_or(text);
         if text.is_empty() {
             return Err(Broken::Empty);

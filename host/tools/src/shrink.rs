@@ -8,7 +8,7 @@
 //! - It removes nodes and clients, and makes the network, the disks and the clocks reliable.
 //! - It replaces the random requests of clients with steps, and removes those that are not needed.
 //!
-//! A walk becomes the row of its large steps, for which `large` has changes of its own. `programs` has those for clusters of programs.
+//! A walk becomes a *row*, the explicit list of its large steps. `large` shrinks rows, and `programs` shrinks clusters of programs.
 //!
 //! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and each
 //! removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
@@ -131,7 +131,7 @@ struct Shrinker<'a, 'b, E> {
     other_seeds: usize,
 }
 
-/// The most steps that are few enough for a person. The search does not try other seeds then.
+/// A result with at most this number of steps is short enough to read, so the search does not try other seeds.
 const FEW: usize = 4;
 /// The number of other seeds to try with each change.
 const OTHER_SEEDS: usize = 8;
@@ -195,7 +195,7 @@ fn search<E: Engine<Turn>>(
         return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
     };
     let (walked, is_in_step) = walk(Rc::clone(&engine), header, first.event)?;
-    // `first` can lack its caveats, so only another run shows whether it keeps the assumptions.
+    // `first` may lack its caveats, so a second run finds out whether the original keeps the property's assumptions.
     let fair = Wanted { is_fair: true, known: any.known, ..Wanted::like(&first) };
     let is_fair = plan.scenario.has_large_steps() && find(Rc::clone(&engine), header, &fair, &is_ended)?.is_some();
     let wanted = Wanted { is_in_step, is_fair, ..fair };
@@ -225,7 +225,7 @@ fn search<E: Engine<Turn>>(
     // If the violation depends on the order of simultaneous events, the faults stay random.
     shrinker.first_failing(&mut iter::once((0, explicit)))?;
     match shrinker.run() {
-        // A program that is ended aborts its run.
+        // An interrupt aborts a running program. That abort is no error.
         Err(abort) if !is_ended() => Err(abort.into()),
         _ => Ok(Some(shrinker.best)),
     }

@@ -1,4 +1,4 @@
-//! Follows a row of large steps, and describes each with the logs after it.
+//! Runs a list of large steps, and describes each step with the nodes' logs after it. `raftbox shrink` prints that.
 
 use raftbox_event::trace::Keep;
 use raftbox_event::{Endpoint, NodeId, place_of};
@@ -17,7 +17,7 @@ use std::rc::Rc;
 /// Explains the form of a log.
 pub const LEGEND: &str = "A log shows the term of each entry. The committed entries are in [brackets].";
 
-/// The most equal terms that are written one by one.
+/// A log prints up to this number of equal terms one by one, and more as `3×7`.
 const REPEATS_MAX: usize = 4;
 
 /// A step, and the nodes after it. The step that violates a property ends there.

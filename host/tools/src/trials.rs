@@ -1,4 +1,4 @@
-//! Runs trials on several threads, and takes their results in order. So the number of threads changes no result.
+//! Runs *trials*, such as the candidate plans of the shrinker, on several threads. Results arrive in order, whatever the threads do.
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -42,7 +42,7 @@ impl<T, R> Trials<'_, T, R> {
         };
         let (is_dropped, mut waiting) = (Arc::new(AtomicBool::new(false)), VecDeque::<Receiver<R>>::new());
         loop {
-            // A thread that ends early finds more work.
+            // Two trials for each thread are queued, so that a thread that finishes early finds more work.
             for trial in trials.by_ref().take(2 * threads - waiting.len()) {
                 let (result, receiver) = channel();
                 drop(jobs.send(Job { trial, is_dropped: Arc::clone(&is_dropped), result }));

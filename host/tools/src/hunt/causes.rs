@@ -65,7 +65,7 @@ impl Tested {
             failure.event.is_some() && [LINEARIZABILITY, ELECTION_SAFETY].contains(&&*failure.property);
         match self {
             Self::Guests => true,
-            // A stale read, which a server may even document, makes no node break a rule of Raft.
+            // A stale read, which a server may even document, cannot cause a broken rule of Raft. So that is a separate cause.
             Self::Programs if first.property == LINEARIZABILITY && is_step_rule(&failure.property) => false,
             // Clients get no answers from a server that has ended, but wrong answers have their own cause.
             Self::Programs if is_of_server(first) => !is_of_server(failure) && !is_wrong_answer,
@@ -80,7 +80,7 @@ impl Tested {
 pub struct Causes {
     by_key: BTreeMap<CauseKey, Cause>,
     tested: Tested,
-    /// The list that [`sorted`](Self::sorted) lends, until the next failure.
+    /// The causes in their released form, cached for `sorted` until the next failure.
     pub(crate) released: OnceLock<Vec<released::Cause>>,
 }
 

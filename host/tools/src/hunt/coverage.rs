@@ -43,7 +43,7 @@ impl Coverage {
         (!self.1.is_empty()).then(|| new.map(|(item, _)| *item).collect())
     }
 
-    /// Returns `None` if no two goroutines have met.
+    /// Returns the totals, or `None` if no seed has covered anything.
     pub fn summary(&self) -> Option<Summary> {
         let Self(firsts, seeds) = self;
         let count = |is: fn(&&Covered) -> bool| firsts.keys().filter(is).count();

@@ -19,7 +19,7 @@ pub fn refused<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
     let mut halted: BTreeMap<NodeId, String> = BTreeMap::new();
     let mut goes_on = true;
-    // All nodes boot at time 0, but for the spares of large steps.
+    // All nodes boot at time 0, except the spare nodes that large steps add later.
     while goes_on && simulation.record().trace.at() == 0 {
         goes_on = simulation.step(|observed| {
             if let Event::Effect(Effect::Halted { node, reason, .. }) = observed.event {
@@ -35,7 +35,7 @@ pub fn refused<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option
 
 /// Removes the values that the nodes refuse from the settings that a walk draws. Returns each with the reason of the nodes.
 ///
-/// A walk draws switches that a guest has not declared, and a guest halts if it lacks one.
+/// A walk picks on/off settings at random, even those that a guest has not declared. A guest halts if it does not know one.
 ///
 /// # Errors
 /// If the engine failed.

@@ -31,7 +31,7 @@ pub struct Tally {
     pub befell: Counts,
     /// The actions of the cluster.
     pub reached: Counts,
-    /// The source of `befell` and `reached` during a run, and the part of its numbers that they have already.
+    /// Counts the events during a run. `flushed` has the part of its counts that is already added to `befell` and `reached`.
     counter: Counter,
     flushed: Numbers,
     /// The number of notes. A guest need not write any, but then most properties cannot be judged.
@@ -130,7 +130,7 @@ impl Tally {
     #[doc(hidden)]
     #[must_use]
     pub fn for_plan(plan: &Plan) -> Self {
-        // raftbox does not see most of these in programs.
+        // Guests start with a count of 0 for each name. Programs do not: raftbox cannot see most of these events in them.
         let zero = |list: List| {
             if plan.scenario.has_programs() {
                 Counts::new()

@@ -42,7 +42,7 @@ impl Scope {
         }
         // Each failure of a program has a ruling of its own.
         rulings.dedup_by_key(|ruling| ruling.property);
-        // These two only report what raftbox cannot read.
+        // These two properties only report lines and replies that raftbox cannot parse, so they do not count as judged.
         rulings.retain(|ruling| ![LOG_RULES, REPLIES].contains(&ruling.property));
         for ruling @ Ruling { property, .. } in rulings {
             let remedy = "check the client and the rules for logs, or use a longer `for`";
@@ -63,7 +63,7 @@ impl Scope {
         off.into_iter().for_each(|(property, needs)| self.add(Topic::Off, property, Item::counted(1).because(needs)));
     }
 
-    /// Returns those that were off in each run, with the same.
+    /// Returns the properties that no run could judge, each with the note or the key that switches it on.
     pub fn off(&self) -> impl Iterator<Item = (&str, &str)> {
         let is_judged = |property| self.of(Topic::Property).any(|(name, item)| name == property && item.count > 0);
         self.of(Topic::Off).filter(move |(name, _)| !is_judged(*name)).map(|(name, item)| (name, item.why.as_str()))
@@ -108,7 +108,7 @@ impl Scope {
     /// Adds the rules for logs, and the operations and requests of clients.
     pub fn add_programs(&mut self, Plan { scenario, seed, .. }: &Plan, programs: &Programs) {
         for (key, rule, has_matched) in programs.rule_matches() {
-            // The properties of these three keys are off without a line. With two programs, one of them may never lead.
+            // Properties depend on these three rules, so each must match. For `leader`, one program is enough: another may never lead.
             let is_needed = matches!(key, "term" | APPLIED) || key == "leader" && !programs.has_matched(key);
             let why = format_args!("`log.{key}` matches no line; compare {rule:?} with the lines that --events prints");
             let absence = match key {
@@ -143,7 +143,7 @@ impl Scope {
         self.add_unsent(scenario, *seed, programs);
         programs.loops().for_each(|place| self.add_loop(place, "--set loop_pause=0s"));
         let has_built_in_client = scenario.built_in_clients().next().is_some();
-        // A server with its own line for a leader has no known library, and may have no snapshots at all.
+        // A server with a rule for `leader` and none for `snapshot` uses no known library, and may have no snapshots at all.
         let has_rule = |wanted| programs.rule_matches().any(|(key, ..)| key == wanted);
         let may_install = scenario.nodes > 1 && (has_rule("snapshot") || !has_rule("leader"));
         for (name, count) in
@@ -164,7 +164,7 @@ impl Scope {
         }
     }
 
-    /// Adds the lines that the facts of a file need. Without them a fact compares zeros.
+    /// Requires the log rules that the scenario's facts depend on. Without a matching line, a fact would only compare zeros.
     fn add_facts(&mut self, scenario: &Scenario, programs: &Programs) {
         let [has_roles, has_terms] = programs.knows_roles_and_terms();
         let has = |wanted| programs.rule_matches().any(|(key, _, has_matched)| key == wanted && has_matched);

@@ -119,7 +119,7 @@ const BUCKETS: u64 = 256;
 #[allow(clippy::struct_excessive_bools, reason = "they are independent facts")]
 pub struct Counter {
     numbers: Numbers,
-    /// The report of the scheduler, which the page lacks.
+    /// The scheduler's record of the messages and syncs that faults have hit. `None` without a scheduler, as in the page.
     pub(crate) met: Option<Met>,
     pub(super) has_synced: bool,
     /// Whether a lying disk has answered a sync.
@@ -151,7 +151,7 @@ pub struct Counter {
     late: Vec<Vec<MessageName>>,
 }
 
-/// Follows the start and the end of a fault. One that ends at once leaves no trace.
+/// Records when a cut or a pause first began. One that ends at the time at which it began is removed again.
 fn follow<K: Ord>(since: &mut BTreeMap<K, Micros>, key: K, begins: bool, at: Micros) {
     if begins {
         since.entry(key).or_insert(at);

@@ -70,7 +70,7 @@ fn obstacle(scenario: &Scenario, kind: FaultKind, every: Span) -> Option<String>
     Some(why.into())
 }
 
-/// Returns the misses of an author, by the places of their steps.
+/// Returns the steps of one origin that had no effect, by their index.
 pub(super) fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
     misses.iter().filter(|miss| miss.origin == origin).map(|miss| (miss.place, miss)).collect()
 }
@@ -207,7 +207,7 @@ impl Scope {
             let is_extra = kind == FaultKind::Sites && !reasons.is_empty();
             reasons.push((if is_extra { Absence::Certain } else { absence }, why));
         }
-        // The lack of all kinds is bad luck if that of one kind can be.
+        // Bad luck can explain a run without any fault if it can explain the absence of at least one kind.
         if self.total(Topic::Fault) == Some(0)
             && let Some(absence) = reasons.iter().map(|(absence, _)| *absence).min()
         {

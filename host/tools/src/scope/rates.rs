@@ -1,4 +1,4 @@
-//! The rates in a file, which hit a share of the messages or of the crashes, and the bursts.
+//! Adds rates to a scope, such as `network.loss`, which hit a share of the messages or of the crashes. Also adds bursts.
 
 use super::counter::Happening;
 use super::faults::kinds;

@@ -45,7 +45,7 @@ fn is_same_verb(one: &Act, other: &Act) -> bool {
 }
 
 impl Scope {
-    /// Adds the steps of a scenario. Its faults must happen, unless it has expectations, which check its course.
+    /// Adds the steps of a scenario. Each fault among them must happen, unless the scenario has expectations that check the run instead.
     pub(super) fn add_steps(&mut self, scenario: &Scenario, misses: &[Miss], counter: &Counter) {
         let misses = by_place(misses, Origin::Scenario);
         let steps = || scenario.step.iter().enumerate();
@@ -53,7 +53,7 @@ impl Scope {
         for (place, step) in steps() {
             let name = format!("step {}", place + 1);
             let (absence, why) = if let Some(Miss { was_tried, why, .. }) = misses.get(&place) {
-                // An example is the crash of a node that is down already.
+                // A step may do nothing if another one with the same verb worked: for example, a crash of a node that is down already.
                 let is_repeat = *was_tried && performed().any(|other| is_same_verb(other, &step.act));
                 let absence = match step.act {
                     _ if !is_required(scenario, &step.act) || is_repeat || scenario.expect.is_some() => {

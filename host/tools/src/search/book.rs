@@ -163,7 +163,7 @@ impl Book {
     /// Adds the result of a seed, which `summary` does not have yet.
     pub(super) fn write(&mut self, outcome: &Outcome, summary: &Summary, inputs: Option<&dyn Inputs>) {
         let Some((ledger, _)) = &self.file else { return };
-        // The reports of a search change the folders that contain them.
+        // Folders that contain the ledger or the current folder are not hashed: the search writes its own reports there.
         let has_reports = |path: &Path| {
             let [folder, ledger, here] =
                 [path, ledger, Path::new("")].map(|path| absolute(Path::new(".").join(path)).ok());
@@ -202,7 +202,7 @@ impl Book {
     pub(super) fn finish(&mut self, Summary { seeds, about, stopped, .. }: &Summary) {
         let used_budget = *stopped == Some(Stop::Budget);
         if *seeds == 0 || used_budget {
-            // No range has this seed, so an older release cannot take the line for a pass.
+            // No range of seeds contains `u64::MAX`, so an older release cannot mistake this line for a passed seed.
             let entry =
                 Entry { run: self.run.clone(), seed: u64::MAX, digest: ledger::NO_RUN.into(), broken: Vec::new() };
             self.append(&Line {

@@ -1,4 +1,4 @@
-//! The seeds that stand for a search: those to save, to explain and to shrink.
+//! Chooses the seeds of a search that get saved, explained and shrunk.
 
 use super::Summary;
 use crate::hunt::DETERMINISM;
@@ -11,7 +11,7 @@ use std::ops::Range;
 
 /// The most causes of a search that get an account. Each needs a run.
 const EXPLAINED_MAX: usize = 5;
-/// The most events of a walk that is shrunk without being asked for. That repeats it hundreds of times.
+/// A failing walk is shrunk automatically only up to this number of events, because shrinking runs it hundreds of times.
 const SHRUNK_EVENTS_MAX: u64 = 1_000_000;
 
 /// Returns the seed whose files a search writes: the first one that failed, or its only one.

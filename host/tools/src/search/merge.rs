@@ -29,7 +29,7 @@ pub struct Merged<'a> {
     timed_out: BTreeSet<(Split, u64)>,
     /// The last line of each seed.
     lines: BTreeMap<u64, &'a str>,
-    /// A line has only what its machine had not covered before, so all lines count.
+    /// The coverage of all lines, also of replaced ones: each line lists only what its machine had not covered before.
     coverage: Coverage,
 }
 

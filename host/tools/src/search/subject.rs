@@ -67,7 +67,7 @@ impl<'a> Searchable<'a> {
                 Some(second) => judge_twice_until(&[&first, second].map(Rc::clone), &header(seed), ends),
                 None => judge_until(Rc::clone(&first), &header(seed), ends),
             };
-            // A program that is ended aborts its run.
+            // An interrupt aborts a running program. That abort is no error, and the seed has no result.
             if ends.load(std::sync::atomic::Ordering::Relaxed) { Ok(None) } else { outcome }
         }))
     }

@@ -31,7 +31,7 @@ pub enum Stop {
     Incomplete,
 }
 
-/// The end of a run or a search. Of several, the lowest one counts.
+/// The result of a run or a search. Of several results, the one that is declared first here counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Conclusion {
@@ -195,7 +195,7 @@ impl Summary {
         let mut lines = Vec::from_iter(self.by_cause().first().map(|Cause { seed, .. }| {
             format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture")
         }));
-        // All searches of a suite have the same shards, also the small ones.
+        // An empty shard is no failure: all searches of a test suite use the same number of shards, even those with fewer seeds.
         lines.extend((lines.is_empty() && !self.is_well() && !self.is_empty_shard()).then(|| self.to_string()));
         // One seed or one shard need not reach everything.
         let is_whole = matches!(variable(SEED), Ok(None)) && self.about.shard.1 < 2;

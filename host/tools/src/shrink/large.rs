@@ -1,4 +1,5 @@
-//! Shrinks a row of large steps. Their times need no care, but an old message is named by the number of its step.
+//! Shrinks a *row*: a list of large steps that follow each other at once. A redelivery names its message by a step's number, so
+//! each removal renumbers the rest.
 
 use super::{Shrinker, simplify};
 use raftbox_event::units::Span;
@@ -22,7 +23,7 @@ pub(super) fn numbered(scenario: &Scenario) -> Vec<Numbered> {
     (1..).zip(scenario.step.iter().cloned()).collect()
 }
 
-/// Returns the steps, of which each delivers the same old message as before. One whose message is gone is left out.
+/// Drops the old numbers, and points each redelivery to the new number of its step. A redelivery whose step is gone is left out.
 pub(super) fn renumbered(steps: Vec<Numbered>) -> Vec<Step> {
     let (mut numbers, mut kept) = (Vec::new(), Vec::new());
     for (number, mut step) in steps {
@@ -94,12 +95,12 @@ fn simpler(step: Large, nodes: u32) -> Vec<Large> {
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     pub(super) fn reduce_row(&mut self) -> Result<(), Abort> {
         self.reduce_steps()?;
-        // Steps without any other use can still move the timeouts of this seed into place.
+        // A useless step can seem necessary, only because it shifts this seed's timeouts. Other seeds can do without it.
         if self.best.len() > LONG {
             self.with_other_seeds(super::OTHER_SEEDS, Self::reduce_steps)?;
         }
         self.use_lead_only_for_winners()?;
-        // The steps can take longer with a corrected node.
+        // The duration stays twice as long as needed, because the steps can take longer once the node is fixed.
         let ends = Span((2 * self.at + SECOND / 2).next_multiple_of(SECOND));
         self.try_with(&[ends], |scenario, ends| scenario.duration = scenario.duration.min(ends)).map(drop)
     }
@@ -176,7 +177,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         })
     }
 
-    /// Writes a single timeout for each `lead` that needs no more, and whose node does not win.
+    /// Replaces each `lead` whose node does not win by a plain timeout of that node, if the violation stays.
     fn use_lead_only_for_winners(&mut self) -> Result<(), Abort> {
         let header = raftbox_scenario::plan::Header { plan: self.best.plan.clone(), ..self.header.clone() };
         for (place, row) in crate::steps::follow(std::rc::Rc::clone(&self.engine), &header)?.iter().enumerate() {

@@ -18,9 +18,9 @@ use std::collections::BTreeSet;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 
-/// The most steps for which single ones are tried at once.
+/// With more steps than this, the search first removes them in large parts.
 const MANY: usize = 12;
-/// The smallest part that is tried before that is this share of the steps. Each part gets some other seeds.
+/// Those parts have at least `1 / PARTS` of the steps. Each removal is also tried with `OTHER_SEEDS` more seeds.
 const PARTS: usize = 8;
 const OTHER_SEEDS: usize = 3;
 /// The most requests of `admin` that become steps.
@@ -79,7 +79,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Removes large parts of the steps, with several seeds for each. Any removal can hide a race, so trying each step alone gains little.
     pub(super) fn remove_parts(&mut self) -> Result<(), Abort> {
         let mut before = usize::MAX;
-        // Somebody who interrupts the search reads these steps.
+        // The steps are sorted by time first, so that the result is readable even if the user interrupts the search.
         self.try_each(self.scenario().has_programs().into(), &|_, scenario| in_time(scenario))?;
         while self.scenario().has_programs() && (MANY + 1..before).contains(&self.best.len()) {
             self.remove_idle()?;

@@ -20,12 +20,12 @@ use raftbox_sim::world::turn::Turn;
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The most faults that are tried, and the most events of all runs together, counted up to the violation.
+/// The most faults that are tried. `EVENTS_MAX` limits the events of all those runs together, counted up to the violation.
 const SUSPECTS_MAX: u64 = 3;
 const EVENTS_MAX: u64 = 1_000_000;
 /// The delay of a fault in its second run.
 const DELAY: Micros = 1_000;
-/// A fault of the leader belongs to a line of the account that follows within this time.
+/// A fault that targets the leader is a suspect only if a line of the account follows within this time.
 const NEAR: Micros = 100_000;
 
 /// The place of a failure, by its account.

@@ -65,7 +65,7 @@ impl Wanted {
         record.checkers.first_breach().filter(|breach| self.property.as_deref() == Some(&breach.property))
     }
 
-    /// Runs on until a checker reports the violation, or up to the time for it. Returns `None` if the run has reached that time.
+    /// Runs until a checker reports the violation. Returns `None` if the run passes `until`, and `Some(None)` if it ends without one.
     pub(crate) fn run<E: Engine<Turn>>(
         &self,
         simulation: &mut Simulation<E>,
@@ -104,7 +104,7 @@ pub(super) fn find<E: Engine<Turn>>(
     let found = match wanted.run(&mut simulation, is_ended)? {
         Some(found) => found,
         None if wanted.in_record(simulation.record()).is_none() => None,
-        // The end of a run can still make its verdict inconclusive.
+        // The violation is only provisional: the rest of the run can still make the verdict inconclusive.
         None => Wanted { until: None, ..wanted.clone() }.run(&mut simulation, is_ended)?.flatten(),
     };
     // Nodes that reject their settings never answer, but that is another failure.
