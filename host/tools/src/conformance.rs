@@ -159,7 +159,7 @@ impl Case {
         else {
             return Ok(Some(verdict));
         };
-        // The node either writes no `Refused` notes, or wrongly refused nothing. A split vote tells which: its candidates refuse each other.
+        // The node either writes no `Refused` notes, or wrongly refused nothing. In a split vote, a correct node refuses a vote.
         let Some((_, shown)) = probe("split-vote")? else { return Ok(None) };
         if shown.notes_refusals() {
             return Ok(Some(verdict));
