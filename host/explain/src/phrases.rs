@@ -31,10 +31,12 @@ pub fn log_line(node: NodeId, number: u32, text: &str) -> String {
     format!("{} logs {}: {}", Endpoint::of_node(node), level(number), one_line(text))
 }
 
+/// The most bytes that a quoted text shows.
+pub(crate) const QUOTED_MAX: usize = 24;
+
 /// Bytes as a quoted text, or their number if there are many.
 fn quoted(bytes: &[u8]) -> String {
-    const SHOWN: usize = 24;
-    if bytes.len() > SHOWN { format!("({} bytes)", bytes.len()) } else { format!("\"{}\"", bytes.escape_ascii()) }
+    if bytes.len() > QUOTED_MAX { format!("({} bytes)", bytes.len()) } else { format!("\"{}\"", bytes.escape_ascii()) }
 }
 
 /// A key without quotes, if it is a short and plain word.

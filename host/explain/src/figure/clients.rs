@@ -2,13 +2,13 @@
 
 use super::model::{Request, Token};
 use super::scene::Scene;
-use crate::phrases::node_names;
+use crate::phrases::{QUOTED_MAX, node_names};
 use crate::view::client::{Operation, Outcome};
 use crate::view::label;
 use raftbox_abi::client::{self, Operation as Command, Reply};
 use raftbox_abi::note::ReadMode;
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::{ClientId, Effect, Event, NodeId, printable};
+use raftbox_event::{ClientId, Effect, Event, NodeId};
 
 /// The number of last entries of a log in which a write is looked for.
 const SEARCHED: u64 = 1000;
@@ -80,13 +80,16 @@ impl<'a> Scene<'a> {
         !self.is_wiped(id) && newest.into_iter().filter(|index| *index <= log.last()).chain(last).any(is_it)
     }
 
+    /// Returns the reply that a client receives in an event.
+    fn client_reply(&self, event: u64) -> Option<Reply<'a>> {
+        let (_, Event::Effect(Effect::Received { body, .. })) = self.recording.event(event)? else { return None };
+        Reply::decode(body)
+    }
+
     /// Whether a read has returned a value that a completed write had replaced before the read began.
     fn is_stale(&self, read: &Operation, answered: u64) -> bool {
         let Some(Command::Get(key) | Command::Read(_, key)) = self.command(read) else { return false };
-        let Some((_, Event::Effect(Effect::Received { body, .. }))) = self.recording.event(answered) else {
-            return false;
-        };
-        let Some(Reply::Ok(client::Outcome::Value(value))) = Reply::decode(body) else { return false };
+        let Some(Reply::Ok(client::Outcome::Value(value))) = self.client_reply(answered) else { return false };
         // The writes of this key, each with its value if that is known.
         let puts = self.operations().flat_map(|(_, all)| all).filter_map(|one| match self.command(one)? {
             Command::Put(own, value) if own == key => Some((one, Some(value))),
@@ -134,9 +137,15 @@ impl<'a> Scene<'a> {
         let refused = attempt.answers.iter().any(|answer| answer.moment.event <= event);
         let (answer, done) = match operation.outcome(event) {
             Some((moment, Outcome::Done(words))) => {
+                let answer = match self.client_reply(moment.event) {
+                    Some(Reply::Ok(client::Outcome::Value(Some(value)))) if value.len() <= QUOTED_MAX => {
+                        format!("“{}”", value.escape_ascii())
+                    }
+                    _ => format!("“{words}”"),
+                };
                 // The value of a read is no success in itself.
                 let token = if self.is_read(operation) { Token::Text } else { Token::Good };
-                (token(format!("“{}”", printable(words.trim_matches('"')))), Some(moment.event))
+                (token(answer), Some(moment.event))
             }
             Some((moment, Outcome::Unknown)) if attempt.answers.iter().any(|answer| answer.moment == *moment) => {
                 (Token::Bad("session expired".into()), None)

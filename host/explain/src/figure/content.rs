@@ -5,7 +5,7 @@
 use super::clients::label;
 use super::model::{Entry, EntryState};
 use super::scene::{Appended, Scene};
-use crate::view::entry::{NOOP, Request};
+use crate::view::entry::Request;
 use raftbox_abi::client::{self, Operation};
 use raftbox_abi::note::{Body, EntryKind};
 use raftbox_event::NodeId;
@@ -81,6 +81,7 @@ impl<'a> Scene<'a> {
         let has_sessions = self.parts.has(Detail::Sessions);
         let command =
             request.and_then(|request| Some((request.number, client::Request::decode(&request.body)?.operation)));
+        let kind = entries.get(index, term).map(|entry| entry.kind);
         let label = match command {
             _ if self.parts.has(Detail::Terms) => String::new(),
             Some((_, Operation::Register)) if has_sessions || self.parts.entry == Some(index) => "session".into(),
@@ -88,11 +89,12 @@ impl<'a> Scene<'a> {
             Some((_, Operation::Register)) => String::new(),
             Some((number, command)) if has_sessions => format!("{} #{number}", label(&command)),
             Some((_, command)) => label(&command),
-            None if !self.is_live && entries.get(index, term).is_some_and(|entry| entry.kind == EntryKind::Config) => {
+            None if !self.is_live && kind == Some(EntryKind::Config) => {
                 let change = self.hash(id, index, term).and_then(|hash| self.appended().changes.get(&(hash, index)));
                 change.map_or_else(|| "members".into(), Clone::clone)
             }
-            None => entries.label(index, term).replace(NOOP, "no-op").replace('?', ""),
+            None if kind == Some(EntryKind::Noop) => "no-op".into(),
+            None => entries.known_label(index, term).unwrap_or_default(),
         };
         Entry { term, label, state: EntryState::Stored }
     }

@@ -135,16 +135,21 @@ impl Entries {
     /// The short label of an entry, such as `x=9`. The first entry of a leader has [`NOOP`].
     #[must_use]
     pub fn label(&self, index: u64, term: u64) -> String {
-        let Some(entry) = self.get(index, term) else { return "?".into() };
-        match entry.kind {
+        self.known_label(index, term).unwrap_or_else(|| "?".into())
+    }
+
+    /// The same; `None` if the entry or its command is unknown.
+    pub(crate) fn known_label(&self, index: u64, term: u64) -> Option<String> {
+        let entry = self.get(index, term)?;
+        Some(match entry.kind {
             EntryKind::Noop => NOOP.into(),
             EntryKind::Config => "members".into(),
             // Testers draw long random numbers, and the last digits tell these apart.
             EntryKind::Command if let Some(label) = self.labels.get(&entry.hash) => {
                 label.chars().skip(label.chars().count().saturating_sub(4)).collect()
             }
-            EntryKind::Command => self.request(entry.hash).map_or_else(|| "?".into(), Request::label),
-        }
+            EntryKind::Command => label(&client::Request::decode(&self.request(entry.hash)?.body)?.operation),
+        })
     }
 
     /// The request of a client's operation.
