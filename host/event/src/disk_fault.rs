@@ -150,18 +150,27 @@ impl DiskFault {
     /// What happens to the disk, to follow "S1's disk".
     #[must_use]
     pub fn words(self) -> String {
-        self.action(&FileName::numbered) + self.consequence()
+        self.describe(&FileName::numbered)
     }
 
-    /// The second part of those words, with its colon; empty if the first part says all.
+    /// The same. `name` names a file.
+    #[doc(hidden)]
+    pub fn describe(self, name: &dyn Fn(u32) -> String) -> String {
+        match self.consequence() {
+            Some(consequence) => self.action(name) + ": " + consequence,
+            None => self.action(name),
+        }
+    }
+
+    /// The second part of those words, after the colon; `None` if the first part says all.
     #[doc(hidden)]
     #[must_use]
-    pub fn consequence(self) -> &'static str {
+    pub fn consequence(self) -> Option<&'static str> {
         match self {
-            Self::Wiped => ": all its data is lost",
-            Self::Lies { lies: true } => ": it reports syncs as done, and saves nothing",
-            Self::Lies { lies: false } => ": the next sync saves all earlier writes",
-            Self::Rot { .. } | Self::Swapped { .. } | Self::BackedUp | Self::Restored { .. } => "",
+            Self::Wiped => Some("all its data is lost"),
+            Self::Lies { lies: true } => Some("it reports syncs as done, and saves nothing"),
+            Self::Lies { lies: false } => Some("the next sync saves all earlier writes"),
+            Self::Rot { .. } | Self::Swapped { .. } | Self::BackedUp | Self::Restored { .. } => None,
         }
     }
 

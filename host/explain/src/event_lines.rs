@@ -221,7 +221,7 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             Input::Decide { decision: Decision::Crash, n, .. } => format!("during a turn, after effect {n}"),
             Input::Decide { decision: Decision::Chance { site }, .. } => format!("fault point {site} fired"),
             Input::Decide { decision, .. } => decision.words(),
-            Input::Disk { node, fault } => fault.action(&|file| self.file(node, file)) + fault.consequence(),
+            Input::Disk { node, fault } => fault.describe(&|file| self.file(node, file)),
         }
     }
 

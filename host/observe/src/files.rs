@@ -64,12 +64,19 @@ impl Restart {
     /// Describes the losses, as clauses that each begin with `; `.
     #[must_use]
     pub fn words(&self) -> String {
-        let named = self.losses.iter().take(NAMED_MAX).map(|(path, loss)| format!("; {path} {loss}"));
+        self.clauses().iter().flat_map(|clause| ["; ", clause]).collect()
+    }
+
+    /// Returns those clauses, without the separators.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn clauses(&self) -> Vec<String> {
+        let named = self.losses.iter().take(NAMED_MAX).map(|(path, loss)| format!("{path} {loss}"));
         match self.losses.len() {
-            0 if self.before.is_empty() => String::new(),
-            0 => "; its files lost nothing".into(),
+            0 if self.before.is_empty() => Vec::new(),
+            0 => vec!["its files lost nothing".into()],
             1..=NAMED_MAX => named.collect(),
-            count => named.chain([format!("; other files with a loss: {}", count - NAMED_MAX)]).collect(),
+            count => named.chain([format!("other files with a loss: {}", count - NAMED_MAX)]).collect(),
         }
     }
 }

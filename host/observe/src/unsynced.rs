@@ -386,15 +386,22 @@ impl Unsynced {
     /// The writes that are lost if the oldest pending sync fails, as a clause that begins with `; `. Empty if there are none.
     #[must_use]
     pub fn failing(&self) -> String {
-        let Some(sync @ Pending { covers, .. }) = self.pending.front() else { return String::new() };
+        self.failing_clause().map_or_else(String::new, |clause| format!("; {clause}"))
+    }
+
+    /// The same without the separator; `None` if the failure loses nothing.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn failing_clause(&self) -> Option<String> {
+        let sync @ Pending { covers, .. } = self.pending.front()?;
         let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
         let lost = self.operations.iter().take(issued).filter(|operation| sync.settles(operation, false));
         let bytes: u64 = lost.clone().map(|operation| operation.bytes).sum();
         let fate = if sync.scope.is_some() { "not saved" } else { "lost" };
         match lost.count() {
-            0 => String::new(),
-            1 => format!("; a write ({bytes} bytes) is {fate}"),
-            count => format!("; {count} writes ({bytes} bytes) are {fate}"),
+            0 => None,
+            1 => Some(format!("a write ({bytes} bytes) is {fate}")),
+            count => Some(format!("{count} writes ({bytes} bytes) are {fate}")),
         }
     }
 

@@ -40,8 +40,8 @@ impl Disks {
             if noticed <= at && syncs.stalled.is_none() && !syncs.paused {
                 syncs.stalled = Some(since);
                 let text = format!("{}'s disk stalls", Endpoint::of_node(*node));
-                let details = format!(": it has not answered a sync for {}", seconds(self.slow));
-                story.add_at(EventRef { at: noticed, ..story.now() }, '✗', Tone::Bad, text).append(&details);
+                let details = format!("it has not answered a sync for {}", seconds(self.slow));
+                story.add_at(EventRef { at: noticed, ..story.now() }, '✗', Tone::Bad, text).explain(&details);
             }
         }
     }

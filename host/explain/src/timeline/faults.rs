@@ -136,7 +136,9 @@ impl Faults {
             let text = Point::RESTARTS.clause(Endpoint::of_node(restart.node));
             let sentence = story.add_at(EventRef { event, at }, '▲', Tone::Good, text);
             sentence.about(restart.node, Topic::Restarts { has_loss: !restart.losses.is_empty() });
-            sentence.append(&printable(&restart.words()));
+            for clause in restart.clauses() {
+                sentence.add_clause(&printable(&clause));
+            }
         }
     }
 
@@ -151,13 +153,13 @@ impl Faults {
                     _ => String::new(),
                 };
                 let sentence = story.add('✗', Tone::Bad, point.clause(named) + &after);
-                sentence.about(node, Topic::Stops(stop)).append(&format!("; {}", self.unsynced(node)));
+                sentence.about(node, Topic::Stops(stop)).add_clause(&self.unsynced(node));
                 // The readers of a headline need not know turns.
                 sentence.headline = Some(Point::Stops(Stop::Crash).clause(named) + &after);
             }
             Point::Pauses => {
                 let sentence = story.add('‖', Tone::Bad, point.clause(named));
-                sentence.about(node, Topic::Pauses).append(": it does nothing, and keeps its memory");
+                sentence.about(node, Topic::Pauses).explain("it does nothing, and keeps its memory");
             }
             Point::Resumes => {
                 story.add('▲', Tone::Good, point.clause(who)).about(node, Topic::Resumes);
@@ -195,7 +197,10 @@ impl Faults {
                         Some(file) => format!("{who}'s sync of {} fails", printable(&file)),
                         None => format!("{who}'s sync {sync} fails, with status {status}"),
                     };
-                    story.add('✗', Tone::Bad, text).about(*node, Topic::Disk).append(&disk.failing());
+                    let sentence = story.add('✗', Tone::Bad, text).about(*node, Topic::Disk);
+                    if let Some(clause) = disk.failing_clause() {
+                        sentence.add_clause(&clause);
+                    }
                 }
             }
             // The world ignores what would replace the disk of a running node.
@@ -206,7 +211,10 @@ impl Faults {
                 let name =
                     |file| self.files.as_ref().map_or_else(|| FileName::numbered(file), |all| all.name(*node, file));
                 let text = format!("{}'s disk {}", Endpoint::of_node(*node), printable(&fault.action(&name)));
-                story.add(mark, tone, text).about(*node, Topic::Disk).append(fault.consequence());
+                let sentence = story.add(mark, tone, text).about(*node, Topic::Disk);
+                if let Some(consequence) = fault.consequence() {
+                    sentence.explain(consequence);
+                }
             }
             Cause::Decide {
                 node,
@@ -247,14 +255,14 @@ impl Faults {
             Effect::Halted { reason, code, .. } => {
                 self.booting.remove(&node);
                 let text = format!("{}{} halts", Endpoint::of_node(node), self.build(node));
-                let details = format!(": {} (code {code})", printable(&String::from_utf8_lossy(reason)));
-                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Halt)).append(&details);
+                let details = format!("{} (code {code})", printable(&String::from_utf8_lossy(reason)));
+                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Halt)).explain(&details);
             }
             Effect::Trapped { .. } => {
                 self.booting.remove(&node);
                 let text = format!("{}{} traps and is down", Endpoint::of_node(node), self.build(node));
-                let details = ": its guest panicked or broke a rule";
-                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).append(details);
+                let details = "its guest panicked or broke a rule";
+                story.add('✗', Tone::Bad, text).about(node, Topic::Stops(Stop::Trap)).explain(details);
             }
             Effect::Note { .. } => {
                 if let Some(Body::Recovered { term, vote, snapshot, last, .. }) = observed.note.map(|note| &note.body) {
@@ -328,11 +336,11 @@ impl Faults {
                 [(from, to)] => format!("{from} reaches {to} again"),
                 _ => "the network heals".into(),
             };
-            return story.add_at(*moment, mark, tone, text).append(": all links work");
+            return story.add_at(*moment, mark, tone, text).explain("all links work");
         }
         if let (Some(words), Some(sides)) = (self.cuts.sides(), self.cuts.groups()) {
             let how = if cut.is_empty() { "some links heal, the network stays split" } else { "the network splits" };
-            let sentence = story.add_at(*moment, mark, tone, how).append(&format!(": {words}"));
+            let sentence = story.add_at(*moment, mark, tone, how).explain(&words);
             sentence.details = Details::Sides(sides);
             return sentence;
         }
@@ -354,7 +362,7 @@ impl Faults {
         match (cut.is_empty(), healed.is_empty()) {
             (true, _) => story.add_at(*moment, mark, tone, heals),
             (false, true) => story.add_at(*moment, mark, tone, cuts),
-            (false, false) => story.add_at(*moment, mark, tone, cuts).append(&format!("; {heals}")),
+            (false, false) => story.add_at(*moment, mark, tone, cuts).add_clause(&heals),
         }
     }
 }

@@ -25,7 +25,7 @@ pub(super) struct Members {
     /// The current change until its first refusal, the number of its refusals, and the last one.
     change: Option<(NodeId, Change)>,
     refusals: u32,
-    last_refusal: String,
+    last_refusal: Option<String>,
 }
 
 impl Members {
@@ -87,7 +87,7 @@ impl Members {
 
     fn add_operation(&mut self, node: NodeId, operation: Operation<'_>, story: &mut Story) {
         let mut words = printable(&operation.words(node)).into_owned();
-        let (mut tone, mut clauses) = (Tone::Plain, String::new());
+        let (mut tone, mut explanation, mut clause) = (Tone::Plain, None, None);
         match operation {
             Operation::Reserves | Operation::Stands(..) if story.at == 0 => {
                 story.add('·', Tone::Faint, words);
@@ -96,19 +96,19 @@ impl Members {
             Operation::Stands(..) => words += ", as the logs say",
             Operation::Confirms(_) => {
                 self.change = None;
-                clauses = format!(": {}", self.roster.words(self.group));
+                explanation = Some(self.roster.words(self.group));
                 if self.refusals > 0 {
-                    clauses += &format!("; that took {} requests", self.refusals + 1);
+                    clause = Some(format!("that took {} requests", self.refusals + 1));
                 }
             }
             Operation::Installs { joins_as, .. } => {
                 self.fresh = self.fresh | NodeSet::only(node);
                 if joins_as.is_none() {
-                    clauses += "; it has its founding flags";
+                    clause = Some("it has its founding flags".into());
                 }
             }
             Operation::Moves => {
-                clauses = format!(": {}", self.roster.server(node).address().map(|part| part.to_string()).join("."));
+                explanation = Some(self.roster.server(node).address().map(|part| part.to_string()).join("."));
             }
             Operation::Upgrades(_) => words.extend(self.version(node).map(|name| format!(" to {}", printable(name)))),
             Operation::Requests(change) => {
@@ -117,16 +117,16 @@ impl Members {
                     words = format!("the operator waits for S{node} to join");
                 }
             }
-            Operation::GivesUp(_) => clauses = std::mem::take(&mut self.last_refusal),
+            Operation::GivesUp(_) => clause = self.last_refusal.take(),
             Operation::ShutsDown | Operation::Answers(true, _) => {}
             Operation::Answers(false, _) => tone = Tone::Faint,
             Operation::Refuses(why) => {
                 self.refusals += 1;
-                self.last_refusal = format!("; last request at S{node}: {}", printable(why));
+                self.last_refusal = Some(format!("last request at S{node}: {}", printable(why)));
                 // Only the first refusal gets a sentence. It explains why the request comes again.
                 let Some((of, change)) = self.change.take() else { return };
                 words = format!("S{node} does not confirm the request to {}", change.words(&format!("S{of}")));
-                (tone, clauses) = (Tone::Faint, format!(": {}", printable(why)));
+                (tone, explanation) = (Tone::Faint, Some(printable(why).into_owned()));
             }
             _ => return,
         }
@@ -135,6 +135,12 @@ impl Members {
             Operation::Moves => Topic::Moves,
             _ => Topic::Members { names_all: matches!(operation, Operation::Confirms(_)) },
         };
-        story.add('◇', tone, words).about(node, topic).append(&clauses);
+        let sentence = story.add('◇', tone, words).about(node, topic);
+        if let Some(explanation) = explanation {
+            sentence.explain(&explanation);
+        }
+        if let Some(clause) = clause {
+            sentence.add_clause(&clause);
+        }
     }
 }

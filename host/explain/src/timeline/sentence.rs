@@ -101,24 +101,27 @@ impl Sentence {
     }
 
     /// Adds a clause after all others.
-    pub(super) fn add_clause(&mut self, clause: &str) {
+    pub(super) fn add_clause(&mut self, clause: &str) -> &mut Self {
         if let Details::Clauses(clauses) = &mut self.details {
             for text in [clauses, &mut self.entry.text] {
                 text.extend(["; ", clause]);
             }
         } else {
-            self.append(&format!("; {clause}"));
-        }
-    }
-
-    /// Appends clauses to the main one. They begin with their punctuation, or are empty.
-    pub(super) fn append(&mut self, clauses: &str) -> &mut Self {
-        if !clauses.is_empty() {
-            self.headline = Some(self.entry.text.clone());
-            self.details = Details::Clauses(clauses.trim_start_matches([';', ':', ' ']).into());
-            self.entry.text += clauses;
+            self.add_details("; ", clause);
         }
         self
+    }
+
+    /// Adds a clause that explains the main one, after a colon.
+    pub(super) fn explain(&mut self, clause: &str) -> &mut Self {
+        self.add_details(": ", clause);
+        self
+    }
+
+    fn add_details(&mut self, separator: &str, clause: &str) {
+        self.headline = Some(self.entry.text.clone());
+        self.details = Details::Clauses(clause.into());
+        self.entry.text.extend([separator, clause]);
     }
 }
 

@@ -161,7 +161,7 @@ impl Scene<'_> {
             }
             Input::Decide { decision, .. } => format!("{who} {}", decision.words()),
             Input::Disk { node, fault } => {
-                format!("{who}'s disk {}{}", fault.action(&|file| self.file(node, file)), fault.consequence())
+                format!("{who}'s disk {}", fault.describe(&|file| self.file(node, file)))
             }
         }
     }
