@@ -7,7 +7,7 @@
 //! |---|---|
 //! | `s` | a sentence of the story |
 //! | `v`, `h`, `i` | a property that is violated, that held, or that is inconclusive |
-//! | `o` | an operation |
+//! | `o`, `l` | an operation, or its label |
 //! | `c`, then `a`, `x`, `w` | a wrong answer, with each possible answer, each conflicting operation, and each write that was seen |
 //! | `b` | the blamed server |
 
@@ -38,6 +38,8 @@ pub struct JudgedRun {
     pub rulings: Vec<Ruling>,
     /// The operations in the printed history.
     pub history: Vec<Printed>,
+    /// The same operations for short labels: without their servers, and without the answers that only acknowledge.
+    pub labels: Vec<Printed>,
     /// Why the history is not linearizable, if it is not.
     pub contradiction: Option<Contradiction>,
     /// The server that the account of the failure blames, and the event from which it does.
@@ -91,9 +93,15 @@ impl JudgedRun {
         run.rulings = programs.rulings(judged.as_ref());
         run.rulings.retain(|ruling| ruling.property != LOG_RULES);
         if let Some(judged) = judged {
-            run.history.extend(judged.operations.iter().map(|operation| printed(operation, false)));
-            run.history.extend(judged.failed.iter().map(|operation| printed(operation, true)));
-            run.history.sort_by_key(|operation| operation.asked);
+            let mut all = Vec::from_iter(judged.operations.iter().map(|operation| (operation, false)));
+            all.extend(judged.failed.iter().map(|operation| (operation, true)));
+            all.sort_by_key(|(operation, _)| operation.asked);
+            for (operation, has_failed) in all {
+                let whole = printed(operation, has_failed);
+                let answer = if operation.is_acknowledged() { String::new() } else { whole.answer.clone() };
+                run.labels.push(Printed { answer, ..whole.clone() });
+                run.history.push(whole);
+            }
             run.contradiction = judged.contradiction;
         }
         run
@@ -132,6 +140,12 @@ impl JudgedRun {
         self
     }
 
+    /// Returns the label of the operation that begins in an event.
+    #[must_use]
+    pub fn label(&self, asked: u64) -> Option<&Printed> {
+        self.labels.get(self.labels.binary_search_by_key(&asked, |label| label.asked).ok()?)
+    }
+
     /// Writes it as a text.
     #[must_use]
     pub fn write(&self) -> String {
@@ -157,8 +171,10 @@ impl JudgedRun {
                 }
             }
         }
-        for Printed { process, asked, answered, words, answer } in &self.history {
-            line('o', &[process, asked, &answered.unwrap_or(u64::MAX), words, answer]);
+        for (kind, operations) in [('o', &self.history), ('l', &self.labels)] {
+            for Printed { process, asked, answered, words, answer } in operations {
+                line(kind, &[process, asked, &answered.unwrap_or(u64::MAX), words, answer]);
+            }
         }
         if let Some(Contradiction { culprit, instead, conflict, seen }) = &self.contradiction {
             line('c', &[culprit]);
@@ -198,13 +214,16 @@ impl JudgedRun {
             }
             "h" => self.rulings.push(Ruling::new(property(), Status::Held)),
             "i" => self.rulings.push(Ruling::new(property(), Status::Unknown(text(2).into()))),
-            "o" => self.history.push(Printed {
-                process: ClientId::try_from(number(1)).unwrap_or(ClientId::MAX),
-                asked: number(2),
-                answered: Some(number(3)).filter(|event| *event != u64::MAX),
-                words: text(4).into(),
-                answer: text(5).into(),
-            }),
+            kind @ ("o" | "l") => {
+                let operations = if kind == "o" { &mut self.history } else { &mut self.labels };
+                operations.push(Printed {
+                    process: ClientId::try_from(number(1)).unwrap_or(ClientId::MAX),
+                    asked: number(2),
+                    answered: Some(number(3)).filter(|event| *event != u64::MAX),
+                    words: text(4).into(),
+                    answer: text(5).into(),
+                });
+            }
             "b" => self.suspect = NodeId::try_from(number(2)).ok().map(|node| (node, event)),
             "c" => {
                 let (instead, conflict, seen) = (Vec::new(), Vec::new(), Vec::new());

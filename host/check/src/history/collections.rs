@@ -195,6 +195,13 @@ impl Operation {
         })
     }
 
+    /// Whether its answer only says that it is done.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn is_acknowledged(&self) -> bool {
+        self.answered.as_ref().is_some_and(|(_, answer)| *answer == Answer::Done || self.on_collection().is_some())
+    }
+
     /// Returns its call and its answer, in the words of its client.
     #[must_use]
     pub fn words(&self) -> (String, Option<String>) {

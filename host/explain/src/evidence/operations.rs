@@ -9,7 +9,6 @@ use crate::account_line::{ActionKind, Line};
 use crate::incident::Category;
 use crate::phrases::{call, node_names, ordinal};
 use crate::timeline::{Topic, seconds};
-use raftbox_check::history::Answer;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, Signal, names};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -91,10 +90,8 @@ impl Evidence {
         };
         let reply = exchange.hops.last().and_then(|(_, reply)| reply.content.as_ref());
         let reply = reply.map(|reply| format!(": {reply}")).unwrap_or_default();
-        let is_done =
-            matches!(op.operation.answered, Some((_, Answer::Done))) || op.operation.on_collection().is_some();
         match answer {
-            Some(_) if is_done => ('✓', format!("{server} acknowledges {name}")),
+            Some(_) if op.operation.is_acknowledged() => ('✓', format!("{server} acknowledges {name}")),
             Some(answer) => ('✓', format!("{server} answers {name} with {answer}")),
             None if op.has_failed => ('✗', format!("{server} rejects {name}{reply}")),
             None => ('·', format!("{server} leaves {name} without a result{reply}")),

@@ -40,6 +40,7 @@ impl Account {
             narration: Narration::default(),
             rulings: Ruling::from_released(&verdicts),
             history,
+            labels: Vec::new(),
             contradiction,
             suspect: None,
         }

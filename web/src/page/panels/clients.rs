@@ -9,6 +9,7 @@ use leptos::prelude::*;
 use raftbox_check::Contradiction;
 use raftbox_event::Micros;
 use raftbox_explain::event_lines::read_mode;
+use raftbox_explain::judged_run::Printed;
 use raftbox_explain::timeline::seconds;
 use raftbox_explain::view::client::{self, Operation, Operations, Outcome};
 use raftbox_explain::view::in_order;
@@ -186,20 +187,12 @@ fn bar(operation: &Operation, window: Window, found: Option<&Contradiction>) -> 
     }
 }
 
-/// The text of a printed operation, without the server that answered it. The number of a server has one digit.
-pub(super) fn without_server(words: &str) -> &str {
-    words.get(..words.len().saturating_sub(1)).and_then(|rest| rest.strip_suffix(" at S")).unwrap_or(words)
-}
-
 /// Gives the span of a printed operation a short label with its answer. If the span is too short for the label, that stands beside it.
-fn labelled(operation: &Operation, mut bar: Bar) -> Bar {
-    bar.words.truncate(without_server(&bar.words).len());
-    if let Some((_, Outcome::Done(answer))) = &operation.ended {
+fn labelled(operation: &Operation, Printed { words, answer, .. }: &Printed, mut bar: Bar) -> Bar {
+    bar.words = if answer.is_empty() { words.clone() } else { format!("{words} {answer}") };
+    if let Some((_, Outcome::Done(_))) = &operation.ended {
         // The green edge says that it is done.
         bar.sign.pop();
-        if &**answer != "done" {
-            bar.words = format!("{} {answer}", bar.words);
-        }
     }
     bar.room = (bar.from, bar.to);
     let needs = LETTER * (2 + bar.sign.len() + bar.words.len()).min(LETTERS_MAX) as u64;
@@ -256,7 +249,8 @@ fn shown(session: &Session, window: Window) -> Shown {
             // The operations of the contradiction get their rows first.
             let place = if stands(found, one.asked.event).is_some() { 0 } else { bars.len() };
             let bar = bar(one, window, found);
-            bars.insert(place, if session.has_programs() { labelled(one, bar) } else { bar });
+            let label = session.label(one.asked.event);
+            bars.insert(place, if let Some(label) = label { labelled(one, label, bar) } else { bar });
         }
         lanes.push(packed(format!("{letter}{client}"), bars));
         rows.extend(operations);

@@ -8,7 +8,6 @@
 mod message;
 mod shapes;
 
-use super::clients::without_server;
 use crate::page::list::keyed;
 use crate::page::stage::svg::{Px, moved_to, px};
 use crate::page::state::session::{self, Session};
@@ -21,7 +20,7 @@ use raftbox_explain::event_lines::Tone;
 use raftbox_explain::view::band::Band;
 use raftbox_explain::view::causality::Cone;
 use raftbox_explain::view::client::Outcome;
-use raftbox_explain::view::{EventRef, Recording, diagram, lane};
+use raftbox_explain::view::{EventRef, diagram, lane};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -98,7 +97,7 @@ impl Drawn {
             add(mark, words);
         }
         if session.has_programs() {
-            operations(recording, window, &mut add);
+            operations(session, window, &mut add);
         }
         let letter = |line: diagram::Line| Letter::of(&line, &recording.tables().messages);
         Self {
@@ -124,7 +123,8 @@ impl Drawn {
 }
 
 /// Adds the marks of the printed history in a window: the start and the answer of each operation, with the name of its process.
-fn operations(recording: &Recording, window: Window, add: &mut dyn FnMut(diagram::Mark, String)) {
+fn operations(session: &Session, window: Window, add: &mut dyn FnMut(diagram::Mark, String)) {
+    let recording = session.recording();
     let all = &recording.tables().operations;
     for (process, _) in all.clients() {
         let mut mark = |moment: EventRef, words: &str| {
@@ -134,7 +134,9 @@ fn operations(recording: &Recording, window: Window, add: &mut dyn FnMut(diagram
             }
         };
         for operation in all.between(process, window.from, window.to).iter().take(READABLE) {
-            mark(operation.asked, without_server(&operation.words));
+            if let Some(label) = session.label(operation.asked.event) {
+                mark(operation.asked, &label.words);
+            }
             if let Some((moment, Outcome::Done(answer))) = &operation.ended {
                 mark(*moment, &format!("→ {answer}"));
             }

@@ -15,7 +15,7 @@ use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling, ends_the_run};
 use raftbox_event::trace::{Digest, Keep, Trace};
 use raftbox_event::{Endpoint, Micros, NodeId, datagram};
 use raftbox_explain::event_lines::log_line;
-use raftbox_explain::judged_run::JudgedRun;
+use raftbox_explain::judged_run::{JudgedRun, Printed};
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, View};
@@ -404,6 +404,14 @@ impl Session {
         match &self.source {
             Source::Engine(..) => self.contradiction.as_ref(),
             Source::File(recorded) => recorded.judged.contradiction.as_ref(),
+        }
+    }
+
+    /// The label of the printed operation that begins in an event. Only programs print operations.
+    pub(crate) fn label(&self, asked: u64) -> Option<&Printed> {
+        match &self.source {
+            Source::Engine(..) => None,
+            Source::File(recorded) => recorded.judged.label(asked),
         }
     }
 
