@@ -66,7 +66,8 @@ impl<'a> Scene<'a> {
     fn has_write(&self, id: NodeId, operation: &Operation) -> bool {
         let (entries, log) = (&self.recording.tables().entries, self.log(id));
         let is_it = |index: u64| {
-            // A server knows only the last term of a leader's snapshot.
+            // The term 0 means unknown: of a leader's snapshot, a server knows only the last term. Then the newest entry up to that term
+            // counts.
             let term = match log.term(index) {
                 0 => entries.newest(index, log.term(log.first() - 1)),
                 term => Some(term),
@@ -170,7 +171,8 @@ impl<'a> Scene<'a> {
     }
 }
 
-/// Returns the last request of each client that the figure shows. The last write of a client stays beside its later read.
+/// Returns the last request of each client that the figure shows. The last write of a client stays beside its later read. With
+/// `has_reader`, C1 stands for the person who follows the lesson, and is called "You".
 pub(super) fn of(now: &Scene<'_>, before: &Scene<'_>, has_reader: bool) -> Vec<Request> {
     let mut shown = Vec::new();
     for (_, all) in now.operations().filter(|(id, _)| now.parts.all_clients || now.parts.clients.contains(id)) {
