@@ -275,7 +275,7 @@ struct Run {
 
 #[derive(Args, Debug, Default)]
 struct Sharing {
-    /// Print a link to the run. Most runs of programs are too long for one, and a run of two versions has none
+    /// Print a link to the run. Most runs of programs are too long for one, and a run with an old guest has none
     #[arg(long, help_heading = "Output")]
     share: bool,
     /// Address of a site from `raftbox site`; the link then opens the run there

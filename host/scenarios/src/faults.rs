@@ -55,7 +55,7 @@ macro_rules! faults {
             /// kinds, and varies the rates of the others and of `[network]`. Half of the seeds set `disk.survive` to 0 or 1.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
-            /// Whether random large steps follow those of the file. Only guests can *walk*, and they then have no kind but `sites`.
+            /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their only random fault.
             #[serde(skip_serializing_if = "Not::not")]
             pub walk: bool,
             /// Whether `replace` wipes a guest's disk as soon as its removal is committed, also beside `members`. Correct nodes can fail

@@ -140,13 +140,13 @@ pub struct Program {
     /// For all built-in clients: Statuses, and texts in a reply, which mean that the key has no value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub missing: Vec<Setting>,
-    /// For all built-in clients: Those which mean that a compare-and-set found another value.
+    /// For all built-in clients: Statuses and texts which mean that a compare-and-set found another value.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub mismatch: Vec<Setting>,
-    /// For all built-in clients: Those which mean that the operation had no effect.
+    /// For all built-in clients: Statuses and texts which mean that the operation had no effect.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rejected: Vec<Setting>,
-    /// For all built-in clients: Those which mean that the operation may have an effect, such as `[421, "MOVED"]`.
+    /// For all built-in clients: Statuses and texts which mean that the operation may have an effect, such as `[421, "MOVED"]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<Setting>,
     /// For all built-in clients: The client adds up to this many letters `x` to each number that it writes to a register, so that values
