@@ -21,7 +21,8 @@ pub(super) enum Family {
 
 /// Returns the family of a refusal, and a number for its reason.
 ///
-/// Between two elections, the story mentions each reason once for each rejected node. It only counts refusals without a number.
+/// Between two elections, the story mentions each numbered reason once for each rejected node. Other refusals only add to a total,
+/// except those of `Family::Leadership`, which always get a sentence.
 pub(super) const fn family(refusal: &Refusal) -> (Family, Option<u8>) {
     match refusal {
         Refusal::VoteStaleTerm { .. } => (Family::Vote, Some(0)),

@@ -64,7 +64,7 @@ pub(super) fn names(Settings { environment, disk, .. }: &Settings) -> Result<Nam
     Ok(names)
 }
 
-/// Adds the finding of an instance to its failures, and returns the text to print after its output.
+/// Adds the watcher's finding to the failures of one test process, and returns the text to print after its output.
 fn explain(report: &mut Report, run: &Run, test: &str, failed: &mut Failed) -> String {
     let Some(finding) = report.finding.clone() else { return String::new() };
     let start = if run.output.is_empty() || run.output.ends_with(b"\n") { "" } else { "\n" };
@@ -152,6 +152,7 @@ impl Judge for Lab {
     fn review(&mut self, mut report: Report, run: &Run, test: &str, failed: &mut Failed) -> String {
         let account = explain(&mut report, run, test, failed);
         if !self.has_failed && !failed.is_empty() {
+            // The recording of the first failed test replaces that of a test that has passed.
             (self.report.recording, self.has_failed) = (None, true);
         }
         self.report.add(report);

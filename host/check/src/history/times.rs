@@ -27,9 +27,12 @@ pub(super) fn order(entries: &mut Vec<Entry<'_>>) -> Order {
         return Order::AsWritten;
     }
     let mut last = BTreeMap::new();
-    if !entries.iter().all(|entry| entry.time.is_some() && last.insert(&entry.process, entry.time) <= Some(entry.time))
-    {
-        return Order::Doubtful(line);
+    for entry in entries.iter() {
+        let Some(time) = entry.time else { return Order::Doubtful(line) };
+        // Sorting must not change the order within a process.
+        if last.insert(&entry.process, time).is_some_and(|earlier| earlier > time) {
+            return Order::Doubtful(line);
+        }
     }
     sort(entries);
     Order::ByTime(line)
@@ -40,7 +43,7 @@ pub(super) fn sort(entries: &mut Vec<Entry<'_>>) {
     let mut ranks = BTreeMap::new();
     let mut key = |(place, entry): (usize, &Entry<'_>)| {
         let rank: &mut u64 = ranks.entry((entry.process.to_string(), entry.time)).or_default();
-        // Requests have even ranks, and answers odd ones.
+        // Among the entries of one time, requests get even ranks and answers odd ones. So first requests sort before all answers.
         *rank += u64::from(rank.is_multiple_of(2) != (entry.kind == EntryType::Invoke));
         (entry.time, *rank, place)
     };

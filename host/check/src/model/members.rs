@@ -54,7 +54,7 @@ impl Model {
         self.committed_at(self.committed_configurations().map(|(index, _)| index).max()?)
     }
 
-    /// Whether a node has stored a configuration that has it, and that follows the last committed one. A leader can count that copy.
+    /// Whether a node's disk has an uncommitted entry that makes the node a member. A leader can count it towards a quorum.
     pub(crate) fn is_joining(&self, id: NodeId) -> bool {
         let (Some(node), Some(members)) = (self.find(id), self.members_entry()) else { return false };
         let is_stored = |entry| node.has_durable(self.tree.index(entry), entry);
@@ -88,8 +88,8 @@ impl Model {
         }
     }
 
-    /// Forgets the votes and entries of a node whose disk was replaced, if it was no member at some time since. No
-    /// quorum needs them any more.
+    /// Forgets the votes and entries of a node whose disk was replaced, if a committed configuration has excluded the node: the one
+    /// in force at the replacement, or a later one. No quorum needs them any more.
     pub(super) fn forget_if_new(&mut self, id: NodeId) {
         let Some(since) = self.node_mut(id).replaced.take() else { return };
         let before = self.committed_configurations().map(|(index, _)| index).filter(|index| *index <= since).max();

@@ -66,7 +66,7 @@ impl Functions {
         number(self.imports.len() + module.bodies.len() + self.added.len())
     }
 
-    /// Adds a type. Returns its number.
+    /// Adds a function type, and returns its index. This file calls such an index a `kind`, because `type` is a keyword.
     fn kind(&mut self, module: &Module<'_>, parameters: &[ValType], results: &[ValType]) -> u32 {
         self.types.push((parameters.to_vec(), results.to_vec()));
         number(module.types.len() + self.types.len() - 1)

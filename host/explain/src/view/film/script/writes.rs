@@ -1,7 +1,7 @@
 //! Chooses the writes that a film shows in slow motion, and writes their lines.
 //!
 //! A busy run has too many writes to show. So the film shows the first ones, one after each election, those to a new key, and
-//! fewer and fewer others. The quiet time before some of them gets an idea of what to try, or an explanation of the picture.
+//! fewer and fewer others. In the pause before such a write, a caption suggests what to try, or explains the picture.
 
 use super::writer::{FIRST_FEW, Writer, lasts, slow_motion_gap};
 use crate::view::client::{Operation, Outcome};
@@ -57,7 +57,7 @@ impl Spacing {
 }
 
 impl Writer<'_> {
-    /// Claims the time for the writes that are shown, and adds the lines for quiet times.
+    /// Reserves playback time for the writes that are shown, and adds the captions of the pauses between them.
     pub(super) fn writes(&mut self, detail: u64, ideas: Vec<ScriptLine>) {
         let tables = self.recording.tables();
         let elections = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
@@ -87,7 +87,7 @@ impl Writer<'_> {
             }
             spacing.shown += 1;
             spacing.due = asked + slow_motion_gap(WRITE_EVERY, spacing.shown, detail);
-            // After an election, people still read about that.
+            // After an election, its own caption is still on the screen.
             if asked - quiet_from >= QUIET / 2 && !shows_all && !follows_election {
                 let mut aside = ideas.next_if(|idea| idea.moment.at <= quiet_from);
                 if aside.is_none() {
