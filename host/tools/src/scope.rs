@@ -3,7 +3,7 @@
 //! Each run has a scope, and that of a search is their sum. All reports and the exit code derive from this value.
 //!
 //! An item with a count of 0 never happened, and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. It cannot in a
-//! search of [`ENOUGH_SEEDS`] or more seeds, or in one without any fault. The code that adds an item only names the reason
+//! search of `ENOUGH_SEEDS` or more seeds, or in one without any fault. The code that adds an item only names the reason
 //! for its [`Absence`], and [`Scope::gaps`] applies this rule.
 //!
 //! | file | adds |

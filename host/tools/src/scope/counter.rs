@@ -101,7 +101,7 @@ impl List {
     }
 }
 
-/// A number for each [`Happening`].
+/// A number for each `Happening`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Numbers(Box<[u64; NAMES.len()]>);
 
