@@ -69,7 +69,7 @@ pub enum Topic {
 /// The name of the item that counts tests.
 pub const TESTS: &str = "tests";
 
-/// What it means if an item never happens. Of several runs, the last variant in this order counts, with its message.
+/// The meaning of an item that never happened. If runs differ, the variant that is declared last counts, with its message.
 ///
 /// Ledgers and packs store these names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

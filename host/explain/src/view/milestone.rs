@@ -18,11 +18,11 @@ pub struct Milestone {
     pub moment: EventRef,
     /// The node.
     pub node: NodeId,
-    /// What happens.
+    /// The kind of the milestone.
     pub what: What,
 }
 
-/// What happens at a milestone.
+/// The kind of a milestone, with its details.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum What {
     /// The node asks for votes or pre-votes.

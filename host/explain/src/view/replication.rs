@@ -46,7 +46,7 @@ pub struct Progress {
     pub next: u64,
 }
 
-/// What a leader knows about a follower, from an event on.
+/// A leader's knowledge about a follower, from an event on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 struct Step {
     event: u64,

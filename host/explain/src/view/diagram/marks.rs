@@ -14,9 +14,9 @@ pub struct Mark {
     pub moment: EventRef,
     /// The mark, as in [`event_lines`](crate::event_lines).
     pub mark: char,
-    /// What happens, in one or two words.
+    /// The action, in one or two words.
     pub what: &'static str,
-    /// What the mark means to the reader.
+    /// The tone of the mark, which decides its colour.
     pub tone: Tone,
     /// Whether the mark has priority if there are too many.
     pub weighty: bool,

@@ -23,7 +23,7 @@ pub enum Weight {
 pub struct ScriptLine {
     /// Its event.
     pub moment: EventRef,
-    /// What happens.
+    /// The sentence that describes the event.
     pub text: String,
     /// A second sentence with more details.
     pub more: String,
