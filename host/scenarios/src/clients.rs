@@ -27,7 +27,8 @@ pub struct Clients {
     /// The weights of reads through the log, by read index, by lease, and from a node's own data. Default: `[1, 0, 0, 0]`.
     #[serde(skip_serializing_if = "is_through_the_log")]
     pub reads: [u32; 4],
-    /// Whether clients only read and write digits at `x`, `y` and `z`, and ask the first voters. That is easier to watch.
+    /// Whether clients only read and write single digits under the keys `x`, `y` and `z`, which is easier to watch.
+    /// They then ask only the initial voters, unless a node redirects them.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub simple: bool,
 }

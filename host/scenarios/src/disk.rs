@@ -30,8 +30,9 @@ pub struct Disk {
     /// For programs: Whether the data of a failed sync stays unsaved after a restart of the program, as on ext4. Few programs survive that.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub stale_cache: bool,
-    /// For programs: Files in which the fault `rot` may change any durable byte, by the end of their path: `["*.blk"]`. Without this key,
-    /// it changes only bytes that a later write proves to have been durable.
+    /// For programs: Files in which the fault `rot` may change any durable byte. A pattern matches the end of a path:
+    /// `["*.blk"]`. Without this key, the fault changes only bytes that were synced before a later durable write, so
+    /// the damage differs from a torn write.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rot: Vec<String>,
 }

@@ -58,8 +58,8 @@ macro_rules! faults {
             /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their only random fault.
             #[serde(skip_serializing_if = "Not::not")]
             pub walk: bool,
-            /// Whether `replace` wipes a guest's disk as soon as its removal is committed, also beside `members`. Correct nodes can fail
-            /// then.
+            /// Whether `replace` wipes a guest's disk as soon as its removal is committed, and also happens in runs
+            /// with the fault `members`. Even a correct Raft can then violate properties.
             #[serde(skip_serializing_if = "Not::not")]
             pub unsafe_replace: bool,
             /// Whether raftbox may heal only a majority after the fault window, which must then serve clients alone. Programs ignore it.
@@ -160,7 +160,8 @@ faults! {
     slow: Slows = Slow(13) [Delay],
     /// A disk does not answer syncs.
     stall: Recurring = Stall(14) [Machine],
-    /// The next sync fails. After `lasts`, a stopped node restarts. One that stops later can stay down until the fault window ends.
+    /// A node's next sync fails. After `lasts`, raftbox restarts the node if it has stopped. If it stops only later, it
+    /// can stay down until the fault window ends.
     sync_fails: Recurring = SyncFails(15) [Machine],
     /// The next write fails, and a stopped node restarts in the same way.
     write_fails: Recurring = WriteFails(16) [Machine],
@@ -196,13 +197,15 @@ faults! {
     blackout: Recurring = Blackout(30) [OfPrograms, Machine],
     /// For programs: Two groups are connected only through one server.
     bridge: Recurring = Bridge(31) [OfPrograms, Cut],
-    /// For programs: The leader crashes, pauses or is cut off. When it recovers, so do all servers with the same fault.
+    /// For programs: The leader crashes, pauses or is cut off. To end this fault, raftbox restarts all crashed servers,
+    /// resumes all paused ones, or heals all links.
     leader: Recurring = Leader(32) [OfPrograms, Machine],
     /// For programs: A server crashes, pauses or is cut off right after it prints one of `lines`.
     after: AfterLines = After(33) [OfPrograms, Machine, Required],
     /// For programs: One more server gets SIGTERM, and restarts as its next version, with its old files.
     upgrade: Recurring = Upgrade(34) [OfPrograms, Required],
-    /// For programs: A random server crashes at its next rare moment. `crash = false` switches this off too.
+    /// For programs: A random server crashes as soon as it does something that no server has done in this run, such as
+    /// the first rename of a file. `crash = false` switches this off too.
     rare: Recurring = Rare(35) [OfPrograms, Machine],
 }
 

@@ -58,7 +58,8 @@ pub struct Program {
     /// For servers: The log rules.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub log: BTreeMap<String, String>,
-    /// For servers: Random faults that spare their machines, such as `["crash", "full"]`. Network faults hit all servers.
+    /// For servers: Random faults that never hit the machines of this program, such as `["crash", "full"]`. Network
+    /// faults hit all servers.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub without: Vec<String>,
     /// `[client]` only: the number of clients, at most 64. Default: `1`.
@@ -83,7 +84,8 @@ pub struct Program {
     /// For the built-in client: The request that writes `{value}` if the key has the value `{old}`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub cas: Option<String>,
-    /// For the built-in client: The number of operations at a time, at most 64. With 1, there are no readers. Default: `4`.
+    /// For the built-in client: The number of workers, at most 64. Each runs one operation at a time. With 1, the
+    /// client also omits its extra reader for each server. Default: `4`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub workers: Option<u32>,
     /// For the built-in client: The number of registers, at most 32. With 1, requests need no `{key}`. Default: `3`.
@@ -110,7 +112,8 @@ pub struct Program {
     /// For other programs: The name of a separate Raft group, such as `"proxy"`. Without it, all servers are one group.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub group: Option<String>,
-    /// For servers: The name of this version in the output. Default: that of the folder, or of the table if all folders have one name.
+    /// For servers: The name of this version in the output. Default: the name of the program's folder; if that is the
+    /// same for all versions, its table, such as `[program]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<Setting>,
     /// For other programs: Whether the fault `upgrade` gives servers this program. Only one table can have it, and needs no `nodes`.

@@ -86,7 +86,8 @@ pub struct Scenario {
     /// With `false`, a failure counts even if a fault explains it. Default: `true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub excuses: Option<bool>,
-    /// For programs: The number of servers that begin as learners. They follow the first `voters`. Default: `0`.
+    /// For programs: The number of servers that begin as learners. They are numbered after the voters: with 3 voters,
+    /// S4 is the first learner. Default: `0`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub learners: Option<u32>,
     /// For programs: The requests that change the members.

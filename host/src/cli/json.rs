@@ -99,7 +99,8 @@ pub(super) struct Replayed {
     pub(super) recorded_digest: Option<String>,
     /// With `replay`: the release that wrote the file, if it is an earlier one.
     pub(super) recorded_release: Option<&'static str>,
-    /// With `replay`: the corrections in raftbox that can explain a difference.
+    /// With `replay`: the bug fixes in raftbox's simulated machine that can explain why the replay differs from the
+    /// file.
     pub(super) corrections: Vec<String>,
     /// With `replay` of programs: the name of the scenario.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -184,8 +185,10 @@ pub(super) struct Search {
     build: Option<String>,
     #[serde(flatten)]
     totals: Option<Totals>,
-    /// Not for guests: `null`, or the call `sites`, the `interrupted` ones, the `orders`, the `last_new_seed`, and whether the search
-    /// is `saturated`.
+    /// Not for guests: `null`, or the numbers of reached call `sites`, of `interrupted` ones, and of `orders`. An order
+    /// is a pair of sites at which two goroutines used one object in turn. `last_new_seed` is the last seed that
+    /// covered something new. The search is `saturated` if at least half of its seeds, and at least 50, came after that
+    /// one.
     #[serde(skip_serializing_if = "Option::is_none")]
     coverage: Option<Option<coverage::Summary>>,
 }
@@ -300,9 +303,9 @@ pub(super) struct Scope {
     excused: Vec<Value>,
     /// For each `name`, the `count` of seeds with that known failure, the lowest `seed`, and the `reason`.
     known: Vec<Value>,
-    /// A text for the C compiler, and for each replaced allocator.
+    /// Notes on a Rust build: the compiler of its C code, and each allocator that raftbox replaced with the system's.
     built_with: Vec<String>,
-    /// For each `name`, a `count` and a `reason`.
+    /// The tests, checks and settings that raftbox skipped. Each kind has a `name`, a `count` and a `reason`.
     left_out: Vec<Value>,
     /// For each `property` that no seed could judge, the note or the log rule that it `needs`.
     off: Vec<Value>,

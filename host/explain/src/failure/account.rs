@@ -41,7 +41,7 @@ pub struct FailureAccount {
     /// The version of raftbox, and the hash and the compiler of each module.
     #[doc(hidden)]
     pub versions: Vec<String>,
-    /// Says that the account marks no wrong step, if so.
+    /// A note that raftbox cannot identify the wrong step. Otherwise `null`.
     #[doc(hidden)]
     pub unknown: Option<String>,
     /// The reason why its lines have no places in the source, if the user can change that.
@@ -53,10 +53,10 @@ pub struct FailureAccount {
     /// Says whether a client has seen harm, if the violation is a step inside the cluster.
     #[doc(hidden)]
     pub harm: Option<String>,
-    /// Only for a read of an old value: says how `stale_reads` concerns it.
+    /// After a stale read: the advice to set `stale_reads`, or the reason why the read is wrong even with that key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) hint: Option<String>,
-    /// The faults without which a run has passed, if such runs were tried.
+    /// If raftbox has repeated the run with one fault removed at a time: the faults that the failure needs, as text.
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.
     pub certain: Option<String>,

@@ -54,7 +54,8 @@ pub struct Operator {
     /// The kinds of replacements that your server allows. Default: `["new-name"]`, if voters can be added and removed.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub replace: Option<Vec<Replacement>>,
-    /// Whether a removed machine can return with a new number. With `false`, it stays out unless you set `replace`. Default: `true`.
+    /// Whether a removed machine can join again as a new server, with a new number as `{node}`. With `false`, it joins
+    /// again only if `replace` has `"old-name"` or `"founding-flags"`. Default: `true`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub new_numbers: Option<bool>,
     /// The fewest voters that the fault `members` leaves. A replacement has one fewer for a time. Default: 3, or fewer in a small cluster.

@@ -143,7 +143,8 @@ const VERBS: &[Verb] = &[
     Verb("heal", &[], &["from", "to"], |it| it.links().map(|(from, to)| Act::Heal(from, to))),
     // The links between the groups are cut. Other nodes and clients keep their links.
     Verb("partition", &["groups"], &[], |it| Ok(Act::Partition(it.groups.clone().unwrap_or_default()))),
-    // The node is cut off, together `with` this number of the next nodes.
+    // The node is cut off from the other nodes. `with = 2` keeps the next two nodes on its side, such as S2 and S3 for
+    // S1.
     Verb("isolate", &["node"], &["with"], |it| Ok(Act::Isolate(it.node(), it.with.unwrap_or(0)))),
     // The node's clock jumps, and then drifts by these parts per million.
     Verb("clock", &["node"], &["jump", "drift"], |it| {
@@ -188,7 +189,8 @@ const VERBS: &[Verb] = &[
     Verb("members", &[], &["voters", "learners", "gone", "client", "node", "answer"], Table::members),
     // A client asks the node to take a snapshot.
     Verb("compact", &["node"], &["client", "answer"], Table::compact),
-    // A saved byte changes. Without the other keys, it is one whose damage the node can detect, or one of `disk.rot`.
+    // A saved byte changes. With only `node`, raftbox picks a byte whose damage the node can detect. If `disk.rot`
+    // names files, it picks a byte in those instead.
     Verb("rot", &["node"], &["file", "offset", "xor"], |it| it.place().map(|place| it.disk(Damage::Rot(place)))),
     // The disk of a node that is down is erased.
     Verb("wipe", &["node"], &[], |it| Ok(it.disk(Damage::Wipe))),
@@ -227,8 +229,9 @@ const VERBS: &[Verb] = &[
     Verb("ask", &["node"], &["what", "other", "voters", "learners", "gone", "among", "rounds", "rest"], Table::large),
     // For large steps: The node crashes and restarts. `keep = [1]` keeps its first unsynced write.
     Verb("reboot", &["node"], &["survive", "keep"], Table::large),
-    // For large steps: The node restarts with an empty disk, if all other nodes have its removal. Earlier messages no longer reach it. With
-    // `how`, the operator replaces a program instead, and its machine is off for the time `by`.
+    // For large steps: A removed node restarts with an empty disk, but only if its removal is committed and all other
+    // nodes have saved that entry. Earlier messages no longer reach it. With `how`, the operator replaces a program
+    // instead, and its machine is off for the time `by`.
     Verb("replace", &["node"], &["how", "by"], Table::replace),
     // For large steps: The `nth` message on this link in an earlier `step` arrives now, whether it was lost or not.
     Verb("redeliver", &["from", "to", "step"], &["nth", "among", "rounds", "rest"], Table::large),

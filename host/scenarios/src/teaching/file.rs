@@ -72,9 +72,10 @@ struct BeatInFile {
     /// the previous beat.
     #[serde(default)]
     until: Facts,
-    /// A span of time. `"0s"` includes the other events of the same time.
+    /// How long the run continues after `at` and `until`. `"0s"` adds only the remaining events with the same
+    /// timestamp.
     then: Option<Span>,
-    /// A fact or a list of facts.
+    /// A fact or a list of facts that must be true at the moment of this beat.
     #[serde(default)]
     holds: Facts,
     /// More parts of the figure.

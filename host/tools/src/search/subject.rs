@@ -77,7 +77,7 @@ impl<'a> Searchable<'a> {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct About {
-    /// The kind of its subject.
+    /// The kind of code that the search runs: `guests`, `programs` or `test`.
     pub tested: Tested,
     /// The command whose report it has, such as `hunt` or `go test`.
     pub tool: String,
@@ -110,7 +110,8 @@ pub struct About {
     /// The part of its scope that is known before the first seed.
     #[serde(skip_serializing_if = "Scope::is_empty")]
     pub scope: Scope,
-    /// The first test program of its command, with the flags. A program may lack tests only if another one of that command has some.
+    /// Identifies the command that started the search, by that command's first test program and flags. A program
+    /// without tests is accepted only if another one with the same `invocation` has tests.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub invocation: Option<String>,
     /// The name of the test program that its command runs next.
