@@ -3,7 +3,7 @@
 //! A program keeps its files in memory, so it can only meet the damage that was there at its start.
 
 use raftbox_event::DiskEncounter;
-use raftbox_sim::world::metadata::{About, Holes, Metadata};
+use raftbox_sim::world::metadata::{About, ByteRanges, Metadata};
 use raftbox_sim::world::turn::Turn;
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -11,7 +11,7 @@ use std::ops::Range;
 #[derive(Default)]
 pub(super) struct Damage {
     /// The places in each file that can be wrong, and that the program has not overwritten.
-    places: BTreeMap<u32, Holes>,
+    places: BTreeMap<u32, ByteRanges>,
     /// Whether a folder can list the wrong files.
     has_wrong_names: bool,
     /// Whether a damaged read was recorded since the last sync began. One note excuses the node until the next sync, so one is enough.

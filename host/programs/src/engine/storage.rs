@@ -16,7 +16,7 @@ use crate::files::mappings::{Mapping, small};
 use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT, Syncer};
 use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
-use raftbox_sim::world::metadata::Holes;
+use raftbox_sim::world::metadata::ByteRanges;
 use raftbox_sim::world::program::Written;
 use raftbox_sim::world::turn::Turn;
 use std::collections::{BTreeMap, BTreeSet};
@@ -198,13 +198,13 @@ impl Storage {
     }
 
     /// Returns the room that some bytes need in a file of a size.
-    fn cost(&self, holes: &Holes, size: u64, bytes: &Range<u64>) -> u64 {
+    fn cost(&self, holes: &ByteRanges, size: u64, bytes: &Range<u64>) -> u64 {
         let start = if self.version.has(Addition::LinuxFiles) { bytes.start.max(size) } else { size };
         holes.within(bytes) + bytes.end.saturating_sub(start)
     }
 
     /// Takes that room. A gap before the bytes becomes a hole.
-    fn take_room(&mut self, holes: &mut Holes, size: u64, bytes: &Range<u64>) {
+    fn take_room(&mut self, holes: &mut ByteRanges, size: u64, bytes: &Range<u64>) {
         self.used += self.cost(holes, size, bytes);
         holes.remove(bytes);
         if self.version.has(Addition::LinuxFiles) && bytes.start > size {
@@ -434,7 +434,7 @@ fn longest(most: usize, fits: impl Fn(usize) -> bool) -> usize {
     low
 }
 
-fn holes(turn: &mut Turn, file: u32) -> &mut Holes {
+fn holes(turn: &mut Turn, file: u32) -> &mut ByteRanges {
     &mut turn.metadata().files.entry(file).or_default().holes
 }
 

@@ -8,32 +8,32 @@ use std::ops::Range;
 
 /// Byte ranges of a file, such as the holes of a sparse one. Each has its start and its end, and no two overlap.
 #[derive(Clone, Debug, Default)]
-pub struct Holes(BTreeMap<u64, u64>);
+pub struct ByteRanges(BTreeMap<u64, u64>);
 
-impl Holes {
-    /// Returns the holes that reach into some bytes.
+impl ByteRanges {
+    /// Returns the ranges that reach into some bytes.
     fn touching(&self, bytes: &Range<u64>) -> impl Iterator<Item = Range<u64>> {
         let before_end = self.0.range(..bytes.end).rev().map(|(start, end)| *start..*end);
-        before_end.take_while(|hole| hole.end > bytes.start && !bytes.is_empty())
+        before_end.take_while(|range| range.end > bytes.start && !bytes.is_empty())
     }
 
-    /// Returns how many of some bytes lie in holes.
+    /// Returns how many of some bytes lie in the ranges.
     #[must_use]
     pub fn within(&self, bytes: &Range<u64>) -> u64 {
-        self.touching(bytes).map(|hole| hole.end.min(bytes.end) - hole.start.max(bytes.start)).sum()
+        self.touching(bytes).map(|range| range.end.min(bytes.end) - range.start.max(bytes.start)).sum()
     }
 
-    /// Adds a hole behind all others.
+    /// Adds a range behind all others.
     pub fn push(&mut self, bytes: Range<u64>) {
-        assert_eq!(self.within(&(bytes.start..u64::MAX)), 0, "a file grows at its end");
+        assert_eq!(self.within(&(bytes.start..u64::MAX)), 0, "ranges are added in order");
         self.0.extend((!bytes.is_empty()).then_some((bytes.start, bytes.end)));
     }
 
-    /// Takes some bytes out of the holes.
+    /// Takes some bytes out of the ranges.
     pub fn remove(&mut self, bytes: &Range<u64>) {
-        for hole in Vec::from_iter(self.touching(bytes)) {
-            self.0.remove(&hole.start);
-            let around = [(hole.start, bytes.start), (bytes.end, hole.end)];
+        for range in Vec::from_iter(self.touching(bytes)) {
+            self.0.remove(&range.start);
+            let around = [(range.start, bytes.start), (bytes.end, range.end)];
             self.0.extend(around.into_iter().filter(|(start, end)| start < end));
         }
     }
@@ -47,7 +47,7 @@ pub struct About {
     /// The size that it had then, in bytes.
     pub size: Option<u64>,
     /// Its holes.
-    pub holes: Holes,
+    pub holes: ByteRanges,
     /// The bytes that `rot` has changed, by their offsets, each with its wrong value.
     pub corrupted: BTreeMap<u64, u8>,
     /// Whether any part of it can be wrong: writes were lost or misplaced, or it comes from another machine.
@@ -99,7 +99,7 @@ mod tests {
     #[test]
     fn holes_agree_with_a_flag_for_each_byte() {
         for seed in 0..200 {
-            let (mut holes, mut plain) = (Holes::default(), Vec::new());
+            let (mut holes, mut plain) = (ByteRanges::default(), Vec::new());
             for step in 0..40 {
                 let mut draw = Draw::new(seed, Concern::Tie, [step, 0, 0]);
                 let (size, start, len) = (plain.len() as u64, draw.below(60), draw.below(12));

@@ -3,7 +3,7 @@
 use super::Disk;
 use super::blocks::File;
 use super::queue::Waiting;
-use crate::world::metadata::Holes;
+use crate::world::metadata::ByteRanges;
 use std::collections::BTreeMap;
 
 /// Writes among this many newest bytes are never freed as overwritten, so a crash can still leave any of them.
@@ -32,10 +32,10 @@ impl Disk {
         }
         // Skip the writes that a pending sync covers: it must save them as they were.
         let in_sync = self.syncs.back().map_or(0, |sync| sync.covers - self.settled);
-        let (end, mut unwritten) = (self.waiting.end(), BTreeMap::<u32, Holes>::new());
+        let (end, mut unwritten) = (self.waiting.end(), BTreeMap::<u32, ByteRanges>::new());
         for operation in self.operations.from_mut(in_sync.try_into().expect("they are in memory")).rev() {
             let rest = unwritten.entry(operation.file).or_insert_with(|| {
-                let mut all = Holes::default();
+                let mut all = ByteRanges::default();
                 all.push(0..u64::MAX);
                 all
             });
