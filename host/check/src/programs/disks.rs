@@ -114,7 +114,7 @@ impl Disks {
             }
             Event::Effect(effect @ Effect::SyncFile { sync, .. }) => {
                 disk.is_posix |= effect.sync_scope().is_some_and(SyncScope::is_posix);
-                disk.next_sync = sync + 1;
+                disk.next_sync = sync.saturating_add(1);
             }
             Event::Effect(effect) if let Some(note) = DiskEncounter::of(effect) => match note {
                 DiskEncounter::NothingRead => disk.met = None,
