@@ -33,7 +33,8 @@ pub struct Scenario {
     pub profile: String,
     /// The number of nodes, 1 to 9.
     pub nodes: u32,
-    /// The number of voters at the start, from S1 on. The others can become members later. Default: all; a walk draws it.
+    /// The number of voters at the start, from S1 on. The others can become members later.
+    /// Default: all except `learners`; a walk draws it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub voters: Option<u32>,
     /// The *fault window*: how long clients send requests and faults happen.
@@ -103,6 +104,12 @@ impl Scenario {
     #[must_use]
     pub fn has_large_steps(&self) -> bool {
         self.faults.walk || self.step.iter().any(|step| matches!(step.act, Act::Large(_)))
+    }
+
+    /// Returns the properties that its runs are expected to violate.
+    #[must_use]
+    pub fn expected_violations(&self) -> &[String] {
+        self.expect.as_ref().map_or(&[], |expect| &expect.violates)
     }
 }
 
