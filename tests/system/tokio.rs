@@ -104,12 +104,15 @@ fn threads_behave_as_on_linux() {
 #[test]
 fn code_for_unix_runs_or_is_named() {
     let (plain, code) = run(Command::new(env!("CARGO")).args(["test", "--locked", "--test", "unix"]));
-    assert!(code == 0 && plain.contains("7 passed"), "{plain}");
+    assert!(code == 0 && plain.contains("8 passed"), "{plain}");
     let (said, code) = raftbox(&["cargo", "test", "--test=unix"]);
     assert!(
-        code == 0 && said.contains("7 passed") && !said.contains("warning") && !said.contains("left out"),
+        code == 0 && said.contains("8 passed") && !said.contains("warning") && !said.contains("left out"),
         "{said}"
     );
+    // These seeds interrupt writes.
+    let (said, code) = raftbox(&["cargo", "test", "--test=unix", "--seeds=1..20", "a_long_datagram"]);
+    assert_eq!(code, 0, "{said}");
     // The second command compiles nothing.
     for _ in 0..2 {
         let (said, code) = raftbox(&["cargo", "test", "--test=lacking"]);

@@ -37,6 +37,10 @@ pub(crate) trait Network {
     fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address>;
     /// Whether a read or a write returns at once.
     fn is_ready(&self, socket: SocketId, writes: bool) -> bool;
+    /// Whether a socket carries a stream of bytes. Other sockets send each write as one message.
+    fn is_stream(&mut self, _socket: SocketId) -> bool {
+        true
+    }
     /// Takes up to `most` bytes that have arrived.
     fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>>;
     /// Sends bytes, as far as there is room.
@@ -138,6 +142,14 @@ impl Network for Stack {
             (true, _) => writes || self.udp.is_readable(socket),
             (false, true) => self.tcp.is_writable(socket),
             (false, false) => self.tcp.is_readable(socket),
+        }
+    }
+
+    fn is_stream(&mut self, socket: SocketId) -> bool {
+        if Table::owns(socket) {
+            self.socket(socket).is_ok_and(|socket| socket.is_stream())
+        } else {
+            !Udp::owns(socket)
         }
     }
 

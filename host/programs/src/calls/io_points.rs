@@ -5,7 +5,6 @@ use super::abi::{Caller, WASI, finish, parts};
 use super::{files, paths, sockets, threads};
 use crate::errno::Answer;
 use crate::files::Descriptor;
-use crate::net::udp::Udp;
 use crate::process::Process;
 use crate::schedule::interrupt::{Decision, Point};
 use wasmtime::{Linker, Result, WasmBacktrace};
@@ -64,7 +63,8 @@ pub(super) async fn write(caller: &mut Caller<'_>, fd: u32, at: u32, count: u32)
     }
     let (memory, process) = parts(caller);
     let bytes = files::gather(&memory, at, count).ok().filter(|bytes| bytes.len() > SEGMENT);
-    let Some((socket, bytes)) = socket.zip(bytes).filter(|(socket, _)| !Udp::owns(*socket)) else {
+    let stream = socket.filter(|socket| process.kernel.network().0.is_stream(*socket));
+    let (Some(socket), Some(bytes)) = (stream, bytes) else {
         return threads::interrupt(caller).await.map(|()| None);
     };
     let first = sockets::write(process, socket, &bytes[..SEGMENT]);

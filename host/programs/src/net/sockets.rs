@@ -72,7 +72,7 @@ pub(crate) struct Socket {
 }
 
 impl Socket {
-    fn is_stream(&self) -> bool {
+    pub(super) fn is_stream(&self) -> bool {
         self.kind == Kind::Stream
     }
 

@@ -95,6 +95,21 @@ async fn unix_sockets_have_paths() {
     fs::remove_dir_all(folder).unwrap();
 }
 
+#[test]
+fn a_long_datagram_arrives_whole() {
+    let (sender, receiver) = UnixDatagram::pair().unwrap();
+    let mut sender = File::from(std::os::fd::OwnedFd::from(sender));
+    let writer = std::thread::spawn(move || {
+        for _ in 0..20 {
+            assert_eq!(sender.write_vectored(&[std::io::IoSlice::new(&[1; 3000])]).unwrap(), 3000);
+        }
+    });
+    for _ in 0..20 {
+        assert_eq!(receiver.recv(&mut [0; 4000]).unwrap(), 3000);
+    }
+    writer.join().unwrap();
+}
+
 #[tokio::test]
 async fn tokio_has_its_methods_for_unix() {
     let folder = folder("tokio");
