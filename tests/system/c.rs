@@ -1,4 +1,4 @@
-//! A Rust crate with C code, from `tests/programs/c`. Only this test has a C compiler: the zig that `.ci/run` installs, or else the user's.
+//! A Rust crate with C code, from `tests/programs/c`.
 
 #![cfg(target_os = "linux")]
 
@@ -12,8 +12,7 @@ fn run(command: &mut Command) -> (String, i32) {
 }
 
 fn raftbox(args: &[&str]) -> (String, i32) {
-    let zig = Some(in_checkout("target/tools/zig/bin/python-zig")).filter(|zig| zig.exists());
-    run(tools::raftbox(&["cargo", "test", "--locked"]).args(args).env("RAFTBOX_ZIG", zig.unwrap_or_default()))
+    run(tools::raftbox(&["cargo", "test", "--locked"]).args(args).env("RAFTBOX_ZIG", tools::zig()))
 }
 
 #[test]

@@ -3,12 +3,12 @@
 //! | a block | does |
 //! |---|---|
 //! | `console` | runs each command behind `$ `. Its output must have the lines below it, in which `...` skips text |
-//! | `go`, `rust,ignore` or `toml`, whose first line is a comment with only a path | is written to that file, with the comment |
+//! | `go`, `rust,ignore`, `c` or `toml`, whose first line is a comment with only a path | is written to that file, with the comment |
 //! | `diff`, whose first line is `--- PATH` | edits that file; it has one hunk, without `@@` |
 //!
 //! Other blocks are only for the reader.
 
-use crate::tools::{needs_go, output, raftbox, with_caches};
+use crate::tools::{needs_go, output, raftbox, with_caches, zig};
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::manual::blocks;
 use raftbox_test_support::shown::missing_line;
@@ -25,12 +25,14 @@ const GO: &str = "go1.26.8";
 struct Session {
     _root: TempDir,
     folder: PathBuf,
+    /// Whether the reader has installed the C compiler. A reader does that at the first block of C.
+    has_zig: bool,
 }
 
 impl Session {
     fn new() -> Self {
         let root = tempfile::tempdir().unwrap();
-        Self { folder: root.path().to_owned(), _root: root }
+        Self { folder: root.path().to_owned(), _root: root, has_zig: false }
     }
 
     /// Follows a page of the manual.
@@ -42,10 +44,11 @@ impl Session {
         let blocks = blocks(guide);
         assert!(blocks.iter().any(|(language, _)| *language == "console"), "the guide has no session");
         for (language, text) in &blocks {
+            self.has_zig |= *language == "c";
             match *language {
                 "console" => self.console(text),
                 "diff" => self.edit(text),
-                "go" | "rust,ignore" => self.write(text, "// "),
+                "go" | "rust,ignore" | "c" => self.write(text, "// "),
                 "toml" => self.write(text, "# "),
                 _ => {}
             }
@@ -101,6 +104,9 @@ impl Session {
             _ => panic!("a session cannot run {words:?}"),
         };
         command.args(&words[1..]).current_dir(&self.folder).env("GOTOOLCHAIN", GO);
+        if self.has_zig {
+            command.env("RAFTBOX_ZIG", zig());
+        }
         merged_output(command)
     }
 }

@@ -1,5 +1,6 @@
 //! The programs that these tests start. If one is missing, the test fails and names it.
 
+use raftbox_test_support::in_checkout;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -34,6 +35,12 @@ pub(crate) fn with_caches(mut command: Command) -> Command {
     command.env("RAFTBOX_ZIG", "off");
     command.envs(GO_CACHE.iter().map(|cache| ("GOCACHE", cache)));
     command
+}
+
+/// Returns `RAFTBOX_ZIG` for a test with C code: the zig that `.ci/run` installs, or an empty path, which selects the user's.
+pub(crate) fn zig() -> PathBuf {
+    let installed = in_checkout("target/tools/zig/bin/python-zig");
+    if installed.exists() { installed } else { PathBuf::new() }
 }
 
 /// The path of the real command.
