@@ -61,6 +61,7 @@ use members::Members;
 use own_assertions::OwnAssertions;
 use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
+use raftbox_observe::host_line::HostLine;
 use raftbox_observe::logs::progress::{Progress, Report};
 use raftbox_observe::logs::{Logs, has_unreadable_value};
 use raftbox_observe::members::NodeSet;
@@ -294,7 +295,7 @@ impl Programs {
 
     /// Passes a line to the checkers that read its kind.
     fn printed(&mut self, node: NodeId, line: &str) {
-        if let Some(place) = raftbox_observe::loops::place(line) {
+        if let Some(HostLine::Loop(place)) = HostLine::parse(line) {
             self.loops.insert(place.to_owned());
             return;
         }

@@ -1,7 +1,9 @@
 //! Finds the reason of a failure in the output of a Go or Rust program.
 
+use raftbox_observe::host_line;
+
 /// The starts of the lines by which Go or the host ends a program.
-const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", "raftbox: "];
+const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", host_line::PREFIX];
 /// The starts of the messages with which the runtimes of Go and Rust report a defect.
 const DEFECTS: [&str; 22] = [
     "runtime error: ",
@@ -180,7 +182,7 @@ pub fn failed_tests(output: &str, is_log: IsLog<'_>) -> Vec<(String, String)> {
     let running = running.and_then(|line| line.trim().split([' ', '/']).next());
     let test = running.or_else(|| lines.iter().find_map(|line| test_in(line))).unwrap_or("panic");
     let is_new = |crash: &String| {
-        failed.is_empty() || !crash.starts_with("raftbox: ") && failed.iter().all(|(_, message)| message != crash)
+        failed.is_empty() || !crash.starts_with(host_line::PREFIX) && failed.iter().all(|(_, message)| message != crash)
     };
     let crash = crash.filter(is_new);
     failed.extend(crash.map(|crash| (test.to_owned(), crash)));

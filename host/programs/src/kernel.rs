@@ -38,6 +38,7 @@ use console::Console;
 use family::Family;
 use machine::Machine;
 use raftbox_check::facts::RaftFacts;
+use raftbox_observe::host_line::HostLine;
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -157,7 +158,7 @@ impl Kernel {
     /// Reports the place of a loop that is paused. In a cluster that is a line of the machine, so a replay has it too.
     pub(crate) fn warn_of_loop(&mut self, place: String) -> Answer {
         match &mut self.machine {
-            Some(machine) => machine.say(&raftbox_observe::loops::line(&place))?,
+            Some(machine) => machine.say(&HostLine::Loop(&place).to_string())?,
             None => drop(self.loops.insert(place)),
         }
         Ok(())

@@ -9,6 +9,7 @@ use super::{PROGRAMS, Starts};
 use crate::excuse::{Excuses, Ground};
 use crate::{Breach, BreachKind, Caveat, Ruling, Status, reasons};
 use raftbox_event::{Effect, Endpoint, Event, Input, Micros, NodeId, SERVERS_MAX, Signal, printable};
+use raftbox_observe::host_line::HostLine;
 use raftbox_observe::roster::Roster;
 use raftbox_observe::{EventRef, Observed};
 use std::collections::{BTreeMap, BTreeSet};
@@ -151,8 +152,8 @@ impl Exits {
         if line.is_empty() && !running.is_crashing {
             return;
         }
-        // The host also reports calls that it does not support, after which the program goes on.
-        let begins_crash = reasons::begins_crash(line) && !line.starts_with("raftbox: the program calls ");
+        let goes_on = matches!(HostLine::parse(line), Some(HostLine::Unsupported(_)));
+        let begins_crash = reasons::begins_crash(line) && !goes_on;
         running.has_defect |= (running.is_crashing || begins_crash) && reasons::names_defect(line);
         if node <= SERVERS_MAX && !running.is_crashing {
             running.output.clear();

@@ -2,6 +2,7 @@
 
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
+use raftbox_observe::host_line::HostLine;
 use std::collections::BTreeSet;
 use std::sync::mpsc::Sender;
 
@@ -52,17 +53,22 @@ impl Console {
 
     /// Prints a line of the host, on a line of its own.
     pub(crate) fn say(&mut self, line: &str) {
+        self.append_line(HostLine::Other(line));
+    }
+
+    fn append_line(&mut self, line: HostLine<'_>) {
         if !self.output.is_empty() && !self.output.ends_with(b"\n") {
             self.append(b"\n");
         }
-        self.append(format!("raftbox: {line}\n").as_bytes());
+        self.append(format!("{line}\n").as_bytes());
     }
 
     /// Reports a call that the host does not support. The call fails.
     pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> Answer {
         if self.unsupported.insert(name.to_owned()) {
             let place = test.map(|test| format!(" in {test}")).unwrap_or_default();
-            self.say(&format!("the program calls {name}{place}, which raftbox does not support; the call fails"));
+            let call = format!("{name}{place}, which raftbox does not support; the call fails");
+            self.append_line(HostLine::Unsupported(&call));
         }
         Err(Errno::NotSupported.into())
     }

@@ -1,0 +1,41 @@
+//! Writes and parses the lines that the host adds to the output of a program. Saved runs have them as events, so their words must stay.
+
+use std::fmt;
+
+/// The start of each line, except that of a loop.
+pub const PREFIX: &str = "raftbox: ";
+const UNSUPPORTED: &str = "raftbox: the program calls ";
+const LOOP: &str = "raftbox pauses a loop that never waits: ";
+
+/// A line of the host.
+#[derive(Clone, Copy, Debug)]
+pub enum HostLine<'a> {
+    /// The host pauses a busy loop at this place in the code for the first time.
+    Loop(&'a str),
+    /// Describes a call that the host does not support. The program goes on.
+    Unsupported(&'a str),
+    /// Any other message, such as the reason why the host ends the program.
+    Other(&'a str),
+}
+
+impl<'a> HostLine<'a> {
+    /// Returns `None` for a line of the program.
+    #[must_use]
+    pub fn parse(line: &'a str) -> Option<Self> {
+        match line {
+            _ if let Some(place) = line.strip_prefix(LOOP) => Some(Self::Loop(place)),
+            _ if let Some(call) = line.strip_prefix(UNSUPPORTED) => Some(Self::Unsupported(call)),
+            _ => line.strip_prefix(PREFIX).map(Self::Other),
+        }
+    }
+}
+
+impl fmt::Display for HostLine<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Loop(place) => write!(f, "{LOOP}{place}"),
+            Self::Unsupported(call) => write!(f, "{UNSUPPORTED}{call}"),
+            Self::Other(message) => write!(f, "{PREFIX}{message}"),
+        }
+    }
+}
