@@ -16,8 +16,8 @@ pub const STABLE: Micros = 5_000_000;
 #[doc(hidden)]
 #[derive(Clone, Debug, Default)]
 pub struct Starts {
-    /// The machines that have not started yet, each with its `start`.
-    late: BTreeMap<NodeId, String>,
+    /// The machines that have not started yet, each with its `start`, and whether that names a leader.
+    late: BTreeMap<NodeId, (String, bool)>,
     /// The servers that start again after an exit, each with its own exits.
     exits: BTreeMap<NodeId, Vec<Breach>>,
     /// The machine of the setup, and the end of the fault window.
@@ -29,7 +29,11 @@ pub struct Starts {
 impl Starts {
     /// Before the first event.
     #[must_use]
-    pub fn new(late: BTreeMap<NodeId, String>, restarted: Vec<NodeId>, setup: Option<(NodeId, Micros)>) -> Self {
+    pub fn new(
+        late: BTreeMap<NodeId, (String, bool)>,
+        restarted: Vec<NodeId>,
+        setup: Option<(NodeId, Micros)>,
+    ) -> Self {
         Self { late, exits: restarted.into_iter().map(|node| (node, Vec::new())).collect(), setup, setup_ended: None }
     }
 
@@ -87,14 +91,9 @@ impl Starts {
 
     /// Returns the first machine that has never started. The others may wait for it.
     pub(super) fn missed(&self, now: EventRef, has_roles: bool) -> Option<Breach> {
-        let servers_first =
-            |(node, _): &(&NodeId, &String)| (**node > raftbox_event::SERVERS_MAX, !self.is_setup(**node));
-        let (node, start) = self.late.iter().min_by_key(servers_first)?;
-        let hint = if start.contains("a leader") && !has_roles {
-            ", and no log names roles; add a `log.leader` rule"
-        } else {
-            ""
-        };
+        let servers_first = |node: NodeId| (node > raftbox_event::SERVERS_MAX, !self.is_setup(node));
+        let (node, (start, names_leader)) = self.late.iter().min_by_key(|(node, _)| servers_first(**node))?;
+        let hint = if *names_leader && !has_roles { ", and no log names roles; add a `log.leader` rule" } else { "" };
         let message = format!("never starts: the run ends before \"{start}\"{hint}");
         Some(failure(now, *node, None, &message, false).caveat(self.is_setup(*node).then_some(Caveat::InSetup)))
     }

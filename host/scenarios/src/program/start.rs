@@ -30,6 +30,13 @@ impl Value for When {
     }
 }
 
+impl Spelled<When> {
+    /// Whether the user's text names a leader. The value cannot show that: `a leader is known` equals `elections >= 1`.
+    pub(super) fn names_leader(&self) -> bool {
+        self.to_string().contains("a leader")
+    }
+}
+
 impl Program {
     pub(super) fn check_start(&self, is_server: bool, scenario: &Scenario) -> Checked {
         match self.start.as_ref().map(Spelled::value) {
