@@ -1,6 +1,6 @@
 //! Describes the packets of programs in words. `net/tcp/segment.rs` and `net/udp.rs` in `host/programs/src` define their bytes.
 
-mod content;
+pub mod content;
 
 use wire::{ACK, END, HEADER, PROBE, PROTOCOL, RESET, SYN, UDP};
 
@@ -104,7 +104,7 @@ impl<'a> Packet<'a> {
     /// Describes its data if that is HTTP, RESP or text, for example `PUT /k1 "7"`.
     #[must_use]
     pub fn content(&self) -> Option<String> {
-        content::describe(self.bytes)
+        content::describe(self.bytes).map(|content| content.to_string())
     }
 
     /// Describes it in one line.

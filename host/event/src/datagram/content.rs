@@ -1,5 +1,7 @@
 //! Describes the data of a packet in a few words. A packet can have only a part of a message, so nothing here needs its end.
 
+use std::fmt;
+
 /// The most characters of a text, and the most bytes of other data.
 const TEXT_MAX: usize = 60;
 const BYTES_MAX: usize = 12;
@@ -7,6 +9,42 @@ const BYTES_MAX: usize = 12;
 const WORDS_MAX: usize = 6;
 /// The longest run of one character that a text shows.
 const RUN_MAX: usize = 4;
+
+/// The readable part of a packet's data.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Content {
+    /// The first line of HTTP without its version, the words of RESP, or other text in quotation marks.
+    head: String,
+    /// The start of a body of HTTP.
+    body: Option<String>,
+}
+
+impl Content {
+    /// Returns its head and its body.
+    pub fn parts(&self) -> impl Iterator<Item = &String> {
+        [&self.head].into_iter().chain(&self.body)
+    }
+
+    /// Whether it begins a reply: with a status of HTTP, or with a number in RESP.
+    #[must_use]
+    pub fn begins_reply(&self) -> bool {
+        self.head.starts_with(|c: char| c.is_ascii_digit())
+    }
+
+    /// Whether it contains the verb of a request, such as `GET`.
+    #[must_use]
+    pub fn has_verb_of(&self, request: &Self) -> bool {
+        let verb = request.head.split(' ').next().unwrap_or_default();
+        self.parts().any(|part| part.contains(verb))
+    }
+}
+
+impl fmt::Display for Content {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.head)?;
+        self.body.iter().try_for_each(|body| write!(f, " {body}"))
+    }
+}
 
 /// Returns the first bytes in hex.
 pub(super) fn first_bytes(bytes: &[u8]) -> String {
@@ -44,7 +82,7 @@ fn split<'a>(bytes: &'a [u8], separator: &[u8]) -> Option<(&'a [u8], &'a [u8])> 
 }
 
 /// Describes a request or a response: its first line, and its body.
-fn http(bytes: &[u8]) -> Option<String> {
+fn http(bytes: &[u8]) -> Option<Content> {
     let (line, _) = split(bytes, b"\r\n")?;
     let status = || line.strip_prefix(b"HTTP/1.")?.get(2..);
     let line = text(line.strip_suffix(b" HTTP/1.1").or_else(|| line.strip_suffix(b" HTTP/1.0")).or_else(status)?)?;
@@ -52,11 +90,12 @@ fn http(bytes: &[u8]) -> Option<String> {
     if split(head, b": chunked").is_some() {
         body = split(body, b"\r\n").map_or(body, |(_, rest)| split(rest, b"\r\n").map_or(rest, |(chunk, _)| chunk));
     }
-    Some(match text(body) {
-        Some(body) if body.is_empty() => line,
-        Some(body) => format!("{line} \"{body}\""),
-        None => format!("{line} {}", first_bytes(body)),
-    })
+    let body = match text(body) {
+        Some(body) if body.is_empty() => None,
+        Some(body) => Some(format!("\"{body}\"")),
+        None => Some(first_bytes(body)),
+    };
+    Some(Content { head: line, body })
 }
 
 /// Describes a command or a reply of Redis, without the lines that have only lengths.
@@ -73,11 +112,16 @@ fn resp(bytes: &[u8]) -> Option<String> {
 }
 
 /// Describes data, if it is HTTP, RESP or text.
-pub(super) fn describe(bytes: &[u8]) -> Option<String> {
+#[must_use]
+pub fn describe(bytes: &[u8]) -> Option<Content> {
     // The first line is never long, so a large packet of other data costs little.
     let start = &bytes[..bytes.len().min(BYTES_MAX)];
     text(start)?;
-    http(bytes).or_else(|| resp(bytes)).or_else(|| Some(format!("\"{}\"", text(bytes)?)))
+    if let Some(content) = http(bytes) {
+        return Some(content);
+    }
+    let head = resp(bytes).or_else(|| Some(format!("\"{}\"", text(bytes)?)))?;
+    Some(Content { head, body: None })
 }
 
 #[cfg(test)]
@@ -97,11 +141,18 @@ mod tests {
             (b"-ERR no\r\n", "-ERR no"),
             ("PUB a 2\r\nü\r\n".as_bytes(), r#""PUB a 2\r\nü""#),
         ] {
-            assert_eq!(describe(bytes).as_deref(), Some(words));
+            assert_eq!(describe(bytes).unwrap().to_string(), words);
             for end in 0..bytes.len() {
-                assert!(describe(&bytes[..end]).is_none_or(|words| !words.contains(char::is_control)));
+                assert!(describe(&bytes[..end]).is_none_or(|words| !words.to_string().contains(char::is_control)));
             }
         }
+    }
+
+    #[test]
+    fn a_replication_is_no_forwarded_read() {
+        let request = |line: &str| describe(format!("{line} HTTP/1.1\r\n").as_bytes()).unwrap();
+        assert!(request("GET /inner/value").has_verb_of(&request("GET /value")));
+        assert!(!request("POST /peer").has_verb_of(&request("GET /value")));
     }
 
     #[test]

@@ -236,7 +236,8 @@ impl Evidence {
         let exchange = self.traffic.exchange(op.began.event);
         let has_value = |one: &&Message| {
             let Some(content) = &one.content else { return false };
-            content.split(|c: char| !c.is_ascii_digit()).any(|number| number.as_bytes() == value)
+            let mut numbers = content.parts().flat_map(|part| part.split(|c: char| !c.is_ascii_digit()));
+            numbers.any(|number| number.as_bytes() == value)
         };
         let request = match exchange.hops.first() {
             Some((request, _)) => *request,

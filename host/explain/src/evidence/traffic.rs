@@ -5,6 +5,7 @@
 
 use crate::account_line::{ActionKind, Line};
 use raftbox_check::programs::is_entry;
+use raftbox_event::datagram::content::{self, Content};
 use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::{
     Cause, Effect, Endpoint, Event, FileName, MessageName, Micros, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes,
@@ -37,7 +38,7 @@ pub(crate) struct Message {
     /// The description of the packet.
     pub(crate) words: String,
     /// That of its data, if it is readable, such as `GET /value` or `200 OK`.
-    pub(crate) content: Option<String>,
+    pub(crate) content: Option<Content>,
     /// The name of a method in binary data.
     name: Option<String>,
 }
@@ -247,7 +248,7 @@ impl Traffic {
         let Packet { ports, sequence, .. } = packet;
         let has_data = !packet.bytes.is_empty();
         let (from, to) = (name.from.program(), name.to.program());
-        let content = if has_data { packet.content() } else { None };
+        let content = if has_data { content::describe(packet.bytes) } else { None };
         self.in_flight.insert(name, self.messages.len());
         self.messages.push(Message {
             from,
@@ -348,8 +349,7 @@ impl Traffic {
         let request = earlier.next()?;
         // Only the first part of a long reply of HTTP has its status.
         let parts = self.sent(&(request.arrived?.event..reply.sent.event));
-        let is_start =
-            |one: &&Message| one.content.as_ref().is_some_and(|text| text.starts_with(|c: char| c.is_ascii_digit()));
+        let is_start = |one: &&Message| one.content.as_ref().is_some_and(Content::begins_reply);
         let start = parts.iter().filter(|one| one.from == last.from && one.connection() == connection).find(is_start);
         Some((request, start.unwrap_or(reply)))
     }
@@ -367,8 +367,10 @@ impl Traffic {
             && let Some((request, reply)) = self.pair(packet, began)
             && reply.from <= SERVERS_MAX
         {
+            // Equal replies alone prove little, because a bare `200 OK` also acknowledges a replication.
             if let Some((outer, _)) = exchange.hops.last()
-                && !can_forward(request.content.as_deref(), outer.content.as_deref())
+                && let (Some(forwarded), Some(original)) = (&request.content, &outer.content)
+                && !forwarded.has_verb_of(original)
             {
                 break;
             }
@@ -407,24 +409,5 @@ impl Traffic {
         let events = request.sent.event..until;
         let copies = self.arrived(&events).filter(is_copy);
         copies.filter(|one| one.sequence.is_none() || known.insert((one.connection(), one.sequence))).collect()
-    }
-}
-
-/// Whether a request between servers can be a forwarded one: it must have the verb of the original, if both are text.
-/// Equal replies alone prove little, because a bare `200 OK` also acknowledges a replication.
-fn can_forward(request: Option<&str>, original: Option<&str>) -> bool {
-    let verb = original.and_then(|original| original.split(' ').next());
-    request.zip(verb).is_none_or(|(request, verb)| request.contains(verb))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_replication_is_no_forwarded_read() {
-        assert!(can_forward(Some("GET /inner/value"), Some("GET /value")));
-        assert!(can_forward(None, Some("GET /value")));
-        assert!(!can_forward(Some("POST /peer"), Some("GET /value")));
     }
 }
