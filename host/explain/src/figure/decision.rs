@@ -15,7 +15,7 @@ mod votes;
 use super::exchange::Exchange;
 use super::model::Token;
 use super::scene::Scene;
-use crate::view::message::Shape;
+use crate::view::message::{GuestKind, Shape};
 use notes::{DecisionNotes, is_hopeless, text};
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::NodeId;
@@ -73,7 +73,9 @@ pub(super) fn of(scene: &Scene<'_>, since: u64) -> DecisionNotes {
 
 /// Adds the last part of a snapshot that was sent to each server, from an event on.
 fn add_snapshots(shown: &mut DecisionNotes, scene: &Scene<'_>, since: u64) {
-    let parts = scene.exchanges(since).filter(|one| one.message.kind() == "snapshot" && !is_hopeless(scene, one));
+    let parts = scene
+        .exchanges(since)
+        .filter(|one| one.message.guest_kind() == GuestKind::Snapshot && !is_hopeless(scene, one));
     for part in BTreeMap::from_iter(parts.map(|one| (one.to, one))).values() {
         let mut note = vec![text(words(part))];
         if part.arrived.is_some() {
@@ -117,9 +119,9 @@ fn refusal(body: &Body) -> Option<String> {
 
 /// Returns the content of a message that is no append.
 fn words(exchange: &Exchange<'_>) -> String {
-    let (message, term) = (exchange.message, exchange.term());
+    let (message, kind, term) = (exchange.message, exchange.message.guest_kind(), exchange.term());
     let number = |name| message.number(name).unwrap_or(0);
-    let has = |flag| message.words.split(' ').any(|word| word == flag);
+    let has = |flag| message.has(flag);
     let way = if exchange.arrived.is_none() { " on the way" } else { "" };
     let words = match message.shape() {
         Shape::Vote => format!("vote for me in term {term}"),
@@ -128,22 +130,20 @@ fn words(exchange: &Exchange<'_>) -> String {
         Shape::AppendReply if has("stale") => format!("term {term}"),
         Shape::AppendReply if has("ok") => format!("stored up to {}", number("match")),
         Shape::AppendReply if has("short") => format!("my log ends at {}", number("last")),
-        Shape::AppendReply if let Some((_, term)) = exchange.position("prev") => {
+        Shape::AppendReply if let Some((_, term)) = message.position("prev") => {
             format!("my term {term} begins at {}", number("first"))
         }
         Shape::AppendReply => "rejected".into(),
         Shape::TimeoutNow => "start an election".into(),
-        Shape::Snapshot if message.kind() == "snapshot" => {
-            let end = message.fields().find(|(name, _)| *name == "bytes").and_then(|(_, bytes)| bytes.split_once(".."));
-            let part = end.and_then(|(_, end)| end.parse::<u64>().ok()).filter(|end| *end < number("of"));
+        Shape::Snapshot if kind == GuestKind::Snapshot => {
+            let part = message.range_end("bytes").filter(|end| *end < number("of"));
             let part =
                 part.map(|end| format!("{} % of a ", end.saturating_mul(100) / number("of"))).unwrap_or_default();
             return format!("{part}snapshot up to {}{way}", number("last"));
         }
-        _ if message.kind() == "read-index" => "your commit index?".into(),
-        _ if message.kind() == "read-index-reply" => format!("readIndex {}", number("index")),
-        // Without a description, a message has only its size.
-        _ if message.kind().parse::<u64>().is_ok() => return format!("a message from S{}{way}", exchange.from),
+        _ if kind == GuestKind::ReadIndex => "your commit index?".into(),
+        _ if kind == GuestKind::ReadIndexReply => format!("readIndex {}", number("index")),
+        _ if kind == GuestKind::Undescribed => return format!("a message from S{}{way}", exchange.from),
         _ => message.kind().chars().take(20).collect(),
     };
     format!("S{} says “{words}”{way}", exchange.from)

@@ -31,12 +31,6 @@ impl Exchange<'_> {
     pub(super) fn is_append(&self) -> bool {
         matches!(self.message.shape(), Shape::Heartbeat | Shape::Append(_))
     }
-
-    /// Returns the index and the term in a field.
-    pub(super) fn position(&self, name: &str) -> Option<(u64, u64)> {
-        let (index, term) = self.message.fields().find(|(field, _)| *field == name)?.1.split_once('@')?;
-        index.parse().ok().zip(term.parse().ok())
-    }
 }
 
 /// Whether an event begins a turn, or another step of the run.

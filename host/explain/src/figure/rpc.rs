@@ -2,7 +2,7 @@
 
 use super::exchange::Exchange;
 use super::model::RpcLabel;
-use crate::view::message::Shape;
+use crate::view::message::{GuestKind, Shape};
 
 use std::fmt;
 
@@ -11,7 +11,7 @@ impl RpcLabel {
     pub(super) fn of(exchange: &Exchange<'_>) -> Option<Self> {
         let number = |name: &str, field| Some(format!("{name} {}", exchange.message.number(field)?));
         let entry = |name: &str, field| {
-            let (index, term) = exchange.position(field)?;
+            let (index, term) = exchange.message.position(field)?;
             Some(format!("{name}Index {index}, {name}Term {term}"))
         };
         let (name, mut arguments) = match exchange.message.shape() {
@@ -20,7 +20,7 @@ impl RpcLabel {
             Shape::Heartbeat | Shape::Append(_) => {
                 ("AppendEntries", vec![entry("prevLog", "prev"), number("leaderCommit", "commit")])
             }
-            Shape::Snapshot if exchange.message.kind() == "snapshot" => {
+            Shape::Snapshot if exchange.message.guest_kind() == GuestKind::Snapshot => {
                 ("InstallSnapshot", vec![entry("lastIncluded", "last")])
             }
             Shape::VoteReply => ("RequestVote reply", Vec::new()),

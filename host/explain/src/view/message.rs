@@ -5,6 +5,7 @@
 //! Only a guest can decode its messages, so it describes each one in a line. The built-in guest uses a fixed form: a
 //! kind, then fields as `name=value`, then flags, as in `append-reply term=1 ok match=43`. The kind and the flags
 //! determine the [`Shape`] of the message in a picture. Other descriptions are shown as they are, with [`Shape::Other`].
+//! Released guests write that form, so it must stay. Only [`Message`] parses it.
 //! raftbox itself decodes the replies to clients and the packets of programs, and takes their shapes from their bytes.
 
 use super::node::Node;
@@ -80,6 +81,18 @@ pub enum Shape {
     Quiet,
 }
 
+/// The kind in a guest's description, with the cases that a [`Shape`] does not distinguish.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum GuestKind {
+    Plain(Shape),
+    Snapshot,
+    SnapshotReply,
+    ReadIndex,
+    ReadIndexReply,
+    /// The description has only the size.
+    Undescribed,
+}
+
 /// A message.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Message {
@@ -111,11 +124,40 @@ impl Message {
         self.words.split(' ').filter_map(|word| word.split_once('='))
     }
 
+    fn field(&self, name: &str) -> Option<&str> {
+        self.fields().find(|(field, _)| *field == name).map(|(_, value)| value)
+    }
+
     /// The number in a field. It is the index of `index@term`, and the start of `from..to`.
     #[must_use]
     pub fn number(&self, name: &str) -> Option<u64> {
-        let (_, value) = self.fields().find(|(field, _)| *field == name)?;
-        value.split(['@', '.']).next()?.parse().ok()
+        self.field(name)?.split(['@', '.']).next()?.parse().ok()
+    }
+
+    /// The index and the term in a field.
+    pub(crate) fn position(&self, name: &str) -> Option<(u64, u64)> {
+        let (index, term) = self.field(name)?.split_once('@')?;
+        index.parse().ok().zip(term.parse().ok())
+    }
+
+    /// The end of the range in a field.
+    pub(crate) fn range_end(&self, name: &str) -> Option<u64> {
+        self.field(name)?.split_once("..")?.1.parse().ok()
+    }
+
+    /// Whether it has a flag, such as `granted`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has(&self, flag: &str) -> bool {
+        self.words.split(' ').any(|word| word == flag)
+    }
+
+    /// Whether a guest's message grants or rejects something.
+    fn grants_by_flags(&self) -> Option<bool> {
+        if self.has("granted") || self.has("ok") {
+            return Some(true);
+        }
+        ["refused", "short", "conflict", "stale"].iter().any(|flag| self.has(flag)).then_some(false)
     }
 
     /// Its kind in a picture.
@@ -129,24 +171,34 @@ impl Message {
                 _ => Shape::Data,
             };
         }
-        match (self.name.from, self.name.to) {
-            (Endpoint::Client(_), _) => return Shape::Request,
-            (_, Endpoint::Client(_)) => return Shape::Reply,
-            (Endpoint::Node(_), Endpoint::Node(_)) => {}
-        }
-        match self.kind() {
-            "pre-vote" => Shape::PreVote,
-            "pre-vote-reply" => Shape::PreVoteReply,
-            "vote" => Shape::Vote,
-            "vote-reply" => Shape::VoteReply,
-            "append" => match self.fields().find(|(name, _)| *name == "entries").map(|(_, count)| count.parse()) {
-                Some(Ok(count)) if count > 0 => Shape::Append(count),
-                _ => Shape::Heartbeat,
-            },
-            "append-reply" => Shape::AppendReply,
-            "snapshot" | "snapshot-reply" => Shape::Snapshot,
-            "timeout-now" => Shape::TimeoutNow,
+        match (self.name.from, self.name.to, self.guest_kind()) {
+            (Endpoint::Client(_), ..) => Shape::Request,
+            (_, Endpoint::Client(_), _) => Shape::Reply,
+            (.., GuestKind::Plain(shape)) => shape,
+            (.., GuestKind::Snapshot | GuestKind::SnapshotReply) => Shape::Snapshot,
             _ => Shape::Other,
+        }
+    }
+
+    /// The kind of a message between guests.
+    pub(crate) fn guest_kind(&self) -> GuestKind {
+        match self.kind() {
+            "pre-vote" => GuestKind::Plain(Shape::PreVote),
+            "pre-vote-reply" => GuestKind::Plain(Shape::PreVoteReply),
+            "vote" => GuestKind::Plain(Shape::Vote),
+            "vote-reply" => GuestKind::Plain(Shape::VoteReply),
+            "append" => match self.field("entries").map(str::parse) {
+                Some(Ok(count)) if count > 0 => GuestKind::Plain(Shape::Append(count)),
+                _ => GuestKind::Plain(Shape::Heartbeat),
+            },
+            "append-reply" => GuestKind::Plain(Shape::AppendReply),
+            "timeout-now" => GuestKind::Plain(Shape::TimeoutNow),
+            "snapshot" => GuestKind::Snapshot,
+            "snapshot-reply" => GuestKind::SnapshotReply,
+            "read-index" => GuestKind::ReadIndex,
+            "read-index-reply" => GuestKind::ReadIndexReply,
+            size if size.parse::<u64>().is_ok() => GuestKind::Undescribed,
+            _ => GuestKind::Plain(Shape::Other),
         }
     }
 
@@ -394,16 +446,16 @@ impl Messages {
                 }
                 let operation = if self.are_datagrams { DATAGRAM } else { *operation };
                 let (words, decoded) = read(*name, operation, bytes, describe);
-                let grants = match &decoded {
-                    Some(decoded) => decoded.grants,
-                    None if name.is_between_nodes() => grants(&words),
-                    None => None,
-                };
-                if let Some(decoded) = decoded {
-                    self.decoded.insert(event, decoded);
-                }
                 let (bytes, words, sent) = (bytes.len() as u64, words.into(), seen.moment());
-                self.add(Message { name: *name, operation, bytes, words, grants, sent, fates: Vec::new() });
+                let mut message =
+                    Message { name: *name, operation, bytes, words, grants: None, sent, fates: Vec::new() };
+                if let Some(decoded) = decoded {
+                    message.grants = decoded.grants;
+                    self.decoded.insert(event, decoded);
+                } else if name.is_between_nodes() {
+                    message.grants = message.grants_by_flags();
+                }
+                self.add(message);
             }
             Event::Cause(Cause::Deliver { message, copy, keep, alterations }) => {
                 let altered = u32::try_from(alterations.len()).unwrap_or(u32::MAX);
@@ -464,15 +516,6 @@ fn read(
         (Endpoint::Node(_), Endpoint::Client(_)) => (reply(bytes), Some(Decoded::of_reply(bytes))),
         (Endpoint::Node(_), Endpoint::Node(_)) => (describe(bytes).unwrap_or_else(size), None),
     }
-}
-
-/// Whether a message between nodes grants or rejects something, by the flags in the guest's description.
-fn grants(description: &str) -> Option<bool> {
-    let has = |flags: &[&str]| description.split(' ').any(|word| flags.contains(&word));
-    if has(&["granted", "ok"]) {
-        return Some(true);
-    }
-    if has(&["refused", "short", "conflict", "stale"]) { Some(false) } else { None }
 }
 
 #[cfg(test)]

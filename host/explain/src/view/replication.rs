@@ -8,7 +8,7 @@
 //!
 //! This needs the words of [messages](super::message) in the form of the built-in guest.
 
-use super::message::{Message, Messages};
+use super::message::{GuestKind, Message, Messages, Shape};
 use super::{Seen, View};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, NodeId};
@@ -105,11 +105,11 @@ impl Replications {
         let MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), .. } = name else { return };
         let Some(message) = messages.get(name) else { return };
         let pair = if arrives { Pair { leader: to, follower: from } } else { Pair { leader: from, follower: to } };
-        match (message.kind(), arrives) {
-            ("append", false) => self.sends_append(pair, event, message),
-            ("append-reply", true) => self.gets_append_reply(pair, event, message),
-            ("snapshot", false) => self.sends_snapshot(pair, event, message),
-            ("snapshot-reply", true) => self.gets_snapshot_reply(pair, event, message),
+        match (message.guest_kind(), arrives) {
+            (GuestKind::Plain(Shape::Heartbeat | Shape::Append(_)), false) => self.sends_append(pair, event, message),
+            (GuestKind::Plain(Shape::AppendReply), true) => self.gets_append_reply(pair, event, message),
+            (GuestKind::Snapshot, false) => self.sends_snapshot(pair, event, message),
+            (GuestKind::SnapshotReply, true) => self.gets_snapshot_reply(pair, event, message),
             _ => {}
         }
     }

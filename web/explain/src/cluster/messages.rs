@@ -89,7 +89,7 @@ impl<E: Engine<Turn>> Cluster<E> {
         let message = Message { name, operation: 0, bytes: bytes.len() as u64, words, grants: None, sent, fates };
         match message.shape() {
             Shape::Vote => Kind::Vote,
-            Shape::VoteReply => Kind::Voted(message.words.ends_with("granted")),
+            Shape::VoteReply => Kind::Voted(message.has("granted")),
             Shape::Append(_) | Shape::Heartbeat => {
                 let field = |name: &str| message.number(name).unwrap_or_default();
                 let (before, entries) = (field("prev"), field("entries"));

@@ -41,7 +41,7 @@ fn entries(append: &Exchange<'_>) -> String {
 
 impl Check {
     fn new(scene: &Scene<'_>, append: &Exchange<'_>) -> Option<Self> {
-        let (before, previous) = (scene.recording.before(append.arrived?), append.position("prev")?);
+        let (before, previous) = (scene.recording.before(append.arrived?), append.message.position("prev")?);
         let follower = &before.node(append.to)?.noted;
         // A snapshot has only committed entries.
         let own = if previous.0 < follower.log.first() { previous.1 } else { follower.log.term(previous.0) };

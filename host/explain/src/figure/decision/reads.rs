@@ -5,6 +5,7 @@ use crate::figure::exchange::Exchange;
 use crate::figure::model::Token;
 use crate::figure::scene::Scene;
 use crate::view::client::Read;
+use crate::view::message::GuestKind;
 
 use raftbox_abi::client::Operation as Command;
 use raftbox_abi::note::{ReadMode, Role};
@@ -97,8 +98,9 @@ fn of_follower(
     arrived: u64,
     answer: Option<&Read>,
 ) -> Vec<Token> {
-    let is_reply =
-        |one: &Exchange<'_>| one.to == follower && one.message.kind() == "read-index-reply" && one.arrived.is_some();
+    let is_reply = |one: &Exchange<'_>| {
+        one.to == follower && one.message.guest_kind() == GuestKind::ReadIndexReply && one.arrived.is_some()
+    };
     let Some(reply) = scene.exchanges(arrived).find(is_reply) else { return vec![text("waits for a readIndex")] };
     let (index, applied) = (reply.message.number("index").unwrap_or(0), scene.node(follower).noted.applied);
     shown.receive(&reply, Vec::new());
