@@ -1,10 +1,12 @@
 //! Follows the disk faults that excuse the failure of a program, or qualify a violation.
 //!
-//! A process *meets* a fault when a call returns an error, or when it reads damaged data. That excuses it until a later sync succeeds:
-//! from then on, it works with its disk again.
+//! A process *meets* a fault when a call returns an error, or when it reads damaged data. That excuses it until it has written and
+//! synced new data. A sync alone shows no recovery: a server that gives up often syncs while it closes its files, as etcd does.
 
 use crate::{Breach, Caveat, DiskTrouble};
-use raftbox_event::{Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, NodeId, Operation, SyncScope};
+use raftbox_event::{
+    Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, NAMES_FILE, NodeId, Operation, SyncScope,
+};
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
 
@@ -20,8 +22,8 @@ struct Data {
 #[derive(Clone, Copy, Debug)]
 struct Met {
     trouble: DiskTrouble,
-    /// The number of the first sync that begins afterwards. An earlier sync says nothing about the reaction of the process.
-    first_sync: u64,
+    /// The number of the first sync that can save data from after the fault. It is `None` until the process writes such data.
+    first_sync: Option<u64>,
 }
 
 #[derive(Clone, Debug, Default)]
@@ -42,7 +44,13 @@ struct Disk {
 
 impl Disk {
     fn meet(&mut self, trouble: DiskTrouble) {
-        self.met = Some(Met { trouble, first_sync: self.next_sync });
+        self.met = Some(Met { trouble, first_sync: None });
+    }
+
+    fn write(&mut self) {
+        if let Some(met) = &mut self.met {
+            met.first_sync.get_or_insert(self.next_sync);
+        }
     }
 
     fn replace(&mut self, data: Data) {
@@ -76,7 +84,9 @@ impl Disk {
     fn synced(&mut self, sync: u64, succeeds: bool) {
         if !succeeds {
             self.meet(DiskTrouble::FailedSync);
-        } else if self.met.is_some_and(|met| sync >= met.first_sync) {
+        } else if let Some(Met { first_sync: Some(first), .. }) = self.met
+            && sync >= first
+        {
             self.met = None;
         }
         // The next process can find a hole in place of these writes.
@@ -112,6 +122,7 @@ impl Disks {
             Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. }) if disk.is_posix => {
                 self.posix_crash.get_or_insert(observed.index);
             }
+            Event::Effect(Effect::Write { file, .. }) if *file != NAMES_FILE => disk.write(),
             Event::Effect(effect @ Effect::SyncFile { sync, .. }) => {
                 disk.is_posix |= effect.sync_scope().is_some_and(SyncScope::is_posix);
                 disk.next_sync = sync.saturating_add(1);

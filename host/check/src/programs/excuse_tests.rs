@@ -1,12 +1,13 @@
 //! Tests that a pass of programs is earned: excuses are narrow, no line is dropped, and a held property was tested.
 
 use super::*;
-use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, SyncScope};
+use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, NAMES_FILE, SyncScope};
 
 /// Returns the events of a step of a script. `begun` counts the syncs of its process. Any other text is a printed line.
 fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {
     let note = |note: DiskEncounter| vec![Event::Effect(note.effect(node))];
     let disk = |fault| Cause::Disk { node, fault };
+    let write = |file| vec![Event::Effect(Effect::Write { node, file, offset: 0, len: 1, hash: 0 })];
     let cause = match step {
         "boot" => return [events(node, "old boot", begun), note(DiskEncounter::NothingRead)].concat(),
         "old boot" => {
@@ -14,6 +15,8 @@ fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {
             Cause::Boot { node, survivors: Vec::new() }
         }
         "read" => return note(DiskEncounter::ReadsDamage),
+        "write" => return write(1),
+        "unlink" => return write(NAMES_FILE),
         "earlier error" => return note(DiskEncounter::EarlierError),
         "sigterm" => Cause::Terminate { node },
         "begin sync" => {
@@ -95,17 +98,18 @@ fn check(property: &str, cases: &[(&str, &str)]) {
 }
 
 #[test]
-fn a_disk_error_excuses_an_exit_until_a_later_sync_succeeds() {
+fn a_disk_error_excuses_an_exit_until_new_data_is_synced() {
     check(
         PROGRAMS,
         &[
             ("eio; panic: no; exit", "exit after a failed sync"),
             ("full; panic: no; trap", "exit after a failed write"),
             ("eio; wait; panic: no; exit", "exit after a failed sync"),
-            ("begin sync; full; end sync; exit", "exit after a failed write"),
-            ("eio; sync; earlier error; exit", "exit after a failed sync"),
-            ("eio; sync; exit", "violated"),
-            ("eio; sync; panic: flush: I/O error; exit", "violated"),
+            ("begin sync; full; write; end sync; exit", "exit after a failed write"),
+            ("write; full; unlink; sync; exit", "exit after a failed write"),
+            ("eio; write; sync; earlier error; exit", "exit after a failed sync"),
+            ("eio; write; sync; exit", "violated"),
+            ("eio; write; sync; panic: flush: I/O error; exit", "violated"),
             ("eio; recovered: runtime error: index out of range [1]; wait; exit", "violated"),
             ("eio; panic: assignment to entry in nil map; exit", "violated"),
             ("eio; thread 'a' panicked at a.rs:1:1:; index out of bounds: 1; exit", "violated"),
@@ -122,14 +126,14 @@ fn damage_moves_with_the_data_and_an_empty_disk_has_none() {
         PROGRAMS,
         &[
             ("rot; boot; read; exit; boot; read; wait; panic: no; exit", "exit on a damaged disk"),
-            ("rot; boot; read; sync; read; exit", "exit on a damaged disk"),
+            ("rot; boot; read; write; sync; read; exit", "exit on a damaged disk"),
             ("rot; old boot; exit", "exit on a damaged disk"),
             ("rot; backup; wipe; restore; boot; read; exit", "exit on a damaged disk"),
             ("swap; S2 boot; S2 read; S2 exit", "exit on another server's disk"),
             ("backup; S2 restore; S2 boot; S2 read; S2 exit", "exit on another server's disk"),
             ("rot; exit", "violated"),
             ("rot; boot; panic: bad checksum; exit", "violated"),
-            ("rot; boot; read; sync; panic: bad checksum; exit", "violated"),
+            ("rot; boot; read; write; sync; panic: bad checksum; exit", "violated"),
             ("rot; wipe; old boot; exit", "violated"),
             ("backup; rot; restore; old boot; exit", "violated"),
             ("swap; swap; boot; read; exit", "violated"),
@@ -160,7 +164,7 @@ fn a_server_that_works_after_a_disk_fault_must_catch_up() {
             ("applied 1 a; eio; wait; applied 1 a; S2 applied 3 c", "lag after a failed sync"),
             ("rot; boot; read; S2 applied 3 c", "lag on a damaged disk"),
             ("rot; boot; S2 applied 3 c", "violated"),
-            ("eio; sync; applied 2 b; S2 applied 3 c", "violated"),
+            ("eio; write; sync; applied 2 b; S2 applied 3 c", "violated"),
             ("wipe; boot; S2 applied 3 c", "violated"),
             ("eio; restored snapshot, applied 3 c; S2 applied 3 c", "held"),
             ("applied 1 a; done; S2 done", "unobserved"),
@@ -229,7 +233,7 @@ fn each_assertion_is_judged_or_leaves_no_result() {
             (&wrong.replace("hit", "met"), "unknown"),
             (&wrong.replace("true", "false"), "unobserved"),
             (&format!("full; {wrong}"), "false assertion after a failed write"),
-            (&format!("full; sync; {wrong}"), "violated"),
+            (&format!("full; write; sync; {wrong}"), "violated"),
         ],
     );
 }

@@ -14,7 +14,7 @@ pub(super) struct Damage {
     places: BTreeMap<u32, ByteRanges>,
     /// Whether a folder can list the wrong files.
     has_wrong_names: bool,
-    /// Whether a damaged read was recorded since the last sync began. One note excuses the node until the next sync, so one is enough.
+    /// Whether a damaged read was recorded since the last write. An excuse cannot end without a write, so one note is enough.
     is_recorded: bool,
 }
 
@@ -42,6 +42,7 @@ impl Damage {
 
     pub(super) fn overwrite(&mut self, file: u32, bytes: &Range<u64>) {
         self.places.entry(file).and_modify(|places| places.remove(bytes));
+        self.is_recorded = false;
     }
 
     pub(super) fn read(&mut self, turn: &mut Turn, file: u32, bytes: &Range<u64>) {
@@ -54,10 +55,6 @@ impl Damage {
         if self.has_wrong_names {
             self.record(turn);
         }
-    }
-
-    pub(super) fn begin_sync(&mut self) {
-        self.is_recorded = false;
     }
 
     fn record(&mut self, turn: &mut Turn) {

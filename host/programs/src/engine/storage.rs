@@ -377,7 +377,6 @@ impl Storage {
     /// Begins to make a file or a folder durable. Returns the number of the answer.
     pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: Syncer) -> Answer<u64> {
         let number = self.sync_inode(turn, files, syncer)?;
-        self.damage.iter_mut().for_each(Damage::begin_sync);
         if files.disk_file(syncer.inode).is_some() && self.version.has(Addition::LinuxFiles) {
             self.errors.begin(number, syncer, files.openings);
         }
