@@ -9,7 +9,7 @@ use raftbox::scenario::step::{
     Act, Ask, CrashPoint, Jump, Later, Mail, Name, Question, ReadMode, Step, Survive, Sync, Syncs, Target, When,
 };
 use raftbox::sim::draw::{Concern, Draw};
-use raftbox::sim::simulation::replay;
+use raftbox::sim::simulation::{Simulation, replay};
 use raftbox_test_support::{finished, header, native, run, wasmtime};
 
 /// Makes up acts.
@@ -182,4 +182,17 @@ fn an_act_after_an_event_changes_nothing_before_it() {
             assert!(difference.event <= events + effects, "seed {seed}, after {events}: {}", difference.event);
         }
     }
+}
+
+#[test]
+fn a_split_vote_of_an_earlier_release_still_counts_a_spare() {
+    let mut header = header("calm", 0, |scenario| {
+        (scenario.nodes, scenario.voters, scenario.duration) = (5, Some(4), Span(500_000));
+    });
+    let act = Act::SplitVote(vec![Target::Node(1), Target::Node(2)]);
+    header.plan.interventions.push(Step { when: When::At(Span(100_000)), act });
+    let mut simulation =
+        Simulation::with_identity(native(), &header, &header.bytes_of_format_3(), Keep::Nothing).unwrap();
+    simulation.run().unwrap();
+    assert_eq!(simulation.remarks()[0].why, "ignored: S1 would win with 3 of 5 votes; add a candidate");
 }

@@ -5,11 +5,12 @@
 //! leader that is gone (thesis, 9.6). A leader that is up can still prevent the election with a heartbeat in these few
 //! milliseconds. To be sure, crash it, pause it or cut it off first.
 
-use super::Scheduler;
 use super::node_steps::Done;
 use super::script::no_alarm;
+use super::{Rules, Scheduler};
 use raftbox_event::clock::Clock;
 use raftbox_event::{Cause, Endpoint, Micros, NodeId};
+use raftbox_observe::members::{Members, NodeSet};
 use raftbox_scenario::step::Target;
 
 /// The factor by which the clock of a waiting node is slowed.
@@ -24,7 +25,7 @@ impl Scheduler {
         self.time_out(node)
     }
 
-    /// Makes these nodes campaign at the same instant. The other nodes are assigned to the candidates round-robin, and each hears its
+    /// Makes these nodes campaign at the same instant. The other voters are assigned to the candidates round-robin, and each hears its
     /// own candidate first. Messages of the other candidates arrive only after the node has voted. Each candidate also votes for
     /// itself first.
     pub(super) fn split_vote(&mut self, targets: &[Target]) -> Done {
@@ -35,19 +36,29 @@ impl Scheduler {
                 return Err(format!("S{node} is named twice"));
             }
         }
-        let voters: Vec<NodeId> =
-            (1..=self.servers).filter(|node| self.nodes[*node as usize - 1].up && !candidates.contains(node)).collect();
-        let (votes, majority) = (1 + voters.len().div_ceil(candidates.len()), self.nodes.len() / 2 + 1);
-        if votes >= majority {
-            let first = candidates[0];
-            return Err(format!("S{first} would win with {votes} of {} votes; add a candidate", self.nodes.len()));
+        let members = if self.rules <= Rules::V0_1_4 {
+            Members { voters: NodeSet::first(self.servers), ..Members::default() }
+        } else {
+            self.large.members(candidates[0])
+        };
+        let voters = members.voting();
+        if let Some(node) = candidates.iter().find(|node| !voters.has(**node)) {
+            return Err(format!("S{node} is not a voter"));
+        }
+        let up = (voters & NodeSet::first(self.servers)).filter(|node| self.node(node).up);
+        let others = up.filter(|node| !candidates.contains(&node));
+        let votes_for = |place: usize| {
+            let assigned = others.iter().enumerate().filter(|(number, _)| number % candidates.len() == place);
+            NodeSet::only(candidates[place]) | assigned.map(|(_, node)| node).collect()
+        };
+        if let Some(place) = (0..candidates.len()).find(|place| members.is_quorum(votes_for(*place))) {
+            let (winner, votes) = (candidates[place], votes_for(place).len());
+            return Err(format!("S{winner} would win with {votes} of {} votes; add a candidate", voters.len()));
         }
         let late = 4 * self.pace;
         for (place, candidate) in candidates.iter().enumerate() {
-            let mine = |(number, _): &(usize, &NodeId)| number % candidates.len() == place;
-            let others = voters.iter().enumerate().filter(|voter| !mine(voter)).map(|(_, voter)| voter);
-            for to in others.chain(candidates.iter().filter(|other| *other != candidate)) {
-                let link = (Endpoint::Node(*candidate), Endpoint::Node(*to));
+            for to in (up - votes_for(place)).iter() {
+                let link = (Endpoint::Node(*candidate), Endpoint::Node(to));
                 self.message_overrides.slow_link(link, self.now + 4 * late, late);
             }
         }

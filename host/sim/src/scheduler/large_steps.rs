@@ -44,8 +44,10 @@ const GAP: Micros = 1_000;
 /// The state of large steps.
 #[derive(Clone, Debug)]
 pub(super) struct LargeSteps {
-    /// Whether the plan has any. Otherwise nothing here is updated.
+    /// Whether the plan has any.
     pub(super) is_used: bool,
+    /// Whether the plan has large steps, or a split vote, which needs the members. Otherwise nothing here is updated.
+    pub(super) follows_nodes: bool,
     pub(super) is_holding: bool,
     /// The spares that have not started. Each starts when a configuration names it, so a guest with fixed members never sees one.
     pub(super) off: NodeSet,
@@ -124,11 +126,14 @@ impl LargeSteps {
     pub(super) fn new(plan: &Plan, mixed: &Scenario) -> Self {
         let has_own = mixed.has_large_steps();
         let is_used = has_own || plan.interventions.iter().any(|step| matches!(step.act, Act::Large(_)));
+        let mut steps = mixed.step.iter().chain(&plan.interventions);
+        let follows_nodes = is_used || steps.any(|step| matches!(step.act, Act::SplitVote(_)));
         let (count, voters) =
-            (if is_used { mixed.nodes } else { 0 }, NodeSet::first(mixed.voters.unwrap_or(mixed.nodes)));
+            (if follows_nodes { mixed.nodes } else { 0 }, NodeSet::first(mixed.voters.unwrap_or(mixed.nodes)));
         let starts_held = has_own && mixed.step.first().is_none_or(Step::follows_at_once);
         Self {
             is_used,
+            follows_nodes,
             is_holding: starts_held,
             off: if has_own { NodeSet::first(count) - voters } else { NodeSet::EMPTY },
             chain: starts_held.then_some(None),
@@ -179,7 +184,7 @@ impl LargeSteps {
         self.noted.get(node).expect("a step names only nodes that exist")
     }
 
-    fn members(&self, node: NodeId) -> Members {
+    pub(super) fn members(&self, node: NodeId) -> Members {
         self.members[place_of(node)]
     }
 

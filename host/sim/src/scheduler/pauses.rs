@@ -1,7 +1,7 @@
 //! Pauses: the events of a paused node wait. They are delivered in order when it resumes or goes down.
 
-use super::Scheduler;
 use super::queue::{Due, Item};
+use super::{Rules, Scheduler};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Endpoint, Micros, NodeId, place_of};
 
@@ -42,7 +42,8 @@ impl Scheduler {
         for due in waiting {
             let line = match due.item {
                 Item::Synced(..) => Some(None),
-                item => item.message().filter(|_| self.keeps_order).map(|message| Some(message.from)),
+                _ if self.rules <= Rules::V0_1_1 => None,
+                item => item.message().map(|message| Some(message.from)),
             };
             let later = line.map_or(0, |line| {
                 let next = lines.or_default(line);

@@ -12,7 +12,7 @@ impl Scheduler {
     #[inline]
     pub fn observe(&mut self, observed: &Observed<'_>) {
         let at = observed.at;
-        if self.large.is_used {
+        if self.large.follows_nodes {
             self.follow_large(observed);
         }
         match *observed.event {
