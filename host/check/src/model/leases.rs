@@ -105,6 +105,6 @@ impl Leases {
         }
         let apart = self.apart.filter(|apart| apart.until.is_none_or(|until| until >= begins))?;
         let Apart { slow, fast, since, .. } = apart;
-        Some(format!("since {} S{fast}'s clock ran faster than S{slow}'s than `lease_drift` allows", seconds(since)))
+        Some(format!("since {} S{fast}'s clock ran faster than S{slow}'s, beyond `lease_drift`", seconds(since)))
     }
 }
