@@ -104,9 +104,17 @@ impl Members {
     #[inline]
     pub fn noted(observed: &Observed<'_>) -> Option<(NodeId, Self)> {
         let note = observed.note.filter(|note| note.group == 0)?;
-        let Body::Config { index, voters, outgoing, learners } = &note.body else { return None };
+        let members = Self::of(&note.body)?;
+        Some((observed.event.node()?, members))
+    }
+
+    /// Returns the configuration in a `Config` note.
+    #[must_use]
+    #[inline]
+    pub fn of(note: &Body) -> Option<Self> {
+        let Body::Config { index, voters, outgoing, learners } = note else { return None };
         let [voters, outgoing, learners] = [voters, outgoing, learners].map(|nodes| nodes.iter().copied().collect());
-        Some((observed.event.node()?, Self { index: *index, voters, outgoing, learners }))
+        Some(Self { index: *index, voters, outgoing, learners })
     }
 
     /// Returns the voters of both sides.

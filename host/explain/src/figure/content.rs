@@ -26,9 +26,7 @@ impl Appended {
                         configurations.insert((id, index), hash);
                     }
                 }
-                Body::Config { index, voters, outgoing, learners } => {
-                    let [voters, outgoing, learners] = [voters, outgoing, learners].map(NodeSet::from_iter);
-                    let new = Members { index, voters, outgoing, learners };
+                Body::Config { index, .. } if let Some(new) = Members::of(&body) => {
                     if let (Some(old), Some(hash)) = (members.insert(id, new), configurations.get(&(id, index)))
                         && all.changes.get(&(*hash, index)).is_none()
                     {
