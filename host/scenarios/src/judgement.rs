@@ -119,12 +119,11 @@ pub fn failures(
     rulings: &[Ruling],
     end: u64,
 ) -> Vec<Failure> {
-    let expect = scenario.expect.as_ref().filter(|_| expectations.is_none_or(|all| !all.is_empty()));
-    let expected = |property: &str| expect.is_some_and(|expect| expect.violates.iter().any(|one| one == property));
-    let is_shown = |property: &str| expect.is_some_and(|expect| is_only_shown(property, &expect.violates));
+    let violates = if matches!(expectations, Some([])) { &[] } else { scenario.expected_violations() };
+    let expected = |property: &str| violates.iter().any(|one| one == property);
+    let is_shown = |property: &str| is_only_shown(property, violates);
     // An expected violation can leave other properties undecided. Programs must still decide each one, unless they are expected to fail.
-    let needs_all =
-        expect.is_none_or(|expect| expect.violates.is_empty()) || scenario.has_programs() && !expected(PROGRAMS);
+    let needs_all = violates.is_empty() || scenario.has_programs() && !expected(PROGRAMS);
     let failure = |Ruling { property, status }: &Ruling| match status {
         Status::Violated(breach) if !expected(property) && !is_shown(property) => Some(Breach::clone(breach).into()),
         Status::Held if expected(property) && expectations.is_none() => {

@@ -255,7 +255,7 @@ impl Report<'_> {
     fn order<'r>(&self, mut rulings: Vec<&'r Ruling>) -> (Vec<&'r Ruling>, Vec<&'r Ruling>) {
         rulings.sort_by_key(|ruling| ruling.breach().map_or(u64::MAX, |breach| breach.event));
         let (scenario, first) = (&self.header.plan.scenario, rulings.first().map(|first| first.property));
-        let is_expected = |name| scenario.expect.iter().any(|expect| expect.violates.iter().any(|one| one == name));
+        let is_expected = |name| scenario.expected_violations().iter().any(|one| one == name);
         rulings.into_iter().partition(|ruling @ Ruling { property, .. }| {
             let is_of_output = scenario.has_programs() && !ruling.breach().is_some_and(Breach::is_of_facts);
             let stands_alone = is_of_output || is_seen_by_clients(property) || *property == TRAP;

@@ -131,7 +131,7 @@ impl Scenario {
         for key in ["arena", "clients", "guest", "version", "expect.no_op"] {
             unused.add(true, key, &format!("only Raft guests have `{key}`"));
         }
-        for property in self.expect.iter().flat_map(|expect| &expect.violates) {
+        for property in self.expected_violations() {
             let why = format!("only Raft guests can violate {property}; available: {}", SHARED_PROPERTIES.join(", "));
             unused.add(!SHARED_PROPERTIES.contains(&property.as_str()), "expect.violates", &why);
         }

@@ -232,12 +232,12 @@ pub(crate) fn has_planted_bug(header: &Header) -> bool {
 
 /// Whether the nodes lack a rule on purpose, and the scenario names no violation. They take wrong steps all the time, so the film waits for harm.
 fn awaits_harm(header: &Header) -> bool {
-    header.plan.scenario.expect.iter().all(|expect| expect.violates.is_empty()) && has_planted_bug(header)
+    header.plan.scenario.expected_violations().is_empty() && has_planted_bug(header)
 }
 
 /// Returns the rulings without the step rules that only the list of checks shows.
 pub(crate) fn in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<Ruling> {
-    let expected = header.plan.scenario.expect.as_ref().map_or(&[][..], |expect| &expect.violates);
+    let expected = header.plan.scenario.expected_violations();
     let awaits_harm = awaits_harm(header);
     rulings.retain(|ruling| ends_the_run(ruling.property, expected, awaits_harm));
     rulings
