@@ -66,16 +66,17 @@ pub fn target() -> PathBuf {
 /// If a module does not build, or a file cannot be written.
 pub fn code(folder: &Path) -> Result<()> {
     let modules = modules()?;
-    let page = modules.join(file_name(MODULES[0].0));
-    let page = fs::read(&page).with_context(|| format!("{} cannot be read", page.display()))?;
+    let paths = MODULES.map(|(package, _)| modules.join(file_name(package)));
+    let [page, gate, explain] =
+        paths.map(|path| fs::read(&path).with_context(|| format!("{} cannot be read", path.display())));
+    let page = page?;
     let guest = raftbox_guest_bytes::BYTES;
     ensure!(
         page.windows(guest.len()).any(|window| window == guest),
         "the page's guest is another than the command's, so that their runs would differ; remove the target folder, and \
          build both again"
     );
-    let paths = MODULES.map(|(package, _)| modules.join(file_name(package)));
-    let input = (paths.iter().map(fs::read).collect::<Result<Vec<_>, _>>()?, SOURCES);
+    let input = ([page, gate?, explain?], SOURCES);
     copy(&kept("bound", &input, |folder| bind(&modules, folder))?, folder)?;
     copy(&workspace().join("web").join("static"), folder)?;
     for (file, title, document) in guide::PAGES {

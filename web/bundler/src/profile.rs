@@ -28,8 +28,6 @@ const PACKAGES: [&str; 9] = [
 ];
 /// The settings that optimise across all crates, so that the calls between wasmtime and the host are inlined. It takes minutes.
 const WHOLE_PROGRAM: [&str; 2] = ["--config=profile.release.lto=\"fat\"", "--config=profile.release.panic=\"abort\""];
-/// The setting for the compiler of modules, which the first build optimises less.
-const CRANELIFT: &str = "--config=profile.release.package.cranelift-codegen.opt-level=2";
 /// The runs that are counted: random faults, steady work, and large snapshots on slow links.
 const RUNS: [&[&str]; 4] = [
     &["hunt", "chaos", "--seeds", "0..6", "--jobs", "1"],
@@ -67,7 +65,7 @@ fn optimised(args: &[&str], target: &Path, variables: &[(&str, OsString)]) -> Re
     };
     let settings = PACKAGES.map(settings);
     let settings = settings.iter().flatten().map(String::as_str);
-    cargo(&args.iter().copied().chain(settings).chain([CRANELIFT]).collect::<Vec<_>>(), target, variables)
+    cargo(&args.iter().copied().chain(settings).collect::<Vec<_>>(), target, variables)
 }
 
 /// Builds the command. Cargo takes a package for unchanged if only the flag differs, so the packages are cleaned first.
