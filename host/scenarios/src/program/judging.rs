@@ -109,7 +109,7 @@ impl Scenario {
     fn start_checks(&self) -> Starts {
         let late = self.machines().filter(|node| !self.is_reserved(*node));
         let late = late.filter_map(|node| Some((node, self.run_by(node).next()?.start.as_ref()?)));
-        let late = late.map(|(node, start)| (node, (start.to_string(), start.names_leader())));
+        let late = late.map(|(node, start)| (node, (start.to_string(), start.value().names_leader())));
         let restarted = (1..=self.nodes).filter(|node| self.restart_of(*node).is_some());
         Starts::new(late.collect(), restarted.collect(), self.setup_machine().map(|node| (node, self.duration.0)))
     }

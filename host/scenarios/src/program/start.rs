@@ -2,6 +2,7 @@
 
 use super::Program;
 use crate::Scenario;
+use crate::fact::Quantity;
 use crate::mistake::{Checked, wrong};
 use crate::spelled::{Spelled, Value};
 use crate::step::When;
@@ -30,10 +31,11 @@ impl Value for When {
     }
 }
 
-impl Spelled<When> {
-    /// Whether the user's text names a leader. The value cannot show that: `a leader is known` equals `elections >= 1`.
+impl When {
+    /// Whether it waits for an election, or for a time without a leader.
     pub(super) fn names_leader(&self) -> bool {
-        self.to_string().contains("a leader")
+        let Self::Once(fact) = self else { return false };
+        fact.quantities().any(|quantity| matches!(quantity, Quantity::Elections | Quantity::Leaderless))
     }
 }
 
@@ -85,6 +87,12 @@ mod tests {
 
     const FILE: &str = "nodes = 2\n[program]\ngo = '.'\nstart = 'a leader is known'\nrestart = '1s'\nlog.leader = 'boss'\n\
         [[program.other]]\ngo = '.'\nnodes = ['S1']\n[setup]\ngo = '.'\nstart = '2s'\n";
+
+    #[test]
+    fn a_printed_line_names_no_leader() {
+        let starts = ["a leader is known", "elections >= 2", "S1 has printed a leader", "1s"];
+        assert_eq!(starts.map(|text| When::parse(text).unwrap().names_leader()), [true, true, false, false]);
+    }
 
     fn read(text: &str) -> Result<Scenario, String> {
         Scenario::read("a", text, None).map_err(|mistake| mistake.to_string())
