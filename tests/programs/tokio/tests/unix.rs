@@ -96,6 +96,7 @@ async fn unix_sockets_have_paths() {
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "raftbox orders this thread")]
 fn a_long_datagram_arrives_whole() {
     let (sender, receiver) = UnixDatagram::pair().unwrap();
     let mut sender = File::from(std::os::fd::OwnedFd::from(sender));
