@@ -367,10 +367,8 @@ impl Traffic {
             && let Some((request, reply)) = self.pair(packet, began)
             && reply.from <= SERVERS_MAX
         {
-            // Equal replies alone prove little, because a bare `200 OK` also acknowledges a replication.
             if let Some((outer, _)) = exchange.hops.last()
-                && let (Some(forwarded), Some(original)) = (&request.content, &outer.content)
-                && !forwarded.has_verb_of(original)
+                && !can_forward(request.content.as_ref(), outer.content.as_ref())
             {
                 break;
             }
@@ -409,5 +407,22 @@ impl Traffic {
         let events = request.sent.event..until;
         let copies = self.arrived(&events).filter(is_copy);
         copies.filter(|one| one.sequence.is_none() || known.insert((one.connection(), one.sequence))).collect()
+    }
+}
+
+/// Whether a request between servers can be a forwarded one: it must have the verb of the original, if both are text.
+/// Equal replies alone prove little, because a bare `200 OK` also acknowledges a replication.
+fn can_forward(request: Option<&Content>, original: Option<&Content>) -> bool {
+    request.zip(original).is_none_or(|(request, original)| request.has_verb_of(original))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_binary_request_can_be_a_forwarded_read() {
+        let read = content::describe(b"GET /value HTTP/1.1\r\n").unwrap();
+        assert!(can_forward(None, Some(&read)));
     }
 }
