@@ -7,6 +7,7 @@ use super::KEPT;
 use super::command::raftbox;
 use raftbox::event::{Effect, Event};
 use raftbox::tools::run_file::{PackedGuest, RunFile};
+use raftbox_programs::corrections::Version;
 use serde_json::{Value, json};
 use std::fs;
 use std::path::Path;
@@ -67,7 +68,10 @@ fn a_difference_that_no_correction_causes_is_reported_as_such() {
         fs::write(&changed, file.with_guests(parts).write()).unwrap();
         assert_eq!(comparison(&replay(&changed)), json!([false, after_ready, []]), "{}", release.version);
         let (out, err, code) = raftbox(&["replay", changed.to_str().unwrap(), "--quiet"]);
-        assert!(code == 1 && out.contains("no known correction explains the difference"), "{out}{err}");
+        // `replay` looks for a correction only if an earlier machine saved the run.
+        let is_current = serde_json::from_str::<Value>(&settings).unwrap()["version"] == json!(Version::CURRENT);
+        let expected = if is_current { "✗ not as recorded" } else { "no known correction explains the difference" };
+        assert!(code == 1 && out.contains(expected), "{out}{err}");
     }
 }
 

@@ -144,6 +144,11 @@ fn built_in_scenarios_of_0_1_4_run_as_they_did() {
     built_in_scenarios_run_as_they_did(&KEPT[4]);
 }
 
+#[test]
+fn built_in_scenarios_of_0_1_5_run_as_they_did() {
+    built_in_scenarios_run_as_they_did(&KEPT[5]);
+}
+
 fn built_in_scenarios_run_as_they_did(release: &Release) {
     // They have most steps and faults. One engine runs them all, which is faster than a command for each.
     let (_, node) = raftbox::release::guest(release.kept().guest).unwrap();
@@ -202,7 +207,8 @@ fn the_current_node_runs_an_old_plan_and_is_compared() {
 
 #[test]
 fn a_ledger_tells_which_seeds_broke_also_when_the_scenario_changed() {
-    let ledgers: [_; KEPT.len()] = [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
+    let ledgers: [_; KEPT.len()] =
+        [(10, vec![0, 7]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0]), (6, vec![0])];
     for (release, (seeds, broke)) in KEPT.iter().zip(ledgers) {
         let text = fs::read_to_string(release.file("hunt.ledger")).unwrap();
         let mut scenario = Scenario::built_in("chaos", None).unwrap();

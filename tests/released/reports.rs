@@ -61,9 +61,11 @@ fn continue_ledgers(release: &Release) {
     };
     for (kind, file, failed) in [("cluster", "coin.toml", 4), ("test", "coin.wasm", 3)] {
         let command = format!("{kind} {file}");
-        // The manual has always allowed a text or `null` in this key. An exit is no wrong step, so here it has the text.
-        let today =
-            json(&format!("{command} --seeds 0..6")).replace("\"raftbox cannot identify the wrong step\"", "null");
+        let mut today = json(&format!("{command} --seeds 0..6"));
+        if release.format < 5 {
+            // The manual has always allowed a text or `null` in this key. Since 0.1.5, an exit is no wrong step, so it has the text.
+            today = today.replace("\"raftbox cannot identify the wrong step\"", "null");
+        }
         assert_eq!(lost_fields(&format!("{}/{kind}.json", release.version), &today), []);
         assert_eq!(continued(&command, &format!("{kind}.ledger")), failed + 1, "failed seeds and the new one run");
         assert_eq!(continued(&format!("{command} --twice"), &format!("{kind}.ledger")), 7, "no seed ran twice");
