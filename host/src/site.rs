@@ -100,8 +100,8 @@ pub(crate) fn broken(names: &[&str], environment: &Environment) -> Result<BTreeM
         )));
     };
     let all = raftbox_mutants::all(checkout).map_err(wrong)?;
-    if !raftbox_mutants::are_built(checkout, names) {
-        eprintln!("Building the broken node {}, which takes half a minute the first time.", names.join(", "));
+    if !raftbox_mutants::are_built(checkout) {
+        eprintln!("Building the broken nodes, which takes half a minute the first time.");
     }
     raftbox_mutants::build(checkout, &all, Some(names)).map_err(wrong)
 }

@@ -2,7 +2,7 @@
 //!
 //! The sources are those of the checkout. A package of this crate has copies of them in `sources`.
 
-use raftbox_guest_build::{Guest, Optimized, Sources, build, target_dir};
+use raftbox_guest_build::{Guest, OUTER_TARGET_DIR, Sources, build, target_dir};
 use std::collections::BTreeMap;
 use std::env;
 use std::fs;
@@ -20,9 +20,10 @@ fn main() {
     }
     let out = variable("OUT_DIR");
     let guest = Guest { name: "node", files: BTreeMap::new() };
-    let built = build(&target_dir(&out).join("guest"), &sources, &[guest], &["node"], Optimized::Fully);
-    let written = built.and_then(|guests| {
-        let written = fs::write(out.join("guest.wasm"), &guests[0]).and_then(|()| write_abi(&sources.abi, &out));
+    let target = env::var_os(OUTER_TARGET_DIR).map_or_else(|| target_dir(&out).to_owned(), PathBuf::from);
+    let built = build(&target.join("guest"), &sources, &guest);
+    let written = built.and_then(|module| {
+        let written = fs::write(out.join("guest.wasm"), module).and_then(|()| write_abi(&sources.abi, &out));
         written.map_err(|error| format!("the guest cannot be written: {error}"))
     });
     if let Err(message) = written {

@@ -21,10 +21,13 @@ use std::collections::BTreeMap;
 use std::env;
 use std::fs;
 use std::path::{Path, PathBuf};
-pub use workspace::{Optimized, abi_manifest, lock_file};
+pub use workspace::{abi_manifest, lock_file};
 
 /// The target of guests.
 pub const TARGET: &str = "wasm32-unknown-unknown";
+
+/// The variable with the target folder of an outer build. The page has a folder of its own, but shares the built-in node.
+pub const OUTER_TARGET_DIR: &str = "RAFTBOX_OUTER_TARGET_DIR";
 
 /// Where the sources of the node are.
 #[derive(Clone, Debug)]
@@ -49,8 +52,8 @@ impl Sources {
 pub struct Guest<'a> {
     /// Its name, in small letters, digits and `_`.
     pub name: &'a str,
-    /// The files that differ from the node's, by their path below `src`, and their texts.
-    pub files: BTreeMap<&'a str, &'a str>,
+    /// The files that are new or differ from the node's, by their path below `src`, and their texts.
+    pub files: BTreeMap<String, String>,
 }
 
 /// The target folder of the build whose build script has this `OUT_DIR`: what is built there is shared by all of its profiles
@@ -83,22 +86,11 @@ pub fn file(folder: &Path, name: &str) -> PathBuf {
     folder.join("target").join(TARGET).join("guest").join(format!("guest_{name}.wasm"))
 }
 
-/// Builds those of the `guests` that are `wanted`, in a workspace in `folder`, and returns the bytes of each. The workspace
-/// always holds all guests, so that what is built does not depend on what else is wanted.
+/// Builds a guest in a workspace in `folder`, and returns its bytes.
 ///
 /// # Errors
-/// If a guest does not build, or a file cannot be written.
-pub fn build(
-    folder: &Path,
-    sources: &Sources,
-    guests: &[Guest<'_>],
-    wanted: &[&str],
-    optimized: Optimized,
-) -> Result<Vec<Vec<u8>>, String> {
-    // Without a name, cargo would build all guests.
-    if wanted.is_empty() {
-        return Ok(Vec::new());
-    }
+/// If it does not build, or a file cannot be written.
+pub fn build(folder: &Path, sources: &Sources, guest: &Guest<'_>) -> Result<Vec<u8>, String> {
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let rustc = Rustc::new(&env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()), Path::new("."))?;
     // Cargo is given a path without links, so that what it prints starts with the same one.
@@ -109,7 +101,7 @@ pub fn build(
     // Some file systems have no locks, and cargo does without them there too.
     drop(lock.lock());
     flags::require_target(&rustc, Path::new("."))?;
-    workspace::write(&folder, sources, guests, optimized).map_err(|error| error.to_string())?;
+    workspace::write(&folder, sources, guest).map_err(|error| error.to_string())?;
     let manifest = folder.join("Cargo.toml");
     let dependencies = workspace::dependencies(&cargo, &manifest, &sources.node)?;
     let target = folder.join("target");
@@ -117,15 +109,12 @@ pub fn build(
     // The cargo configuration that applies is that of the sources: it may say where packages come from.
     build.current_dir(&sources.node).env("CARGO_ENCODED_RUSTFLAGS", flags::flags(&folder, &rustc, &dependencies));
     build.args(["build", "--quiet", "--profile", "guest", "--target", TARGET, "--manifest-path"]).arg(&manifest);
-    build.arg("--target-dir").arg(&target).args(wanted.iter().map(|name| format!("--package=guest-{name}")));
+    build.arg("--target-dir").arg(&target).arg(format!("--package=guest-{}", guest.name));
     match build.status() {
         Ok(status) if status.success() => {}
-        Ok(status) => return Err(format!("{} does not build ({status}); the errors are above", wanted.join(", "))),
+        Ok(status) => return Err(format!("{} does not build ({status}); the errors are above", guest.name)),
         Err(error) => return Err(format!("cargo does not start: {error}")),
     }
-    let bytes = |name: &&str| {
-        let file = file(&folder, name);
-        fs::read(&file).map_err(|error| format!("{}: {error}", file.display()))
-    };
-    wanted.iter().map(bytes).collect()
+    let file = file(&folder, guest.name);
+    fs::read(&file).map_err(|error| format!("{}: {error}", file.display()))
 }

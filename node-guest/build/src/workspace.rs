@@ -7,15 +7,6 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// How much guests are optimized.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Optimized {
-    /// As much as possible: for the built-in guest.
-    Fully,
-    /// A little, so that they are built sooner: for broken nodes.
-    Quickly,
-}
-
 /// The dependencies. Their versions are those of the lock file: another version would be another guest.
 const HASH: &str = "xxhash-rust = { version = \"0.8\", features = [\"xxh3\", \"xxh64\"] }\n";
 const ALLOCATOR: &str = "\n[target.'cfg(target_arch = \"wasm32\")'.dependencies]\n\
@@ -25,17 +16,11 @@ const ALLOCATOR: &str = "\n[target.'cfg(target_arch = \"wasm32\")'.dependencies]
 const LOCK: &str = include_str!("guest.lock");
 
 /// Every setting that a profile has. What is left open here, a user's cargo configuration could fill in.
-fn profile(optimized: Optimized) -> String {
-    let (level, units, lto) = match optimized {
-        // Level 3 is no faster, and adds 5 KB to the page's download.
-        Optimized::Fully => (2, 1, "\"fat\""),
-        Optimized::Quickly => (1, 1, "false"),
-    };
-    let each = format!(
-        "opt-level = {level}\ncodegen-units = {units}\ndebug = false\nstrip = true\noverflow-checks = true\ndebug-assertions = false\n"
-    );
+fn profile() -> String {
+    // Level 3 is no faster, and adds 5 KB to the page's download.
+    let each = "opt-level = 2\ncodegen-units = 1\ndebug = false\nstrip = true\noverflow-checks = true\ndebug-assertions = false\n";
     format!(
-        "\n[profile.guest]\ninherits = \"release\"\nlto = {lto}\npanic = \"abort\"\nincremental = false\nrpath = false\n\
+        "\n[profile.guest]\ninherits = \"release\"\nlto = \"fat\"\npanic = \"abort\"\nincremental = false\nrpath = false\n\
          split-debuginfo = \"off\"\n{each}\n[profile.guest.package.\"*\"]\n{each}"
     )
 }
@@ -71,20 +56,21 @@ pub fn lock_file(name: &str, version: &str) -> String {
 }
 
 /// Writes the workspace.
-pub(crate) fn write(folder: &Path, sources: &Sources, guests: &[Guest<'_>], optimized: Optimized) -> io::Result<()> {
+pub(crate) fn write(folder: &Path, sources: &Sources, guest: &Guest<'_>) -> io::Result<()> {
     copy(&sources.abi, &folder.join("abi/src"), "", &BTreeMap::new())?;
     write_if_new(&folder.join("abi/Cargo.toml"), manifest("raftbox-abi", "", ALLOCATOR).as_bytes())?;
-    let mut members = vec!["\"abi\"".to_owned()];
-    for Guest { name, files } in guests {
-        let package = folder.join(name);
-        copy(&sources.node, &package.join("src"), "", files)?;
-        let lib = format!("name = \"guest_{name}\"\ncrate-type = [\"cdylib\"]\n");
-        let manifest = manifest(&format!("guest-{name}"), &lib, "raftbox-abi = { path = \"../abi\" }\n");
-        write_if_new(&package.join("Cargo.toml"), manifest.as_bytes())?;
-        members.push(format!("{name:?}"));
+
+    let Guest { name, files } = guest;
+    let package = folder.join(name);
+    copy(&sources.node, &package.join("src"), "", files)?;
+    for (path, text) in files {
+        write_if_new(&package.join("src").join(path), text.as_bytes())?;
     }
-    let workspace =
-        format!("[workspace]\nresolver = \"3\"\nmembers = [{}]\n{}", members.join(", "), profile(optimized));
+    let lib = format!("name = \"guest_{name}\"\ncrate-type = [\"cdylib\"]\n");
+    let manifest = manifest(&format!("guest-{name}"), &lib, "raftbox-abi = { path = \"../abi\" }\n");
+    write_if_new(&package.join("Cargo.toml"), manifest.as_bytes())?;
+
+    let workspace = format!("[workspace]\nresolver = \"3\"\nmembers = [\"abi\", {name:?}]\n{}", profile());
     write_if_new(&folder.join("Cargo.toml"), workspace.as_bytes())?;
     let lock = folder.join("Cargo.lock");
     if lock.exists() { Ok(()) } else { fs::write(lock, LOCK) }
@@ -99,17 +85,16 @@ fn write_if_new(path: &Path, bytes: &[u8]) -> io::Result<()> {
     fs::write(path, bytes)
 }
 
-/// Copies a folder whose path below the sources is `prefix`, with the texts that some files have instead of their own.
-fn copy(from: &Path, to: &Path, prefix: &str, texts: &BTreeMap<&str, &str>) -> io::Result<()> {
+/// Copies a folder whose path below the sources is `prefix`, without the files that `texts` replaces.
+fn copy(from: &Path, to: &Path, prefix: &str, texts: &BTreeMap<String, String>) -> io::Result<()> {
     for entry in fs::read_dir(from)? {
         let entry = entry?;
         let name = entry.file_name();
         let path = format!("{prefix}{}", name.to_string_lossy());
         if entry.path().is_dir() {
             copy(&entry.path(), &to.join(name), &format!("{path}/"), texts)?;
-        } else {
-            let text = texts.get(path.as_str()).map(|text| text.as_bytes().to_vec());
-            write_if_new(&to.join(name), &text.map_or_else(|| fs::read(entry.path()), Ok)?)?;
+        } else if !texts.contains_key(&path) {
+            write_if_new(&to.join(name), &fs::read(entry.path())?)?;
         }
     }
     Ok(())

@@ -1,5 +1,5 @@
-//! Broken nodes: each a small patch of the built-in one, with a bug that real Rafts had. They are built together, by
-//! `raftbox-guest-build`, and are guests like any other.
+//! Broken nodes: each a small patch of the built-in one, with a bug that real Rafts had. They share one build, which `merge`
+//! prepares, and are guests like any other.
 //!
 //! A file `node-guest/mutants/NAME.patch` begins with lines that say what is broken, where that was seen, which property it is
 //! expected to break, in which scenario, and with which seed it is known to; then comes a diff of `node-guest`.
@@ -8,10 +8,16 @@
 //! in its checkout; the page loads it when somebody opens the scenario. The header of a run has its hash, as for any
 //! guest.
 
-use raftbox_guest_build::{Guest, Optimized, Sources};
+mod merge;
+
+use merge::PatchedFile;
+use raftbox_guest_build::{Guest, Sources};
 use std::collections::BTreeMap;
 use std::fs;
 use std::path::{Path, PathBuf};
+
+/// The name of the module that has the code of all broken nodes.
+const MERGED: &str = "broken";
 
 /// A broken node.
 #[derive(Clone, Debug)]
@@ -37,11 +43,6 @@ impl Mutant {
     #[must_use]
     pub fn is_broken(&self) -> bool {
         self.property != "none"
-    }
-
-    fn guest(&self) -> Guest<'_> {
-        let files = self.files.iter().map(|(path, text)| (path.strip_prefix("src/").unwrap_or(path), text.as_str()));
-        Guest { name: &self.name, files: files.collect() }
     }
 }
 
@@ -88,11 +89,10 @@ fn read(checkout: &Path, path: &Path) -> Result<Mutant, String> {
     Ok(Mutant { name, about, seen, property, scenario, seed, files })
 }
 
-/// Whether broken nodes of these names were built in a checkout before.
+/// Whether the broken nodes were built in a checkout before.
 #[must_use]
-pub fn are_built(checkout: &Path, names: &[&str]) -> bool {
-    let folder = target_dir(checkout).join("mutants");
-    names.iter().all(|name| raftbox_guest_build::file(&folder, name).exists())
+pub fn are_built(checkout: &Path) -> bool {
+    raftbox_guest_build::file(&target_dir(checkout).join("mutants"), MERGED).exists()
 }
 
 /// The folder into which cargo builds.
@@ -111,9 +111,44 @@ pub fn build(checkout: &Path, mutants: &[Mutant], names: Option<&[&str]>) -> Res
     if let Some(unknown) = names.iter().find(|name| !known.contains(name)) {
         return Err(format!("there is no broken node {unknown:?}; there are {}", known.join(", ")));
     }
-    let guests: Vec<Guest<'_>> = mutants.iter().map(Mutant::guest).collect();
-    let (folder, sources) = (target_dir(checkout).join("mutants"), Sources::of_checkout(checkout));
-    let built = raftbox_guest_build::build(&folder, &sources, &guests, names, Optimized::Quickly);
-    let built = built.map_err(|what| format!("the broken nodes: {what}"))?;
-    Ok(names.iter().map(|name| (*name).to_owned()).zip(built).collect())
+    if names.is_empty() {
+        return Ok(BTreeMap::new());
+    }
+    if mutants.len() > usize::from(u8::MAX) {
+        return Err(format!("the switch of the broken nodes has room for {} of them", u8::MAX));
+    }
+
+    let sources = Sources::of_checkout(checkout);
+    let guest = Guest { name: MERGED, files: merged_sources(&sources.node, mutants)? };
+    let module = raftbox_guest_build::build(&target_dir(checkout).join("mutants"), &sources, &guest)
+        .map_err(|what| format!("the broken nodes: {what}"))?;
+
+    let mut modules = BTreeMap::new();
+    for (number, name) in (1..=u8::MAX).zip(&known).filter(|(_, name)| names.contains(name)) {
+        modules.insert((*name).to_owned(), merge::set_switch(&module, number)?);
+    }
+    Ok(modules)
+}
+
+/// Returns the files in which the merged module differs from the sources in `folder`, by their paths there.
+fn merged_sources(folder: &Path, mutants: &[Mutant]) -> Result<BTreeMap<String, String>, String> {
+    let mut versions_by_path = BTreeMap::<&str, Vec<PatchedFile<'_>>>::new();
+    versions_by_path.insert("lib.rs", Vec::new());
+    for (number, mutant) in (1..=u8::MAX).zip(mutants) {
+        for (path, text) in &mutant.files {
+            let version = PatchedFile { node: &mutant.name, number, text };
+            versions_by_path.entry(path.trim_start_matches("src/")).or_default().push(version);
+        }
+    }
+
+    let mut files = BTreeMap::new();
+    for (path, versions) in versions_by_path {
+        let original = fs::read_to_string(folder.join(path)).map_err(|error| format!("{path}: {error}"))?;
+        files.extend(merge::merge_file(path, &original, &versions)?);
+    }
+
+    // A patch can leave a variable without a use.
+    let root = files.entry("lib.rs".into()).or_default();
+    *root = format!("#![allow(unused)] {root}{}", merge::switch_source());
+    Ok(files)
 }

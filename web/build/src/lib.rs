@@ -127,9 +127,11 @@ fn modules() -> Result<PathBuf> {
     let workspace = workspace();
     let cargo = env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     // One folder for all profiles of the outer build, and another than its own, which is locked while tests are built.
-    let target = std::path::absolute(target().join("web"))?;
+    let outer_target = std::path::absolute(target())?;
+    let target = outer_target.join("web");
     let status = nested_cargo(&cargo)
         .current_dir(&workspace)
+        .env(raftbox_guest_build::OUTER_TARGET_DIR, &outer_target)
         .env("CARGO_ENCODED_RUSTFLAGS", FLAGS.join("\x1f"))
         .args(["build", "--locked", "--lib", "--profile", "web", "--target", TARGET])
         .args(MODULES.iter().flat_map(|(package, _)| ["--package", package]))
