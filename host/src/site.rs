@@ -42,9 +42,12 @@ pub(crate) fn page(environment: &Environment, out: &mut dyn Write) -> Result<Pat
     if folder.join("index.html").exists() {
         return Ok(folder);
     }
-    writeln!(out, "The page is not built yet. raftbox runs `cargo web` now, which takes some minutes the first time.")?;
+    writeln!(
+        out,
+        "The page is not built yet. raftbox runs `cargo web --quick` now, which takes some minutes the first time."
+    )?;
     out.flush()?;
-    let built = Command::new("cargo").arg("web").current_dir(checkout).status();
+    let built = Command::new("cargo").args(["web", "--quick"]).current_dir(checkout).status();
     match built {
         Ok(status) if status.success() && folder.join("index.html").exists() => Ok(folder),
         Ok(_) => Err(wrong("`cargo web` failed to build the page; see its output above")),

@@ -75,8 +75,7 @@ pub fn dist() -> PathBuf {
 /// # Errors
 /// If the module does not build, or a file cannot be written.
 pub fn build(dist: &Path) -> Result<Vec<File>> {
-    // Built aside and renamed, so that whoever serves the folder never sees half of a page.
-    let aside = dist.with_file_name(format!(".dist.{}", std::process::id()));
+    let aside = aside(dist);
     let files = page(&aside);
     let done = files.and_then(|files| {
         if dist.exists() {
@@ -91,10 +90,35 @@ pub fn build(dist: &Path) -> Result<Vec<File>> {
     done
 }
 
+/// Builds only the files that the command needs, unless the folder has a page. The command runs a lesson when somebody opens it, and
+/// needs no compressed copies to serve this machine.
+///
+/// # Errors
+/// As for [`build`].
+pub fn build_for_command(dist: &Path) -> Result<()> {
+    let aside = aside(dist);
+    let built = essentials(&aside).and_then(|()| match fs::rename(&aside, dist) {
+        Err(_) if dist.join("index.html").exists() => Ok(()),
+        renamed => renamed.with_context(|| format!("{} cannot be written; remove it", dist.display())),
+    });
+    drop(fs::remove_dir_all(&aside));
+    built
+}
+
+/// Returns the folder in which a page is built. It is renamed at the end, so a server never sees half of a page.
+fn aside(dist: &Path) -> PathBuf {
+    dist.with_file_name(format!(".dist.{}", std::process::id()))
+}
+
+/// Writes the code of the page, its scenarios and their broken nodes into a folder.
+fn essentials(folder: &Path) -> Result<()> {
+    raftbox_web_build::code(folder)?;
+    page_data::write(folder, |names| broken_nodes(Some(names)), gzip::pack)
+}
+
 /// Writes all of the page into a folder.
 fn page(folder: &Path) -> Result<Vec<File>> {
-    raftbox_web_build::code(folder)?;
-    page_data::write(folder, |names| broken_nodes(Some(names)), gzip::pack)?;
+    essentials(folder)?;
     page_data::write_beats(folder, &Environment { checkout: Some(workspace()), ..Environment::of_this_process() })?;
     let mut files = compress::all(folder)?;
     files.sort_by(|a, b| a.path.cmp(&b.path));

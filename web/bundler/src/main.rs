@@ -3,11 +3,12 @@
 //! | command | result |
 //! |---|---|
 //! | `cargo web` | the page, in `web/dist` |
+//! | `cargo web --quick` | only the files that the command needs, if there is no page yet |
 //! | `cargo web keep VERSION` | the scenarios and guests of this version, in `host/scenarios/releases/VERSION`: for each release |
 //! | `cargo dist` | the command with all of it, in an archive, and the packages of all crates |
 //! | `cargo dist --quick` | the same without further optimisation, to test the installation |
 
-use raftbox_web_bundler::{Result, build, check_budget, dist, profile, release, table};
+use raftbox_web_bundler::{Result, build, build_for_command, check_budget, dist, profile, release, table};
 use std::io::Write as _;
 use std::process::ExitCode;
 
@@ -19,10 +20,13 @@ fn run(args: &[String]) -> Result<()> {
             write!(std::io::stdout().lock(), "{}", table(&files))?;
             check_budget(&files)
         }
+        ["--quick"] => build_for_command(&dist()),
         ["keep", version] => release::keep(version),
         ["dist"] => release::dist(false),
         ["dist", "--quick"] => release::dist(true),
-        _ => Err(raftbox_web_bundler::Error::msg("expected no argument, `keep VERSION`, `dist` or `dist --quick`")),
+        _ => Err(raftbox_web_bundler::Error::msg(
+            "expected no argument, `--quick`, `keep VERSION`, `dist` or `dist --quick`",
+        )),
     }
 }
 
