@@ -1,7 +1,8 @@
 //! A failure has an account, and more runs find its faults and the moment that made it certain.
 
-use crate::folder::Folder;
+use raftbox_scenario::judgement::Failure;
 use raftbox_test_support::accounts::{check_picture, check_program_account};
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module};
 use serde_json::Value;
 

@@ -1,6 +1,6 @@
 //! Faults of programs that are aimed hit their target, and nothing else.
 
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::manual::toml_blocks;
 use raftbox_test_support::wasi::{module, with_file};
 

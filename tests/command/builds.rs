@@ -1,6 +1,5 @@
 //! Clusters whose nodes run different builds: an old one and a new one, at the same time or one after the other.
 
-use crate::folder::Folder;
 use raftbox::event::trace::{Keep, difference};
 use raftbox::event::units::Span;
 use raftbox::scenario::Scenario;
@@ -10,6 +9,7 @@ use raftbox::tools::campaign::Campaign;
 use raftbox::tools::share_link::{Broken, ShareLink};
 use raftbox_guest_bytes::BYTES;
 use raftbox_test_support::command::command;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::hostile::edited;
 use raftbox_test_support::wasmtime_by;
 use std::fs;

@@ -1,6 +1,5 @@
 //! Clusters of programs: machines that crash, with small WASI commands.
 
-use crate::folder::Folder;
 use raftbox::check::programs::Failure;
 use raftbox::event::trace::{Keep, causes};
 use raftbox::event::{Effect, Event};
@@ -12,6 +11,7 @@ use raftbox::sim::engine::programs::{Kind, Programs};
 use raftbox::sim::simulation::{Simulation, replay};
 use raftbox_programs::{Program, Settings};
 use raftbox_test_support::command::command;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, module_with, with_file};
 use raftbox_test_support::{finished, in_checkout};
 use std::fs;

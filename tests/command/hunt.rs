@@ -1,7 +1,7 @@
 //! The command `hunt` in everyday use: budgets, full disks, and output for programs. `host/tests/signals.rs` interrupts it.
 
-use crate::folder::Folder;
 use raftbox_test_support::command::command;
+use raftbox_test_support::folder::Folder;
 use serde_json::Value;
 
 /// Seeds of this scenario fail quickly.

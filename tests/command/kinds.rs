@@ -1,6 +1,6 @@
 //! Each command and flag works for each kind of input, or says why it cannot.
 
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 
 /// An exit code, and a part of the output. After `FILE:`, it is a part of that file.
 type Expected = (u8, &'static str);

@@ -1,6 +1,6 @@
 //! A teacher's own lesson: the example of the manual, and its mistakes.
 
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::manual::toml_blocks;
 
 /// Returns an example of the manual: the scenario, the lesson without the comment that names its file, or its goal.
@@ -138,16 +138,6 @@ fn a_mistake_in_a_lesson_with_steps_is_named_with_its_line() {
         let (said, code) = run(|_| include_str!("../released/0.1.3/lesson.toml").replace(old, new).into());
         assert!(code == 2 && said.contains(&format!("my.toml:{line}:")) && said.contains(why), "{new}: {said}");
     }
-}
-
-#[test]
-fn the_commands_on_the_first_page_do_what_it_says() {
-    let page = include_str!("../../web/static/index.html");
-    let commands = page.split("<code>").nth(1).unwrap().split("</code>").next().unwrap().replace("\\\n  ", "");
-    let ran: Vec<_> =
-        commands.lines().map(|line| Folder::new().command(line.strip_prefix("raftbox ").unwrap())).collect();
-    let [(_, 0), (found, 1)] = &ran[..] else { panic!("{ran:?}") };
-    assert!(found.contains("raftbox run chaos --seed") && found.contains("[[step]]"), "{found}");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! The types at the root of `raftbox` give the results of the command.
 
-use crate::folder::Folder;
 use raftbox::{Cluster, Error, Test};
+use raftbox_test_support::folder::Folder;
 
 #[test]
 fn a_cluster_of_each_kind_runs_searches_shrinks_saves_and_packs() {

@@ -1,7 +1,7 @@
 //! The links that `run --share` prints, and the results of opening them.
 
 use crate::builds::rebuilt;
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 use serde_json::Value;
 
 #[test]

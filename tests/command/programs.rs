@@ -1,7 +1,7 @@
 //! Programs under the host of `raftbox test`: small WASI commands as WebAssembly text.
 
-use crate::folder::Folder;
 use raftbox_programs::{Compiler, Ending, Order, Outcome, Program, Schedule, Settings};
+use raftbox_test_support::folder::Folder;
 
 use raftbox_test_support::wasi::{HEAD, module, module_with, with_file};
 

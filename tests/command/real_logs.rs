@@ -1,6 +1,6 @@
 //! The rules for logs read the forms that real servers print.
 
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, with_file};
 
 /// Runs two servers that print these lines, with more keys for `[program]`. Returns the output and the exit code.

@@ -1,7 +1,7 @@
 //! A search passes only if the faults and checks of its file have happened.
 
-use crate::folder::Folder;
 use raftbox::Cluster;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{module, with_file};
 
 const CRASH: &str = "faults.crash = { every = '1s', lasts = '10ms' }";

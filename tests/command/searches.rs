@@ -1,6 +1,6 @@
 //! Searches of programs have causes, ledgers, packs and shards, as those of Raft guests do.
 
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 use serde_json::Value;
 
 /// The output of a Go program that panics in a line of `main.go`.

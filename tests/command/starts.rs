@@ -1,6 +1,6 @@
 //! Programs that start late, after a setup, or again after an exit; and warnings about a cluster file.
 
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::module;
 
 /// Runs a cluster file among some modules. Each sleeps for its milliseconds, prints its line, and then exits or waits.

@@ -1,12 +1,9 @@
-//! Tests of the library: the Raft core, clusters, checkers, replay and views. They are one program, so that all cores
+//! Tests of the library: the Raft core, clusters, checkers and views. They are one program, so that all cores
 //! stay busy.
 
 mod accounts;
-mod acts;
-mod campaign;
 mod campaign_api;
 mod check;
-mod crashes;
 mod disk;
 mod disks;
 mod engine;
@@ -22,11 +19,8 @@ mod raft;
 mod raft_random;
 mod raft_words;
 mod replace;
-mod replay;
-mod reports;
 mod scenarios;
 mod script;
-mod shrink;
 mod situations;
 mod view;
 mod view_random;

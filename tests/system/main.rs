@@ -1,4 +1,4 @@
-//! Tests that need more than Rust, or minutes of compilers: Go, tokio, a browser, real servers, and all broken nodes with their lessons.
+//! Tests that need more than Rust, or minutes of compilers: Go, tokio, a browser, real servers, long searches, and all broken nodes.
 //!
 //! `cargo test-system` runs them. A test that lacks a tool fails and names it.
 
@@ -10,6 +10,7 @@ mod go;
 mod guests;
 mod guides;
 mod lessons;
+mod long;
 mod mutants;
 mod page;
 mod portable;

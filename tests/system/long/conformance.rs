@@ -1,9 +1,9 @@
 //! The command `conformance`.
 
-use crate::folder::Folder;
 use raftbox::cli::Environment;
 use raftbox::tools::conformance::{Verdict, cases};
 use raftbox_test_support::command::{command, environment, streams};
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::hostile::{BOOT, HALT, IMPORT, edited};
 use raftbox_test_support::on_all_cores;
 use std::sync::atomic::AtomicBool;

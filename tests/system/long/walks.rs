@@ -1,6 +1,6 @@
 //! `hunt deep` finds a bug of a user's node, and the short file that it prints is a scenario like any other.
 
-use crate::folder::Folder;
+use raftbox_test_support::folder::Folder;
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::manual::block_with;
 use raftbox_test_support::shown::missing_line;

@@ -1,6 +1,6 @@
 //! Campaigns: many seeds of a scenario, every property judged, every seed reproducible by its number.
 //!
-//! `RAFTBOX_SEEDS=2000 cargo test --release --test sim campaign:: ` runs the full number.
+//! `RAFTBOX_SEEDS=2000 cargo test-system campaign:: ` runs the full number.
 
 use raftbox::check::{Observed, Verdict};
 use raftbox::event::trace::{Digest, Keep};

@@ -1,7 +1,7 @@
 //! A temporary folder with one input of each kind, for tests that give them the same commands.
 
-use raftbox_test_support::command::command;
-use raftbox_test_support::wasi::module;
+use crate::command::command;
+use crate::wasi::module;
 use std::fs;
 use tempfile::TempDir;
 
@@ -12,10 +12,17 @@ const SERVERS: &str = "nodes = 3\nfor = '1s'\nprogram.wasm = 'server.wasm'\n";
 const CRASHES: &str = "faults.crash = { every = '400ms', lasts = '10ms' }\n";
 
 /// Has `guests.toml`, `servers.toml` and `server.wasm`. Each seed of each fails.
-pub(crate) struct Folder(TempDir);
+pub struct Folder(TempDir);
+
+impl Default for Folder {
+    fn default() -> Self {
+        Self::new()
+    }
+}
 
 impl Folder {
-    pub(crate) fn new() -> Self {
+    /// Creates the folder with these files.
+    pub fn new() -> Self {
         let folder = Self(tempfile::tempdir().unwrap());
         folder.write("guests.toml", format!("{GUESTS}{CRASHES}"));
         folder.write("servers.toml", format!("{SERVERS}{CRASHES}"));
@@ -26,7 +33,7 @@ impl Folder {
     }
 
     /// Writes `server.wasm`. It prints a random one of these texts, and then exits with code 2 unless the text is empty.
-    pub(crate) fn server(&self, texts: &[&str]) {
+    pub fn server(&self, texts: &[&str]) {
         let case = |(place, text): (usize, &&str)| {
             let (at, len, code) = (4096 * (place + 1), text.len(), if text.is_empty() { 0 } else { 2 });
             let is_it = format!("(i32.eq (local.get $case) (i32.const {place}))");
@@ -42,27 +49,30 @@ impl Folder {
         self.write("server.wasm", module(&(data + &start)));
     }
 
-    pub(crate) fn path(&self, name: &str) -> String {
+    /// Returns the path of a file in it.
+    pub fn path(&self, name: &str) -> String {
         format!("{}/{name}", self.0.path().display())
     }
 
-    pub(crate) fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+    /// Writes a file.
+    pub fn write(&self, name: &str, content: impl AsRef<[u8]>) {
         fs::write(self.path(name), content).unwrap();
     }
 
-    pub(crate) fn read(&self, name: &str) -> String {
+    /// Reads a file.
+    pub fn read(&self, name: &str) -> String {
         fs::read_to_string(self.path(name)).unwrap_or_else(|error| panic!("{name}: {error}"))
     }
 
     /// Runs a command, in which `@` stands for this folder. The output has `@` too.
-    pub(crate) fn command(&self, line: &str) -> (String, u8) {
+    pub fn command(&self, line: &str) -> (String, u8) {
         let words: Vec<String> = line.split(' ').map(|word| word.replace('@', &self.path(""))).collect();
         let (said, code) = command(&words.iter().map(String::as_str).collect::<Vec<_>>());
         (said.replace(&self.path(""), "@"), code)
     }
 
     /// Runs a command that prints lines of JSON, and returns the last one.
-    pub(crate) fn json(&self, line: &str) -> serde_json::Value {
+    pub fn json(&self, line: &str) -> serde_json::Value {
         let (said, _) = self.command(&format!("{line} --format json"));
         let last = said.lines().rfind(|line| line.starts_with('{')).unwrap_or_default();
         serde_json::from_str(last).unwrap_or_else(|error| panic!("{line}: {error}: {said}"))
