@@ -8,7 +8,9 @@ use std::process::Command;
 fn its_bytes_are_those_of_plain_go() {
     needs_go();
     let hash = |command: &mut Command| {
-        let (said, code) = output(command.args(["test", "-v"]).current_dir(in_checkout("tests/programs/gob")));
+        let (said, code) = output(
+            command.args(["test", "-v", "-run=TestStreams"]).current_dir(in_checkout("tests/programs/standard")),
+        );
         assert!(code == 0 && !said.contains("warning"), "{said}");
         said.lines().find(|line| line.starts_with("hash ")).unwrap().to_owned()
     };

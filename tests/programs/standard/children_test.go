@@ -1,5 +1,5 @@
 // Tests that start themselves as child processes. They pass in plain Go on Linux too.
-package children
+package standard
 
 import (
 	"bufio"

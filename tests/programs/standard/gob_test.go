@@ -1,5 +1,5 @@
 // Prints a hash of random streams of gob, which must be the same in plain Go.
-package gob
+package standard
 
 import (
 	"bytes"

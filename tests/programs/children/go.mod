@@ -1,3 +1,0 @@
-module example.com/children
-
-go 1.25

@@ -1,3 +1,0 @@
-module example.com/gob
-
-go 1.25
