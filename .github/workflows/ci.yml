@@ -18,18 +18,29 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        # `script_lints` checks that each part of .ci/run is in exactly one of these lists.
+        # `script_lints` checks that each part of .ci/parts.sh is in exactly one of these lists.
         include:
           - job: first-build
-            parts: readme_tests examples benchmarks hunts suites same_guest
-          - job: installation
-            parts: installation
+            tier: run
+            parts: readme_tests
           - job: system
+            tier: run
             parts: system_tests
           - job: page
-            parts: page_tests page_lints
+            tier: run
+            parts: installation page_tests page_lints
           - job: lints
-            parts: format_and_licences script_lints program_lints rust_lints features documentation
+            tier: run
+            parts: format_and_licences script_lints program_lints rust_lints documentation
+          - job: installations
+            tier: release
+            parts: all_installations features same_guest
+          - job: costly
+            tier: release
+            parts: costly_tests
+          - job: hunts
+            tier: release
+            parts: hunts suites examples benchmarks
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:
@@ -66,9 +77,9 @@ jobs:
             target/release/.fingerprint
             target/release/build
             target/release/deps
-          key: builds-${{ matrix.job }}-${{ hashFiles('Cargo.lock', '**/Cargo.toml', '.cargo/config.toml', '.ci/run', '.github/workflows/ci.yml') }}
+          key: builds-${{ matrix.job }}-${{ hashFiles('Cargo.lock', '**/Cargo.toml', '.cargo/config.toml', '.ci/parts.sh', '.ci/runner.sh', '.github/workflows/ci.yml') }}
       # Each job begins with `first_build`, so `one_wasmtime` compares the builds of all parts with that one.
-      - run: bash .ci/run tools ${{ matrix.parts }} one_wasmtime
+      - run: bash .ci/${{ matrix.tier }} tools ${{ matrix.parts }} one_wasmtime
       - if: failure()
         uses: actions/upload-artifact@v7
         with:
