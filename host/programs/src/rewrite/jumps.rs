@@ -4,8 +4,8 @@
 //! that one gets a test before the table. A function with jumps has a loop around the blocks: a jump sets the local and repeats the
 //! loop. If the picked block is still open, a branch to its end does the same.
 //!
-//! Go programs are far larger than the processor's caches. So hints tell the compiler which code to move out of the way: the table, the
-//! exit after a switch of goroutines, and each `if` with a call, which grows the stack or panics.
+//! Go programs are far larger than the processor's caches. So hints tell the compiler which code to move out of the way: the table, and
+//! each `if` with a call, which grows the stack or panics.
 
 use wasm_encoder::{BranchHint, BranchHints, CodeSection, InstructionSink, Module, RawSection};
 use wasmparser::{BlockType, FunctionBody, Operator, Parser, Payload, TypeRef};
@@ -36,12 +36,11 @@ impl Hints {
     }
 
     /// Takes the next operator, with its place in the changed function.
-    fn follow(&mut self, before: &Operator<'_>, operator: &Operator<'_>, place: usize) {
-        match (before, operator) {
-            (Operator::Call { .. } | Operator::CallIndirect { .. }, Operator::BrIf { .. }) => self.add(place, false),
-            (_, Operator::If { blockty: BlockType::Empty }) => self.open_if = Some(place),
-            (_, Operator::Call { .. }) if let Some(place) = self.open_if.take() => self.add(place, false),
-            (_, Operator::End | Operator::Else | Operator::If { .. } | Operator::BrIf { .. }) => self.open_if = None,
+    fn follow(&mut self, operator: &Operator<'_>, place: usize) {
+        match operator {
+            Operator::If { blockty: BlockType::Empty } => self.open_if = Some(place),
+            Operator::Call { .. } if let Some(place) = self.open_if.take() => self.add(place, false),
+            Operator::End | Operator::Else | Operator::If { .. } | Operator::BrIf { .. } => self.open_if = None,
             _ => {}
         }
     }
@@ -113,7 +112,7 @@ fn change_function(body: &FunctionBody<'_>, module: &[u8]) -> wasmparser::Result
             }
             _ => {}
         }
-        hints.follow(&before[1], &operator, changed.len());
+        hints.follow(&operator, changed.len());
         changed.extend_from_slice(rest);
         head = match (&before[1], &operator) {
             (_, Operator::Loop { blockty: BlockType::Empty }) => Some(depth),
@@ -165,8 +164,8 @@ mod tests {
     }
 
     #[test]
-    fn the_branches_around_a_call_are_rare() {
-        let code = |rare| format!("local.get 1 {rare} if call 0 {rare} br_if 2 end local.get 1 if end call 0 drop");
+    fn an_if_around_a_call_is_rare() {
+        let code = |rare| format!("local.get 1 {rare} if call 0 br_if 2 end local.get 1 if end call 0 drop");
         assert_eq!(direct(module("block", "", &code(""))), module("block", TEST, &code(RARE)));
     }
 }
