@@ -3,7 +3,8 @@
 //! | path | contents |
 //! |---|---|
 //! | `*.cwasm` | compiled modules: compiling one takes much longer than running it |
-//! | `*.memo` | Go programs with the state of their sources, and the measured paces of servers |
+//! | `*.base` | the functions in a compiled Go program, which later builds reuse |
+//! | `*.memo` | Go programs with the state of their sources, guests that have passed the gate, and the measured paces of servers |
 //! | `go/tests/*` | programs that Go built, so that it can reuse them |
 //! | `go/overlay-*` | changed copies of files of Go's standard library |
 //! | `rust-*` | the build of a Rust workspace |
@@ -17,8 +18,9 @@
 
 use std::fs::{self, File, TryLockError};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
-use std::io;
+use std::io::{self, Write as _};
 use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, SystemTime};
 use wasmtime::{Engine, Module};
 
@@ -37,25 +39,88 @@ type Change = (&'static str, fn(&[u8]) -> Vec<u8>);
 /// Does the same as [`module`], with a change.
 #[doc(hidden)]
 pub fn changed_module(engine: &Engine, bytes: &[u8], cache: Option<&Path>, change: Change) -> wasmtime::Result<Module> {
-    let compile = || Module::new(engine, change.1(bytes));
-    let Some(folder) = cache else { return compile() };
-    let mut settings = DefaultHasher::new();
-    (engine.precompile_compatibility_hash(), change.0).hash(&mut settings);
-    let name = format!("{:032x}-{:016x}.cwasm", xxhash_rust::xxh3::xxh3_128(bytes), settings.finish());
-    let file = folder.join(name);
-    if let Some(found) = load(engine, &file) {
-        return Ok(found);
+    let (name, apply) = change;
+    ModuleCache::new(engine, cache, name).load_or_compile(xxhash_rust::xxh3::xxh3_128(bytes), &|| Ok(apply(bytes)))
+}
+
+/// The compiled modules of one engine. Each has a key, which is a hash of everything that its bytes depend on.
+pub struct ModuleCache {
+    engine: Engine,
+    /// Without a folder, nothing is kept.
+    folder: Option<PathBuf>,
+    /// The hash of the engine's settings and of the rewriting. It is in the name of each file.
+    settings: u64,
+}
+
+impl ModuleCache {
+    /// Opens the cache. `rewriting` identifies the code that changes the modules before they are compiled.
+    #[must_use]
+    pub fn new(engine: &Engine, folder: Option<&Path>, rewriting: &str) -> Self {
+        let mut settings = DefaultHasher::new();
+        (engine.precompile_compatibility_hash(), rewriting).hash(&mut settings);
+        Self { engine: engine.clone(), folder: folder.map(Path::to_owned), settings: settings.finish() }
     }
-    alone(&file, || {
-        if let Some(found) = load(engine, &file) {
+
+    /// Returns the path of a file that belongs to a module.
+    #[must_use]
+    pub fn file(&self, key: u128, extension: &str) -> Option<PathBuf> {
+        Some(self.folder.as_ref()?.join(format!("{key:032x}{}", self.suffix(extension))))
+    }
+
+    fn suffix(&self, extension: &str) -> String {
+        format!("-{:016x}.{extension}", self.settings)
+    }
+
+    /// Returns its files with this extension, the most recently used one first.
+    #[must_use]
+    pub fn newest_files(&self, extension: &str) -> Vec<PathBuf> {
+        let suffix = self.suffix(extension);
+        let mut files = Vec::new();
+        for entry in self.folder.iter().flat_map(fs::read_dir).flatten().flatten() {
+            if entry.file_name().to_string_lossy().ends_with(&suffix) {
+                files.extend(Entry::read(entry.path(), Kind::Module));
+            }
+        }
+        sort_oldest_first(&mut files);
+        files.into_iter().rev().map(|file| file.path).collect()
+    }
+
+    /// Whether it has a file for this module. The file can be damaged.
+    #[must_use]
+    pub fn contains(&self, key: u128) -> bool {
+        self.file(key, "cwasm").is_some_and(|file| file.exists())
+    }
+
+    /// Returns a module, unless it is missing or damaged.
+    #[must_use]
+    pub fn load(&self, key: u128) -> Option<Module> {
+        load(&self.engine, &self.file(key, "cwasm")?)
+    }
+
+    /// Loads a module, or compiles the bytes that `encode` returns.
+    ///
+    /// # Errors
+    /// If `encode` fails, or wasmtime cannot compile the module.
+    pub fn load_or_compile(
+        &self,
+        key: u128,
+        encode: &dyn Fn() -> wasmtime::Result<Vec<u8>>,
+    ) -> wasmtime::Result<Module> {
+        let Some(file) = self.file(key, "cwasm") else { return Module::new(&self.engine, encode()?) };
+        if let Some(found) = self.load(key) {
             return Ok(found);
         }
-        let module = compile()?;
-        if let Ok(code) = module.serialize() {
-            keep(&file, &code);
-        }
-        Ok(module)
-    })
+        alone(&file, || {
+            if let Some(found) = self.load(key) {
+                return Ok(found);
+            }
+            let module = Module::new(&self.engine, encode()?)?;
+            if let Ok(code) = module.serialize() {
+                keep(&file, &code);
+            }
+            Ok(module)
+        })
+    }
 }
 
 /// Runs `work` under a lock for this file, so that shards and tests that start together compile a module only once.
@@ -72,12 +137,14 @@ fn alone<T>(file: &Path, work: impl FnOnce() -> T) -> T {
 #[doc(hidden)]
 pub fn keep(file: &Path, bytes: &[u8]) {
     // Other processes must never read an incomplete file, so it gets its name last.
-    let aside = file.with_extension(format!("{}.tmp", std::process::id()));
+    static WRITES: AtomicU64 = AtomicU64::new(0);
+    let aside = file.with_extension(format!("{}-{}.tmp", std::process::id(), WRITES.fetch_add(1, Ordering::Relaxed)));
     let sum = xxhash_rust::xxh3::xxh3_128(bytes).to_le_bytes();
     let kept = file
         .parent()
         .map_or(Ok(()), fs::create_dir_all)
-        .and_then(|()| fs::write(&aside, [&sum, bytes].concat()))
+        .and_then(|()| File::create(&aside))
+        .and_then(|mut new| new.write_all(&sum).and_then(|()| new.write_all(bytes)))
         .and_then(|()| fs::rename(&aside, file));
     if kept.is_err() {
         drop(fs::remove_file(&aside));
@@ -96,7 +163,7 @@ fn load(engine: &Engine, file: &Path) -> Option<Module> {
     let kept = fs::read(file).ok()?;
     let code = intact(&kept)?;
     mark_used(file);
-    // SAFETY: `module` wrote these bytes from the output of wasmtime's own `serialize`, and the sum shows that they are
+    // SAFETY: `ModuleCache` wrote these bytes from the output of wasmtime's own `serialize`, and the sum shows that they are
     // complete. The folder belongs to the user. wasmtime checks that its version and settings are the same.
     unsafe { Module::deserialize(engine, code) }.ok()
 }
@@ -133,6 +200,13 @@ pub struct Entry {
     pub bytes: u64,
     /// The time of its last use.
     pub used: SystemTime,
+}
+
+impl Entry {
+    fn read(path: PathBuf, kind: Kind) -> Option<Self> {
+        let (bytes, used) = measure(&path)?;
+        Some(Self { path, kind, bytes, used })
+    }
 }
 
 /// The file in a cached folder whose modification time records the folder's last use.
@@ -177,7 +251,7 @@ pub fn entries(cache: &Path) -> Vec<Entry> {
     let list = |folder: &Path| fs::read_dir(folder).into_iter().flatten().flatten().map(|entry| entry.path());
     let kind = |path: &Path| {
         let name = path.file_name().unwrap_or_default().to_string_lossy();
-        let is_module = [".cwasm", ".memo", ".tmp"].iter().any(|end| name.ends_with(end));
+        let is_module = [".cwasm", ".base", ".memo", ".tmp"].iter().any(|end| name.ends_with(end));
         let is_site = name.starts_with("site-") || name.starts_with(".site.");
         let kinds = [(is_module, Kind::Module), (is_site, Kind::Site), (name.starts_with("rust-"), Kind::Rust)];
         kinds.into_iter().find_map(|(is, kind)| is.then_some(kind))
@@ -187,13 +261,13 @@ pub fn entries(cache: &Path) -> Vec<Entry> {
     let programs = list(&go.join("tests"));
     let mut found: Vec<(PathBuf, Kind)> = overlays.chain(programs).map(|path| (path, Kind::Go)).collect();
     found.extend(list(cache).filter_map(|path| kind(&path).map(|kind| (path, kind))));
-    let entry = |(path, kind): (PathBuf, Kind)| {
-        let (bytes, used) = measure(&path)?;
-        Some(Entry { path, kind, bytes, used })
-    };
-    let mut entries: Vec<Entry> = found.into_iter().filter_map(entry).collect();
-    entries.sort_by(|one, other| (one.used, &one.path).cmp(&(other.used, &other.path)));
+    let mut entries: Vec<Entry> = found.into_iter().filter_map(|(path, kind)| Entry::read(path, kind)).collect();
+    sort_oldest_first(&mut entries);
     entries
+}
+
+fn sort_oldest_first(entries: &mut [Entry]) {
+    entries.sort_by(|one, other| (one.used, &one.path).cmp(&(other.used, &other.path)));
 }
 
 /// Returns the size of a file or folder, and the latest time of its files.
@@ -246,7 +320,7 @@ fn remove(path: &Path) -> bool {
 mod tests {
     use super::*;
     use std::sync::Barrier;
-    use std::sync::atomic::{AtomicU32, Ordering};
+    use std::sync::atomic::AtomicU32;
 
     /// A cache with entries of 100 bytes each, the first one used most recently.
     fn cache(names: &[&str]) -> tempfile::TempDir {
