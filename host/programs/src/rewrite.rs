@@ -17,3 +17,13 @@ pub(crate) mod line_tables;
 pub(crate) mod lower;
 pub(crate) mod origins;
 pub(crate) mod places;
+
+use wasm_encoder::{BlockType, InstructionSink};
+
+/// Writes an empty loop, which costs no fuel. Both compilers check the fuel at the start of a loop.
+///
+/// Cranelift also checks it where a program copies, fills or grows its memory by a variable length, and Winch does not. With this loop
+/// behind such an instruction, an endless loop ends with the same stack in the code of both.
+pub(crate) fn check_fuel(sink: &mut InstructionSink<'_>) {
+    sink.loop_(BlockType::Empty).end();
+}

@@ -30,6 +30,7 @@ type Done<T = ()> = Result<T, Error<&'static str>>;
 /// The sources of the rewrite, for the keys of cached results.
 #[doc(hidden)]
 pub const LOWERING: &str = concat!(
+    include_str!("../rewrite.rs"),
     include_str!("line_tables.rs"),
     include_str!("lower.rs"),
     include_str!("lower/atomics.rs"),
@@ -172,6 +173,10 @@ impl Reencode for Lowering<'_> {
                     copy(&mut function);
                     self.check_stack(&mut function)?;
                 }
+                (Operator::MemoryCopy { .. } | Operator::MemoryFill { .. } | Operator::MemoryGrow { .. }, _) => {
+                    copy(&mut function);
+                    super::check_fuel(&mut function.instructions());
+                }
                 _ if blocks.rewrite(self, &operator, &mut function)? => {}
                 _ => copy(&mut function),
             }
@@ -190,7 +195,8 @@ impl Reencode for Lowering<'_> {
 }
 
 fn rewrite(bytes: &[u8], workspace: &Workspace) -> Done<Vec<u8>> {
-    let (survey, places) = Survey::new(bytes, workspace)?;
+    let (survey, mut places) = Survey::new(bytes, workspace)?;
+    places.checks_fuel_after_copies = true;
     let [site, used, exception, stack_end] = [0, 1, 2, 3].map(|number| survey.globals + number);
     let globals = Globals { site, used, exception, stack_end };
     let (mut lowering, mut whole) =

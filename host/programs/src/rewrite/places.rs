@@ -55,6 +55,9 @@ pub(crate) struct Places {
     functions: Vec<usize>,
     /// The calls in the user's own code, sorted: a function, an offset in it, and a site.
     pub(crate) calls: Vec<[u32; 3]>,
+    /// Whether the module has the loops of [`check_fuel`](super::check_fuel). Those of releases up to 0.1.5 have none.
+    #[serde(default)]
+    pub(crate) checks_fuel_after_copies: bool,
 }
 
 impl Places {
