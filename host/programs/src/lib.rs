@@ -10,6 +10,7 @@
 //! | `chance`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
 //! | [`corrections`] | the versions of the machine, and their differences |
 //! | `rewrite` | rewrites modules before they are compiled |
+//! | `split` | splits a Go program, so that it can use the machine code of an earlier build |
 //! | `unwind` | turns the stack of a program or a guest into lines of its source |
 //! | `net` | TCP and UDP, as state machines over datagrams that can be lost |
 //! | `files` | the file system, with all changes in memory |
@@ -40,6 +41,7 @@ mod program;
 mod rewrite;
 mod schedule;
 mod settings;
+mod split;
 #[doc(hidden)]
 pub mod unwind;
 pub mod v0_1_1;
