@@ -164,7 +164,7 @@ fn nothing_that_makes_a_run_reads_the_machine() {
     let words = ["std::time", "Instant", "SystemTime", "std::env", "thread_rng", "HashMap", "HashSet", "f32", "f64"];
     // These files build programs, keep them, or choose seeds. None of them is part of a run.
     let outside = ["host/src", "host/toolchain", "host/sim/src/cache.rs", "host/tools/src/search"];
-    let outside = [&outside[..], &["host/sim/src/engine/wasmtime"]].concat();
+    let outside = [&outside[..], &["host/sim/src/engine/wasmtime", "host/programs/src/program/tiers.rs"]].concat();
     absent("host", &words[..4], &outside, "time is the plan's");
     absent("host", &words[4..7], &[], "chance and order are the plan's");
     // The gate and the rewrite of Rust name floats, to rewrite them. Programs with floats test this.
