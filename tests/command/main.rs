@@ -17,4 +17,5 @@ mod real_logs;
 mod scope;
 mod searches;
 mod serve;
+mod split;
 mod starts;

@@ -4,6 +4,7 @@ mod assertions;
 mod children;
 mod clusters;
 pub(crate) mod course;
+mod edits;
 mod failpoints;
 mod gob;
 mod linux;

@@ -50,7 +50,7 @@ pub use calls::monitor::has_reports;
 pub use ending::{Ending, Failure};
 pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};
-pub use program::{Compiler, Outcome, Program};
+pub use program::{Compiler, Outcome, Program, Usage, is_optimizing};
 pub use rewrite::bundle::{add_program, custom_sections};
 pub use rewrite::lower::{LOWERING, Workspace, lower};
 pub use schedule::{Order, Schedule, interrupt};

@@ -34,6 +34,8 @@ pub(super) async fn wait_until(
     caller.data_mut().kernel.family.note_progress();
     if caller.data().kernel.clock.now > before {
         caller.data_mut().threads.waits += 1;
+        let unused = caller.get_fuel()?;
+        caller.data_mut().work.count_used(unused);
         let work = caller.data_mut().work.renew();
         caller.set_fuel(work)?;
     }

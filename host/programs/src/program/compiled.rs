@@ -1,215 +1,176 @@
-//! The machine code of a program, and the engines that run it.
-//!
-//! Each Go test and each restart of a server is a new instance, and page faults take a third of a short one. So instances of Go come from
-//! a pool, which resets their memory in place. If the pool is full, or the host has no room for one, an instance gets new memory. A run is the
-//! same either way.
+//! Gets the machine code of a program from one compiler, or from the cache.
 
+use super::bases::{SplitCode, SplitPlan};
+use super::engines::{Compiler, Kind, Pool, Slot};
+use super::linked::Linked;
 use crate::calls;
 use crate::ending::Failure;
-use crate::process::Process;
-use crate::process::fibers::memory;
+use crate::rewrite::places::Places;
 use crate::rewrite::{go_stacks, jumps};
-use raftbox_sim::cache;
+use crate::split::{self, GoModule};
+use raftbox_sim::cache::{self, ModuleCache};
 use std::path::Path;
-use std::sync::OnceLock;
-use std::sync::atomic::{AtomicU32, Ordering};
-use wasmtime::{Config, Enabled, Engine, InstancePre, Linker, Module, OperatorCost, PoolingAllocationConfig, Strategy};
+use std::sync::{Arc, OnceLock};
+use wasmparser::{Parser, Payload};
+use wasmtime::{Engine, Module, Result};
+use xxhash_rust::xxh3::xxh3_128;
 
-/// The bytes of native stack that a program may use. Go keeps its own stacks in memory, but its calls nest on this one too.
-/// Go's limit is below this one, so that deep recursion ends at the same call on every machine. Memory is used only for the
-/// part that a program reaches.
-const STACK_BYTES: usize = 1 << 29;
-/// The same for each thread of a Rust program. Its stack in memory ends sooner.
-const THREAD_STACK_BYTES: usize = 1 << 27;
-/// The bytes of native stack for the functions of the host.
-const HOST_STACK_BYTES: usize = 1 << 20;
-/// The slots of a pool for each core.
-const SLOTS_PER_CORE: u32 = 8;
-/// The most bytes of memory that a free slot keeps.
-const KEPT_BYTES: usize = 32 << 20;
-
-/// The compiler that makes the machine code of a program. A seed gives the same run with each, except at the limits: they count
-/// the work of a copy differently, and their stack frames have different sizes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Compiler {
-    /// Cranelift, which makes fast code.
-    Optimizing,
-    /// Winch, which compiles quickly.
-    Baseline,
-}
-
-/// The settings in which engines differ.
-#[derive(Clone, Copy)]
-struct Kind {
-    compiler: Compiler,
-    has_threads: bool,
+/// A module that is not compiled yet.
+pub(super) struct Source<'a> {
+    pub(super) bytes: &'a [u8],
+    hash: u128,
+    /// The call sites of a Rust program with threads.
+    places: Option<&'a Places>,
     pauses_loops: bool,
+    is_go: bool,
+    /// The functions of a Go program that runs split.
+    go_module: Option<GoModule<'a>>,
 }
 
-impl Kind {
-    fn config(self) -> Config {
-        let stack = if self.has_threads { THREAD_STACK_BYTES } else { STACK_BYTES };
-        let mut config = Config::new();
-        config
-            .strategy(match self.compiler {
-                Compiler::Optimizing => Strategy::Cranelift,
-                Compiler::Baseline => Strategy::Winch,
-            })
-            .wasm_relaxed_simd(false)
-            .wasm_branch_hinting(true)
-            .cranelift_nan_canonicalization(true)
-            .memory_init_cow(true)
-            .consume_fuel(true)
-            .async_stack_size(stack + HOST_STACK_BYTES)
-            .max_wasm_stack(stack);
-        if self.has_threads {
-            memory::share(&mut config);
+impl<'a> Source<'a> {
+    pub(super) fn new(bytes: &'a [u8], places: Option<&'a Places>) -> Self {
+        let pauses_loops = places.is_some() || calls::loops::is_used_by(bytes);
+        let is_go = places.is_none() && go_stacks::is_go(bytes);
+
+        // A Go program that pauses no loops comes from an old release, or from plain Go. Nobody edits it through raftbox.
+        let go_module = if is_go && pauses_loops { GoModule::read(bytes) } else { None };
+        Self { bytes, hash: xxh3_128(bytes), places, pauses_loops, is_go, go_module }
+    }
+
+    /// Whether both compilers count the same fuel for it, and notice the end of that fuel in the same function.
+    pub(super) fn compilers_agree(&self) -> bool {
+        self.go_module.is_some() || self.places.is_some_and(|places| places.checks_fuel_after_copies)
+    }
+
+    /// Looks for the code that the cache has from this compiler.
+    pub(super) fn plan(&self, compiler: Compiler, folder: Option<&Path>) -> Result<CompilePlan<'_>> {
+        let kind = Kind {
+            compiler,
+            has_threads: self.places.is_some(),
+            pauses_loops: self.pauses_loops,
+            is_split: self.go_module.is_some(),
+        };
+        let pool = if self.is_go { kind.pool() } else { None };
+        let engine = match pool {
+            Some(pool) => pool.engine.clone(),
+            None => Engine::new(&kind.config())?,
+        };
+
+        // A base has the imports of another program, which another version of raftbox may lack.
+        let rewriting = if self.is_go { [env!("CARGO_PKG_VERSION"), split::SOURCES].concat() } else { String::new() };
+        let cache = ModuleCache::new(&engine, folder, &rewriting);
+        let layout = match &self.go_module {
+            Some(go_module) => Layout::Split(SplitPlan::new(go_module, self.hash, cache)),
+            None => Layout::Whole(cache),
+        };
+        Ok(CompilePlan { source: self, kind, pool, layout })
+    }
+
+    fn code_bytes(&self) -> usize {
+        for payload in Parser::new(0).parse_all(self.bytes) {
+            if let Ok(Payload::CodeSectionStart { range, .. }) = payload {
+                return range.len();
+            }
         }
-        if self.pauses_loops {
-            // Loop pauses depend on fuel, and only Cranelift charges for the bytes of a copy. Make those free, so both compilers agree.
-            let mut cost = OperatorCost::new();
-            (cost.variable.memory_copy_per_byte, cost.variable.memory_fill_per_byte) = (0, 0);
-            config.operator_cost(cost);
-        }
-        config
+        0
     }
 
-    /// Returns the pool for Go programs of this kind. They all share it, because each slot takes 4.5 GiB of address space.
-    fn pool(self) -> Option<&'static Pool> {
-        static POOLS: [[OnceLock<Option<Pool>>; 2]; 2] = [const { [const { OnceLock::new() }; 2] }; 2];
-        let pool = &POOLS[self.compiler as usize][usize::from(self.pauses_loops)];
-        pool.get_or_init(|| Pool::new(self.config())).as_ref()
-    }
-}
-
-/// An engine that reuses the memory, table and stack of its instances.
-struct Pool {
-    engine: Engine,
-    free: AtomicU32,
-}
-
-impl Pool {
-    fn new(mut config: Config) -> Option<Self> {
-        let slots = SLOTS_PER_CORE * u32::try_from(std::thread::available_parallelism().ok()?.get()).ok()?;
-        let mut limits = PoolingAllocationConfig::new();
-        limits.total_core_instances(slots).total_memories(slots).total_tables(slots).total_stacks(slots);
-        // A module has at most a million functions.
-        limits.table_elements(1 << 20).max_core_instance_size(1 << 30);
-        limits.linear_memory_keep_resident(KEPT_BYTES).table_keep_resident(KEPT_BYTES).pagemap_scan(Enabled::Auto);
-        // Without the zeroing, a stack would keep the memory of its deepest recursion.
-        limits.async_stack_keep_resident(128 << 10);
-        let engine = Engine::new(config.async_stack_zeroing(true).allocation_strategy(limits)).ok()?;
-        Some(Self { engine, free: slots.into() })
-    }
-
-    fn take(&'static self) -> Option<Slot> {
-        self.free
-            .fetch_update(Ordering::Acquire, Ordering::Relaxed, |free| free.checked_sub(1))
-            .ok()
-            .map(|_| Slot(self))
-    }
-}
-
-/// The right to one instance in a pool. It must outlive that instance.
-pub(super) struct Slot(&'static Pool);
-
-impl Drop for Slot {
-    fn drop(&mut self) {
-        self.0.free.fetch_add(1, Ordering::Release);
-    }
-}
-
-/// A module, linked for a run of its own and for a cluster.
-type Linked = [InstancePre<Process>; 2];
-
-fn link(module: &Module, has_threads: bool) -> wasmtime::Result<Linked> {
-    let ready = |in_cluster| {
-        let mut linker = Linker::new(module.engine());
-        calls::define(&mut linker, in_cluster)?;
-        if has_threads {
-            calls::threads::define(&mut linker)?;
-        }
-        calls::rust::define(&mut linker, module)?;
-        linker.instantiate_pre(module)
-    };
-    Ok([ready(false)?, ready(true)?])
-}
-
-/// A compiled module.
-pub(super) struct Compiled {
-    kind: Kind,
-    linked: Linked,
-    /// The pool whose engine has that module.
-    pool: Option<&'static Pool>,
-    /// A copy for an engine without a pool, once the pool was full.
-    spare: OnceLock<Result<Linked, String>>,
-}
-
-impl Compiled {
-    /// Compiles a module, or loads it from the cache.
-    pub(super) fn new(
-        bytes: &[u8],
-        cache: Option<&Path>,
-        compiler: Compiler,
-        has_threads: bool,
-    ) -> wasmtime::Result<Self> {
-        let kind = Kind { compiler, has_threads, pauses_loops: has_threads || calls::loops::is_used_by(bytes) };
-        let is_go = !has_threads && go_stacks::is_go(bytes);
-        let pool = is_go.then(|| kind.pool()).flatten();
-        let engine = pool.map_or_else(|| Engine::new(&kind.config()), |pool| Ok(pool.engine.clone()))?;
-        let module = match is_go {
-            true => cache::changed_module(
-                &engine,
-                bytes,
-                cache,
-                ("jumps and stacks 3", |go| jumps::direct(go_stacks::expose(go))),
-            ),
-            false => cache::module(&engine, bytes, cache),
-        }?;
+    fn compile_whole(&self, cache: &ModuleCache) -> Result<Module> {
+        let module = cache.load_or_compile(self.hash, &|| {
+            Ok(if self.is_go { jumps::direct(go_stacks::expose(self.bytes)) } else { self.bytes.to_vec() })
+        })?;
         if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
             wasmtime::bail!("the module is not a WASI command: it does not export `_start` and `memory`");
         }
-        Ok(Self { kind, linked: link(&module, has_threads)?, pool, spare: OnceLock::new() })
-    }
-
-    /// Returns the module for one instance, with its slot if that comes from the pool.
-    pub(super) fn prepare(&self, in_cluster: bool) -> Result<(InstancePre<Process>, Option<Slot>), Failure> {
-        let slot = self.pool.and_then(Pool::take);
-        let linked = if slot.is_some() || self.pool.is_none() { &self.linked } else { self.spare()? };
-        Ok((linked[usize::from(in_cluster)].clone(), slot))
-    }
-
-    fn spare(&self) -> Result<&Linked, Failure> {
-        let copy = || link(&cache::copy(self.linked[0].module(), &Engine::new(&self.kind.config())?)?, false);
-        let spare = self.spare.get_or_init(|| copy().map_err(|error| format!("{error:#}")));
-        spare.as_ref().map_err(|error| Failure(error.clone()))
+        Ok(module)
     }
 }
 
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::{Ending, Program, Schedule, Settings};
+/// The work that one compiler has with a module.
+pub(super) struct CompilePlan<'a> {
+    source: &'a Source<'a>,
+    kind: Kind,
+    pool: Option<&'static Pool>,
+    layout: Layout<'a>,
+}
 
-    /// Passes for Go. It traps unless its data, its zeros and its size are those of a new instance, and then changes all three.
-    const SPOILER: &str = r#"(module (@custom "go:buildid" "") (memory (export "memory") 2) (data (i32.const 8) "a")
-        (global (mut i32) (i32.const 0)) (global (mut i64) (i64.const 0)) (global (mut i64) (i64.const 0))
-        (func (export "_start")
-            (if (i32.ne (memory.grow (i32.const 1)) (i32.const 2)) (then unreachable))
-            (if (i32.ne (i32.load (i32.const 8)) (i32.const 97)) (then unreachable))
-            (if (i32.load (i32.const 150000)) (then unreachable))
-            (memory.fill (i32.const 0) (i32.const 1) (i32.const 196608))))"#;
+enum Layout<'a> {
+    Whole(ModuleCache),
+    Split(SplitPlan<'a>),
+}
 
-    #[test]
-    fn each_instance_is_new_in_the_pool_and_beyond_it() {
-        let program = Program::new(&wat::parse_str(SPOILER).unwrap(), None).unwrap();
-        let run = || program.run(&Settings::new("a".to_owned()), 0, Schedule::USUAL).unwrap();
-        let pool = Kind { compiler: Compiler::Optimizing, has_threads: false, pauses_loops: false }.pool().unwrap();
-        let slots = pool.free.load(Ordering::Relaxed);
-        let first = run();
-        assert_eq!(first.ending, Ending::Exit(0));
-        (0..=slots).for_each(|_| assert_eq!(run(), first));
-        let all = Vec::from_iter(std::iter::from_fn(|| pool.take()));
-        assert_eq!((all.len(), run()), (slots as usize, first));
+impl CompilePlan<'_> {
+    /// Returns the bytes of code that the cache has no machine code for.
+    pub(super) fn bytes_to_compile(&self) -> usize {
+        match &self.layout {
+            Layout::Whole(cache) if cache.contains(self.source.hash) => 0,
+            Layout::Whole(_) => self.source.code_bytes(),
+            Layout::Split(plan) => plan.bytes_to_compile(),
+        }
+    }
+
+    pub(super) fn compile(self) -> Result<Compiled> {
+        let compiled_bytes = self.bytes_to_compile();
+        let Self { source, kind, pool, layout } = self;
+        let linked = match layout {
+            Layout::Whole(cache) => Links::new(&source.compile_whole(&cache)?, None, kind)?,
+            Layout::Split(plan) => {
+                let (data, code) = plan.compile(&|data| Links::new(data, None, kind).map(drop))?;
+                Links::new(&data, Some(code), kind)?
+            }
+        };
+        Ok(Compiled { kind, compiled_bytes, linked, pool, spare: OnceLock::new() })
+    }
+}
+
+/// A program, linked for both kinds of runs. Their system calls differ.
+struct Links {
+    alone: Arc<Linked>,
+    in_cluster: Arc<Linked>,
+}
+
+impl Links {
+    fn new(main: &Module, split: Option<SplitCode>, kind: Kind) -> Result<Self> {
+        Ok(Self {
+            alone: Arc::new(Linked::new(main, split.clone(), kind.has_threads, false)?),
+            in_cluster: Arc::new(Linked::new(main, split, kind.has_threads, true)?),
+        })
+    }
+}
+
+/// A compiled program.
+pub(super) struct Compiled {
+    pub(super) kind: Kind,
+    /// The bytes of code that the cache lacked.
+    pub(super) compiled_bytes: usize,
+    linked: Links,
+    /// The pool whose engine has its modules.
+    pool: Option<&'static Pool>,
+    /// A copy for an engine without a pool, once the pool was full.
+    spare: OnceLock<Result<Links, String>>,
+}
+
+impl Compiled {
+    /// Returns the program for one process, with its slot if that comes from the pool.
+    pub(super) fn prepare(&self, in_cluster: bool) -> Result<(Arc<Linked>, Option<Slot>), Failure> {
+        let slot = self.pool.and_then(Pool::take);
+        let links = if slot.is_some() || self.pool.is_none() { &self.linked } else { self.spare()? };
+        Ok((Arc::clone(if in_cluster { &links.in_cluster } else { &links.alone }), slot))
+    }
+
+    fn spare(&self) -> Result<&Links, Failure> {
+        let spare = self.spare.get_or_init(|| self.copy_without_pool().map_err(|error| format!("{error:#}")));
+        spare.as_ref().map_err(|error| Failure(error.clone()))
+    }
+
+    fn copy_without_pool(&self) -> Result<Links> {
+        let engine = Engine::new(&self.kind.config())?;
+        let original = &self.linked.alone;
+        let mut split = original.split.clone();
+        if let Some(code) = &mut split {
+            code.base = cache::copy(&code.base, &engine)?;
+            code.delta = cache::copy(&code.delta, &engine)?;
+        }
+        Links::new(&cache::copy(original.main.module(), &engine)?, split, self.kind)
     }
 }

@@ -5,9 +5,13 @@
 const PART: u64 = 100_000_000_000;
 /// One of this many parts of the limit is a reserve, in which a program in an endless loop can still print its stacks.
 const RESERVE: u64 = 10;
+/// Instructions are reported in batches of this size, because all threads of a search add them to one counter.
+const REPORTED_BATCH: u64 = 10_000_000;
+
+/// Receives the number of instructions that a process has run since the last call.
+type Meter = Box<dyn Fn(u64) + Send + Sync>;
 
 /// The instructions that a program may run before it waits.
-#[derive(Debug)]
 pub(crate) struct Work {
     most: u64,
     left: u64,
@@ -16,11 +20,33 @@ pub(crate) struct Work {
     is_exhausted: bool,
     /// The instructions that were left at the last call of `lap`, unless the program has waited since.
     lap: Option<u64>,
+    meter: Option<Meter>,
+    /// The instructions that the meter has not received yet.
+    unreported: u64,
 }
 
 impl Work {
     pub(crate) fn new(most: u64) -> Self {
-        Self { most, left: most, part: 0, is_exhausted: false, lap: None }
+        Self { most, left: most, part: 0, is_exhausted: false, lap: None, meter: None, unreported: 0 }
+    }
+
+    pub(crate) fn report_to(&mut self, meter: Meter) {
+        self.meter = Some(meter);
+    }
+
+    /// Counts the used fuel for the meter. Call it once before the engine gets new fuel, and at the end.
+    pub(crate) fn count_used(&mut self, unused: u64) {
+        self.unreported += self.part.saturating_sub(unused);
+        if self.unreported >= REPORTED_BATCH {
+            self.report();
+        }
+    }
+
+    fn report(&mut self) {
+        let count = std::mem::take(&mut self.unreported);
+        if let Some(meter) = &self.meter {
+            meter(count);
+        }
     }
 
     fn next_part(&mut self) -> u64 {
@@ -36,6 +62,7 @@ impl Work {
 
     /// Subtracts the used part of the fuel. Returns the fuel for the engine.
     pub(crate) fn use_part(&mut self, unused: u64) -> u64 {
+        self.count_used(unused);
         self.left -= self.part.saturating_sub(unused);
         self.is_exhausted |= self.left < self.most / RESERVE;
         self.next_part()
@@ -50,6 +77,12 @@ impl Work {
     /// Whether the program has reached the reserve. Its clock fails from then on, so that it ends itself and prints its stacks.
     pub(crate) fn is_exhausted(&self) -> bool {
         self.is_exhausted
+    }
+}
+
+impl Drop for Work {
+    fn drop(&mut self) {
+        self.report();
     }
 }
 
