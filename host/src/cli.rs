@@ -526,6 +526,7 @@ pub fn main_with(
         }
     };
     interrupts::reset();
+    crate::progress::log_builds();
     let out = &mut DeferredErrors::new(out);
     let done = cli.execute(environment, out, err).and_then(|code| out.finish().map(|()| code));
     if let Some(what) = cache::keep_small(environment) {

@@ -1,19 +1,17 @@
 //! The machine on which raftbox runs: its terminal, its cache and its shell.
 
 use crate::Error;
-use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use crate::progress::BuildProgress;
 use raftbox_programs::{Compiler, Program};
 use raftbox_tools::error::wrong;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::AtomicBool;
-use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
 /// Whether running seeds must end now. Only a signal to the command sets it.
 pub(crate) static ENDS_SEEDS: AtomicBool = AtomicBool::new(false);
 
-/// The variable that chooses the compiler of programs.
+/// The variable that overrides the choice of the compiler for programs.
 const COMPILER: &str = "RAFTBOX_COMPILER";
 
 /// The environment in which the command runs.
@@ -52,52 +50,30 @@ impl Environment {
         self.cache.clone().unwrap_or_else(|| std::env::temp_dir().join("raftbox"))
     }
 
-    /// Shows on a terminal that raftbox works, until the result is dropped.
-    pub(crate) fn spinner(&self, message: &str) -> ProgressBar {
-        if !self.progress {
-            return ProgressBar::hidden();
-        }
-        let bar = ProgressBar::new_spinner().with_message(message.to_owned()).with_finish(ProgressFinish::AndClear);
-        bar.set_style(ProgressStyle::with_template("{spinner} {msg} ({elapsed})").expect("the template is valid"));
-        bar.enable_steady_tick(Duration::from_millis(100));
-        bar
+    /// Shows a phase of a build, such as "compiling server", until the result is dropped.
+    pub(crate) fn show_progress(&self, phase: &str) -> BuildProgress {
+        if self.progress { BuildProgress::on_terminal(phase) } else { BuildProgress::in_log(phase) }
+    }
+
+    /// Does the same for a tool that shows its own progress on a terminal.
+    pub(crate) fn log_progress(&self, phase: &str) -> BuildProgress {
+        if self.progress { BuildProgress::default() } else { BuildProgress::in_log(phase) }
     }
 
     /// Compiles a module to machine code, or loads it from the cache. `name` is its name in messages.
     pub(crate) fn compile(&self, name: &str, module: &[u8]) -> Result<Program, Error> {
-        self.compile_with(name, module, Compiler::Optimizing)
-    }
-
-    /// Compiles a program with the quick baseline compiler. A background thread then fills `Optimized` with faster code, unless
-    /// `RAFTBOX_COMPILER` selects a compiler.
-    #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
-    pub(crate) fn compile_in_tiers(&self, name: &str, module: &[u8]) -> Result<(Program, Optimized), Error> {
-        let (program, optimized) = (self.compile_with(name, module, Compiler::Baseline)?, Optimized::default());
-        if std::env::var_os(COMPILER).is_none_or(|name| name.is_empty()) {
-            let (module, cache, place) = (module.to_vec(), self.cache.clone(), Arc::clone(&optimized));
-            std::thread::spawn(move || {
-                Program::new(&module, cache.as_deref()).map(|program| place.set(program).is_ok())
-            });
-        }
-        Ok((program, optimized))
-    }
-
-    fn compile_with(&self, name: &str, module: &[u8], usual: Compiler) -> Result<Program, Error> {
-        let compiler = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
-            "" => usual,
-            "optimizing" => Compiler::Optimizing,
-            "baseline" => Compiler::Baseline,
+        let _shown =
+            self.show_progress(&format!("compiling {name} to machine code, {} MB", module.len().div_ceil(1_000_000)));
+        let cache = self.cache.as_deref();
+        let compiled = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
+            "" => Program::new(module, cache),
+            "optimizing" => Program::with_compiler(module, cache, Compiler::Optimizing),
+            "baseline" => Program::with_compiler(module, cache, Compiler::Baseline),
             other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
         };
-        let _shown =
-            self.spinner(&format!("compiling {name} to machine code, {} MB", module.len().div_ceil(1_000_000)));
-        Program::with_compiler(module, self.cache.as_deref(), compiler)
-            .map_err(|failure| wrong(format!("{name}: {failure}")))
+        compiled.map_err(|failure| wrong(format!("{name}: {failure}")))
     }
 }
-
-/// The faster code of a program, as soon as it is compiled.
-pub(crate) type Optimized = Arc<OnceLock<Program>>;
 
 /// Returns the checkout that contains a folder.
 fn checkout(folder: &Path) -> Option<PathBuf> {

@@ -67,6 +67,8 @@ mod inputs;
 #[cfg(feature = "run")]
 mod pack;
 #[cfg(feature = "run")]
+mod progress;
+#[cfg(feature = "run")]
 mod site;
 #[cfg(feature = "run")]
 mod test;

@@ -39,6 +39,7 @@ fn search(ledger: &Path) -> Result<Summary, Error> {
     };
     let subject = Searchable {
         inputs: None,
+        forecast: None,
         about: Default::default(),
         run: "planted".into(),
         before: Box::new(|_| Ok(Default::default())),

@@ -12,9 +12,16 @@ pub(crate) fn output(command: &mut Command) -> (String, i32) {
     let name = command.get_program().display().to_string();
     let output =
         command.output().unwrap_or_else(|error| panic!("this test needs `{name}`, which does not start: {error}"));
-    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    let mut text = String::from_utf8(output.stdout).unwrap();
+    let errors = String::from_utf8(output.stderr).unwrap();
+    text.extend(errors.split_inclusive('\n').filter(|line| !is_progress(line)));
     let code = output.status.code().unwrap_or_else(|| panic!("{name}: {}: {text}", output.status));
     (text, code)
+}
+
+/// Whether a line only says that a build goes on. Such lines depend on the speed of the machine.
+fn is_progress(line: &str) -> bool {
+    line.starts_with("after ") && line.contains(" s, still ")
 }
 
 /// Go's build cache, if Go is installed. Go would move it with `XDG_CACHE_HOME`, and compile its library again.
@@ -46,10 +53,10 @@ pub(crate) fn zig() -> PathBuf {
 /// The path of the real command.
 pub(crate) const RAFTBOX: &str = env!("CARGO_BIN_EXE_raftbox-under-test");
 
-/// Prepares the real command. It uses the baseline compiler, which gives the same runs. That is quicker for a few short ones.
+/// Prepares the real command. It chooses its compiler itself, as it does for users.
 pub(crate) fn raftbox(args: &[&str]) -> Command {
     let mut command = with_caches(Command::new(RAFTBOX));
-    command.args(args).env("RAFTBOX_COMPILER", "baseline");
+    command.args(args).env_remove("RAFTBOX_COMPILER");
     command
 }
 
@@ -71,7 +78,7 @@ pub(crate) fn on_cluster(text: &str, line: &str) -> (String, i32) {
     command_in(&folder, line)
 }
 
-/// The variable that chooses the optimising compiler. All tests of one program should use the same compiler.
+/// The variable that chooses the optimising compiler.
 pub(crate) const OPTIMIZING: [(&str, &str); 1] = [("RAFTBOX_COMPILER", "optimizing")];
 
 /// Returns a new temporary folder with these files.
@@ -89,7 +96,7 @@ pub(crate) fn write_files(folder: &Path, files: &[(&str, &str)]) {
     }
 }
 
-/// Returns the target folder for a build with plain cargo. `.ci/run` keeps the crates of others in these folders.
+/// Returns the target folder for a build with plain cargo.
 pub(crate) fn plain_target(name: &str) -> PathBuf {
     Path::new(env!("CARGO_TARGET_TMPDIR")).join("plain").join(name)
 }

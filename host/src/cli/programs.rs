@@ -138,7 +138,6 @@ impl Options {
             },
             steps: None,
             is_strict: self.strict_raft,
-            is_once: self.single().is_some(),
         }
     }
 }

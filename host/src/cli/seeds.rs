@@ -207,13 +207,18 @@ impl Observer for Progress<'_, '_> {
     fn poll(&mut self, summary: &Summary, has_waited: bool) -> Option<Stop> {
         let Summary { seeds, wanted, failed, wall, .. } = summary;
         self.bar.set_position(*seeds);
-        self.bar.set_message(format!("{} failed", failed.len()));
+        let compiling = if raftbox_programs::is_optimizing() { ", compiling faster code" } else { "" };
+        self.bar.set_message(format!("{} failed{compiling}", failed.len()));
         if *wall >= self.next_sign {
             self.next_sign = next_sign(self.next_sign);
             let Printer { reports, is_quiet, environment: Environment { progress, .. }, .. } = self.printer;
             if reports.is_text() && !is_quiet && !progress && *wanted > 1 {
                 let (ran, wanted, failed) = (grouped(*seeds), counted(*wanted), failed.len());
-                drop(writeln!(self.err, "after {} s: {ran} of {wanted} ran, {failed} failed", wall.as_secs()));
+                drop(writeln!(
+                    self.err,
+                    "after {} s: {ran} of {wanted} ran, {failed} failed{compiling}",
+                    wall.as_secs()
+                ));
             }
         }
         if interrupts::received().is_none() {

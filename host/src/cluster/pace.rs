@@ -91,6 +91,7 @@ fn successions(built: &Built, needs_successor: bool, environment: &Environment) 
     {
         return Ok(all);
     }
+    let _shown = environment.show_progress("measuring the elections of the servers");
     let (disk, mut all) = (servers.disk.recorder(), Vec::new());
     for seed in 0..RUNS {
         all.push(match elections(built, &disk, REIGN, seed)? {

@@ -107,6 +107,13 @@ impl Servers {
         })
     }
 
+    /// Passes the forecast of a search to each program.
+    pub(super) fn forecast(&self, started_seeds: u64, remaining_seeds: u64) {
+        for kind in &self.kinds {
+            kind.program.forecast(started_seeds, remaining_seeds);
+        }
+    }
+
     /// Whether a program has failpoints of gofail.
     pub(super) fn has_failpoints(&self) -> bool {
         self.modules.iter().any(|module| raftbox_programs::has_failpoints(module))

@@ -44,7 +44,7 @@ pub(super) fn build(
         settings.mounts = vec![("/".into(), folder.to_owned())];
         (module, settings)
     } else {
-        let _shown = environment.spinner(&format!("compiling {}", path.display()));
+        let _shown = environment.show_progress(&format!("compiling {}", path.display()));
         go(path, source, is_test, &shell, environment, warnings)?
     };
     if !module.starts_with(b"\0asm") {
@@ -121,6 +121,7 @@ fn rust(
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
+    let _shown = environment.log_progress(&format!("compiling {}", path.display()));
     let cargo = cargo(path, flags.to_vec(), false, environment, warnings)?;
     let mut programs = cargo
         .build(false, environment.progress)

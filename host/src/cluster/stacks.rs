@@ -23,7 +23,7 @@ fn readable(guests: &Guests, arena: u64, environment: &Environment) -> Readable 
         let folder = path.and_then(|path| std::fs::canonicalize(path).ok());
         let folder = folder.as_deref().and_then(|path| path.ancestors().find(|one| one.join("Cargo.toml").is_file()));
         let rebuilt = path.filter(|path| path.is_dir()).map(|path| {
-            let _shown = environment.spinner(&format!("compiling {} with line tables", path.display()));
+            let _shown = environment.show_progress(&format!("compiling {} with line tables", path.display()));
             crates::build_with_lines(path)
         });
         let rebuilt = rebuilt.transpose()?;

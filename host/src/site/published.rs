@@ -80,7 +80,7 @@ impl<'a> Published<'a> {
     /// Reads the page, and runs the built-in lessons that it lacks.
     pub(crate) fn new(environment: &'a Environment, out: &mut dyn Write) -> Result<Self, Error> {
         let mut files = super::read(&super::page(environment, out)?, &[])?;
-        let _shown = environment.spinner("running the lessons");
+        let _shown = environment.show_progress("running the lessons");
         for (name, _) in LESSONS {
             if let Entry::Vacant(file) = files.entry(lessons::path(name)) {
                 file.insert(lessons::beats(&Checked::read(name, environment)?));

@@ -153,7 +153,7 @@ pub(crate) fn go_package(
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Binary, Option<Uncompiled>), Error> {
-    let shown = environment.spinner(&format!("compiling {}", package.path));
+    let shown = environment.show_progress(&format!("compiling {}", package.path));
     let built = go.build_tests(package, flags);
     drop(shown);
     warn_of_builds(go, warnings)?;
@@ -241,6 +241,7 @@ pub(crate) fn cargo_tests(
     warnings: &mut dyn Write,
 ) -> Result<Vec<Binary>, Error> {
     let (flags, args) = parted(words);
+    let _shown = environment.log_progress("compiling the tests");
     let cargo = cargo(folder, flags, true, environment, warnings)?;
     let binary = |artifact: Artifact| {
         let mut settings = cargo.settings(&artifact, &variables());

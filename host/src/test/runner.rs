@@ -7,7 +7,7 @@ use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
 use super::lab::{self, Lab, Steps};
 use super::{raft, v0_1_4};
 use crate::Error;
-use crate::environment::{ENDS_SEEDS, Environment, Optimized, quoted};
+use crate::environment::{ENDS_SEEDS, Environment, quoted};
 use crate::inputs::Disks;
 use raftbox_check::reasons;
 use raftbox_check::{OWN_PROPERTIES, assertions};
@@ -50,8 +50,6 @@ pub(crate) struct Scheduling {
     pub(crate) fixed: Overrides,
     /// The steps of raftbox's own faults, which run in place of a course's tests.
     pub(crate) steps: Option<Steps>,
-    /// Whether only one seed runs.
-    pub(crate) is_once: bool,
     /// Whether a broken rule of Raft fails its test.
     pub(crate) is_strict: bool,
 }
@@ -95,7 +93,6 @@ pub(super) struct Judged {
 pub(crate) struct Runner {
     pub(crate) binary: Binary,
     program: Program,
-    optimized: Optimized,
     tests: Tests,
     /// Counts Go tests that run together.
     counter: GoCounter,
@@ -149,12 +146,8 @@ impl Binary {
         if !self.settings.has_schedule_5 && scheduling.fixed.vary.is_some_and(|vary| vary != Variations::NONE) {
             return Err(wrong(format!("--vary needs schedule 5, but {} was built for an earlier one", self.name)));
         }
-        // A student runs the lab once after each change, so the wait for the first result counts.
+        let program = environment.compile(&self.name, &self.module)?;
         let is_watched = raftbox_programs::has_reports(&self.module);
-        let (program, optimized) = match is_watched && scheduling.is_once {
-            true => environment.compile_in_tiers(&self.name, &self.module)?,
-            false => (environment.compile(&self.name, &self.module)?, Optimized::default()),
-        };
         let lab = is_watched.then(|| lab::names(&self.settings)).transpose()?;
         let tests = match self.language {
             Language::Rust if !self.only_prints() => {
@@ -173,16 +166,7 @@ impl Binary {
             return Ok(Compiled::Nothing(self.left_out));
         }
         let counter = GoCounter::default();
-        Ok(Compiled::Tests(Box::new(Runner {
-            binary: self,
-            program,
-            optimized,
-            tests,
-            counter,
-            lab,
-            scheduling,
-            command,
-        })))
+        Ok(Compiled::Tests(Box::new(Runner { binary: self, program, tests, counter, lab, scheduling, command })))
     }
 }
 
@@ -225,7 +209,6 @@ impl Runner {
         Self {
             binary,
             program: self.program.clone(),
-            optimized: self.optimized.clone(),
             tests,
             counter: GoCounter::default(),
             lab: self.lab.clone(),
@@ -273,7 +256,7 @@ impl Runner {
         let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
         let settings = stepped.as_ref().unwrap_or(settings);
         let start = |judge: &J, settings: &Settings| {
-            let program = self.optimized.get().unwrap_or(&self.program);
+            let program = &self.program;
             let mut run = if settings.has_schedule_5 || self.scheduling.fixed.loop_pause.is_some() {
                 judge.run(program, settings, seed, schedule)
             } else {
@@ -517,6 +500,9 @@ impl Runner {
             inputs: Some(Box::new(Disks(all.iter().map(|one| &one.binary.settings.disk).collect()))),
             before: Box::new(move |text| Before::of_programs(text, &run, &earlier)),
             worker: Box::new(worker),
+            forecast: Some(Box::new(|started, remaining| {
+                all.iter().for_each(|runner| runner.program.forecast(started, remaining));
+            })),
             story: Box::new(|seed| Self::output(all, seed)),
         }
     }

@@ -283,6 +283,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         }
         let subject = Searchable {
             inputs: None,
+            forecast: None,
             about: self.about(),
             run: String::new(),
             before: Box::new(|_| Ok(Before::default())),

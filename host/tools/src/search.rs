@@ -34,6 +34,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
+use subject::Forecast;
 
 /// Many seeds of a cluster or a test. [`check`](Self::check) runs them in a test, and [`run`](Self::run) returns their results.
 ///
@@ -207,7 +208,10 @@ impl<'a> Search<'a> {
             stop: &stop,
             budget,
             started: now(),
+            jobs: jobs as u64,
+            forecast: subject.forecast.as_ref(),
         };
+        results.report_forecast(0);
         let worker = || bug::catch_in(None, || (subject.worker)(twice));
         let one = |worker: &mut Worker<'_>, seed: u64| {
             // After an error the worker is unusable, so it must not start another seed.
@@ -257,6 +261,8 @@ struct Results<'a, I: Iterator<Item = u64>> {
     stop: &'a AtomicBool,
     budget: Option<Duration>,
     started: Instant,
+    jobs: u64,
+    forecast: Option<&'a Forecast<'a>>,
 }
 
 impl<I: Iterator<Item = u64>> Results<'_, I> {
@@ -290,12 +296,32 @@ impl<I: Iterator<Item = u64>> Results<'_, I> {
         }
     }
 
+    /// Passes the number of seeds that will probably follow to the programs.
+    fn report_forecast(&self, started_seeds: u64) {
+        let Some(forecast) = self.forecast else { return };
+        // Any seed can be the last one of a search that stops at a failure.
+        if self.summary.about.fails_fast || self.summary.stopped.is_some() {
+            return;
+        }
+
+        let mut remaining_seeds = self.summary.wanted.saturating_sub(started_seeds);
+        if let Some(budget) = self.budget {
+            let elapsed = self.started.elapsed();
+            let affordable =
+                u128::from(started_seeds) * budget.saturating_sub(elapsed).as_micros() / elapsed.as_micros().max(1);
+            remaining_seeds = remaining_seeds.min(u64::try_from(affordable).unwrap_or(u64::MAX));
+        }
+        forecast(started_seeds, remaining_seeds);
+    }
+
     fn take(&mut self, outcome: Outcome) {
         self.book.write(&outcome, &self.summary, self.inputs);
         if outcome.is_well() && self.again.binary_search(&outcome.seed).is_ok() {
             self.summary.mended.insert(outcome.seed);
         }
         self.summary.count(&outcome);
+        // The other threads are in the middle of their seeds.
+        self.report_forecast(self.summary.seeds + self.jobs.saturating_sub(1));
         self.waiting.insert(outcome.seed, outcome.failures);
         while let Some((seed, failures)) = self.order.peek().and_then(|next| self.waiting.remove_entry(next)) {
             self.order.next();

@@ -18,7 +18,7 @@ fn test_in(package: &str, bug: &str, words: &str) -> Command {
 
 /// Runs `raftbox go test` in the package of the Raft, with a planted bug.
 pub(crate) fn run(bug: &str, words: &str) -> (String, i32) {
-    output(test_in("raft", bug, words).env_remove("RAFTBOX_COMPILER"))
+    output(&mut test_in("raft", bug, words))
 }
 
 #[test]
@@ -88,8 +88,7 @@ fn each_rule_fires_and_names_its_place() {
 fn traced(bug: &str, seed: &str, width: u16) -> (String, String) {
     let (folder, pictures) = (in_checkout(LAB).join("raft"), tempfile::tempdir().unwrap());
     let mut command = test_in("raft", bug, &format!("--faults --seeds {seed} --width={width} --report"));
-    let (said, _) =
-        output(command.arg(pictures.path().join("a.md")).env("COURSE_TRACE", "1").env_remove("RAFTBOX_COMPILER"));
+    let (said, _) = output(command.arg(pictures.path().join("a.md")).env("COURSE_TRACE", "1"));
     let picture = fs::read_to_string(pictures.path().join("a.svg")).unwrap_or_else(|_| panic!("{said}"));
     check_picture(&picture).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));
     let account = true_lab_account(&said, &folder).unwrap_or_else(|why| panic!("{bug}, seed {seed}: {why}"));

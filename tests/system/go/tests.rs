@@ -19,7 +19,7 @@ fn both_compilers_give_the_same_runs() {
         assert!(code == 1 && !said.contains("determinism"), "{said}");
         let text = std::fs::read_to_string(ledger).unwrap();
         let entries = text.lines().map(|line| serde_json::from_str::<Value>(line).unwrap());
-        BTreeMap::from_iter(entries.map(|entry| (entry["seed"].as_u64(), entry["digest"].to_string())))
+        BTreeMap::from_iter(entries.map(|entry| (entry["seed"].as_u64(), entry["digest"].as_str().unwrap().to_owned())))
     });
     assert_eq!((baseline.len(), baseline), (50, optimized));
 }
@@ -29,18 +29,16 @@ fn interruptions_find_reported_bugs_and_explain_them() {
     needs_go();
     let folder = format!("-C={}", in_checkout("tests/programs/reported").display());
     let test = |flags: &[&str]| command(&[&["go", "test", &folder], flags].concat());
-    // For hundreds of runs, optimised machine code pays.
-    let search = |flags: &[&str]| output(raftbox(&["go", "test", &folder]).args(flags).env_remove("RAFTBOX_COMPILER"));
-    let (said, code) = search(&["-run=Fixed", "--seeds=0..200", "--twice"]);
+    let (said, code) = test(&["-run=Fixed", "--seeds=0..200", "--twice"]);
     // One of these tests polls on purpose.
     assert!(code == 0 && !said.replace("warning: the loop at spin_test.go:", "").contains("warning"), "{said}");
     let (list, _) = test(&["-list=Bug", "-v"]);
-    let (said, _) = search(&["-run=Bug", "--seeds=0..200", "--format=json"]);
+    let (said, _) = test(&["-run=Bug", "--seeds=0..200", "--format=json"]);
     let bugs: Vec<&str> = list.lines().filter(|line| line.starts_with("TestBug")).collect();
     assert_eq!(bugs.len(), 14, "{list}");
     // The rarest bug fails one seed of 100. The folder and the environment decide which.
     for bug in bugs.iter().filter(|bug| !said.contains(*bug)) {
-        let (said, code) = search(&[&format!("-run={bug}$"), "--seeds=0..5000", "--fail-fast"]);
+        let (said, code) = test(&[&format!("-run={bug}$"), "--seeds=0..5000", "--fail-fast"]);
         assert!(code == 1 && said.contains(&format!("{bug}:")), "{said}");
     }
 

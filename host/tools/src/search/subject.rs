@@ -26,6 +26,9 @@ pub trait Inputs {
     fn content(&self, path: &Path) -> Vec<u8>;
 }
 
+/// See [`Searchable::forecast`].
+pub(super) type Forecast<'a> = Box<dyn Fn(u64, u64) + 'a>;
+
 /// A cluster or a test that is ready to run.
 pub struct Searchable<'a> {
     /// Its description.
@@ -38,6 +41,8 @@ pub struct Searchable<'a> {
     pub inputs: Option<Box<dyn Inputs + 'a>>,
     /// Creates the worker of a thread, which runs each seed twice or not.
     pub worker: Start<'a>,
+    /// Receives the number of seeds that have started, and the number that will probably follow. Programs choose their compiler by it.
+    pub forecast: Option<Forecast<'a>>,
     /// Describes the run of a seed.
     pub story: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
 }
