@@ -6,10 +6,12 @@
 //! | `built` | a scenario with its compiled nodes of either kind |
 //! | `guests`, `crates` | find, build and compile Raft guests |
 //! | `servers`, `source` | the same for programs |
+//! | `admissions` | keeps the work of the gate in the cache |
 //! | `pitfalls` | warnings about a cluster file |
 //! | `account`, `stacks`, `inquiry` | run a seed again, to explain its failure |
 
 mod account;
+mod admissions;
 mod built;
 pub(crate) mod crates;
 pub(crate) mod guests;

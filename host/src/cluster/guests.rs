@@ -1,8 +1,8 @@
 //! Finds the guests of a run, checks them with the gate, and compiles them. A guest is the built-in node, a user's own
 //! module, a broken node that a scenario names, or a guest from a recorded run.
 
-use super::crates;
 use super::stacks::Readable;
+use super::{admissions, crates};
 use crate::Error;
 use crate::environment::Environment;
 use crate::site;
@@ -55,13 +55,14 @@ impl Guest {
     }
 
     /// Checks its module, or another build of it.
-    pub(super) fn admit(&self, module: &[u8], arena: u64) -> Result<gate::Admitted, Error> {
-        match &self.from {
-            None => Ok(built_in(arena)),
+    pub(super) fn admit(&self, module: &[u8], arena: u64, environment: &Environment) -> Result<gate::Admitted, Error> {
+        let Some(from) = &self.from else { return Ok(built_in(arena)) };
+        let key = format!("{} {} {arena}", self.sha256, sha256(module));
+        admissions::cached(environment.cache.as_deref(), &key, &|| {
+            let admitted = admit(module, arena, from)?;
             // The guests of releases never loop forever, so they run without the budget that limits a turn.
-            Some(from) if release::guest(&self.sha256).is_some() => admit(module, arena, from),
-            Some(from) => admit(module, arena, from).map(gate::Admitted::metered),
-        }
+            Ok(if release::guest(&self.sha256).is_some() { admitted } else { admitted.metered() })
+        })
     }
 
     /// Describes its origin.
@@ -241,7 +242,8 @@ impl Guests {
 
     /// Compiles the guests, with `arena` bytes of memory for each node.
     pub(crate) fn compiled(&self, arena: u64, environment: &Environment) -> Result<Compiled, Error> {
-        compile(self.all.iter().map(|guest| guest.admit(&guest.bytes, arena)).collect::<Result<_, _>>()?, environment)
+        let admitted = self.all.iter().map(|guest| guest.admit(&guest.bytes, arena, environment));
+        compile(admitted.collect::<Result<_, _>>()?, environment)
     }
 }
 

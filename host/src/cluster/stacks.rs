@@ -28,7 +28,7 @@ fn readable(guests: &Guests, arena: u64, environment: &Environment) -> Readable 
         });
         let rebuilt = rebuilt.transpose()?;
         let module = rebuilt.as_deref().unwrap_or(&guest.bytes);
-        let runs = guest.admit(module, arena).map_err(|error| error.to_string())?;
+        let runs = guest.admit(module, arena, environment).map_err(|error| error.to_string())?;
         let unwinder = |path: &Path| {
             let folder = folder.map(Path::to_string_lossy).unwrap_or_default();
             unwind::of_guest(module, &runs.bytes, &folder).ok_or_else(|| {
