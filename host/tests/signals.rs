@@ -3,7 +3,7 @@
 #![cfg(all(feature = "cli", unix))]
 
 use std::fs;
-use std::io::{BufRead as _, BufReader, PipeReader, Read as _, pipe};
+use std::io::{self, BufRead as _, BufReader, PipeReader, Read as _, Write, pipe};
 use std::process::{Child, Command};
 
 /// A running `raftbox hunt`.
@@ -115,4 +115,42 @@ fn the_end_of_memory_is_no_result() {
     let output = Command::new("sh").args(["-c", script, env!("CARGO_BIN_EXE_raftbox")]).arg(file).output().unwrap();
     let errors = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(3) && errors.contains("memory allocation"), "{}: {errors}", output.status);
+}
+
+/// An output whose reader presses Ctrl-C as soon as an account arrives.
+struct ImpatientReader {
+    text: String,
+    has_interrupted: bool,
+}
+
+impl Write for ImpatientReader {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.text += &String::from_utf8_lossy(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        if self.text.contains("Account of seed") && !self.has_interrupted {
+            assert!(!self.text.contains("needed"), "the account must arrive before its trials: {}", self.text);
+            self.has_interrupted = true;
+            raftbox::cli::interrupt();
+        }
+        Ok(())
+    }
+}
+
+/// This is the only test here that runs the command in the process of the tests.
+#[test]
+fn the_verdict_comes_before_the_trials_and_outlasts_an_interrupt() {
+    let cluster = concat!(env!("CARGO_MANIFEST_DIR"), "/../tests/released/0.1.2/programs/coin.toml");
+    for seeds in ["--seeds=1", "--seeds=0..4"] {
+        let mut reader = ImpatientReader { text: String::new(), has_interrupted: false };
+        let args = ["raftbox", "cluster", cluster, seeds];
+        let code = raftbox::cli::main_with(args, &Default::default(), &mut reader, &mut io::sink());
+
+        let text = reader.text;
+        let (before_account, _) = text.split_once("Account of seed").unwrap();
+        assert!(reader.has_interrupted && before_account.contains("programs-end-well"), "{text}");
+        assert!(code == 1 && text.contains("FAIL\t") && !text.contains("interrupted"), "{text}");
+    }
 }

@@ -4,6 +4,7 @@ use raftbox_scenario::judgement::Failure;
 use raftbox_test_support::accounts::{check_picture, check_program_account};
 use raftbox_test_support::folder::Folder;
 use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module};
+use raftbox_tools::search::{About, Summary};
 use serde_json::Value;
 
 fn folder(cluster: &str) -> Folder {
@@ -267,4 +268,13 @@ fn a_cause_is_the_same_in_an_old_ledger_and_in_other_words() {
     let all = Vec::from_iter(said.lines().map(|line| serde_json::from_str::<Value>(line).unwrap()));
     assert!(all[..3].iter().all(|seed| seed["failures"][0]["name"] == "S2"), "{said}");
     assert!(all[3]["causes"][0]["seeds"] == 3 && all[3]["causes"][1].is_null(), "{said}");
+}
+
+#[test]
+fn the_commonest_violation_comes_first() {
+    let failures =
+        [("short", Some(1)), ("common", Some(9)), ("common", Some(8))].into_iter().chain([("undecided", None); 3]);
+    let seeds = (0..).zip(failures.map(|(property, event)| vec![Failure::new(property, event, property.to_owned())]));
+    let summary = Summary::of(About::default(), 6, seeds);
+    assert_eq!(Vec::from_iter(summary.by_cause().iter().map(|cause| cause.seed)), [2, 0, 3]);
 }

@@ -72,13 +72,14 @@ fn without_times(report: &str) -> String {
     words.filter(is_kept).collect::<Vec<_>>().join(" ")
 }
 
-/// Removes the accounts from a report. They need a run, and `merge` has only ledgers.
+/// Removes the accounts and their trials from a report. They need a run, and `merge` has only ledgers.
 fn without_accounts(report: &str) -> String {
     let line = |line: &str| match serde_json::from_str::<serde_json::Map<_, _>>(line) {
         Ok(mut object) => (object.remove("accounts"), Value::from(object).to_string()).1,
         Err(_) => line.to_owned(),
     };
-    let parts = report.split("\n\n").filter(|part| !part.starts_with("Account of seed"));
+    let parts =
+        report.split("\n\n").filter(|part| !part.starts_with("Account of seed") && !part.starts_with("Trials\n"));
     without_times(&Vec::from_iter(Vec::from_iter(parts).join("\n\n").lines().map(line)).join("\n"))
 }
 

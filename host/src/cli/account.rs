@@ -45,61 +45,114 @@ pub(super) struct Inquirer<'a> {
     pub(super) err: &'a mut dyn Write,
 }
 
+/// A violation that gets an account.
+struct Case<'a> {
+    header: Header,
+    breach: &'a Breach,
+    /// All failures of its run.
+    failures: &'a [Failure],
+}
+
 impl Inquirer<'_> {
-    /// Returns an account for each cause of a plan's failures. `--likelihood` applies only to the first one.
+    /// Prints and returns an account for each cause of a plan's failures. `--likelihood` applies only to the first one.
     pub(super) fn explain(
         &mut self,
         header: &Header,
         failures: &[Failure],
         questions: &Questions,
+        out: &mut dyn Write,
     ) -> Result<Vec<Explained>, Error> {
-        let mut all = Vec::new();
-        for breach in examples::of_run(&header.plan.scenario, failures) {
-            let questions = &Questions { likelihood: questions.likelihood && all.is_empty() };
-            all.extend(self.explain_one(header, breach, failures, questions)?);
-        }
-        Ok(all)
+        let breaches = examples::of_run(&header.plan.scenario, failures);
+        let cases = Vec::from_iter(breaches.map(|breach| Case { header: header.clone(), breach, failures }));
+        self.explain_cases(&cases, questions, out)
     }
 
-    /// Explains one of the violations of a plan. Returns `None` after an interrupt.
+    /// Explains one of the violations of a plan, and prints nothing. Returns `None` after an interrupt.
     pub(super) fn explain_one(
         &mut self,
-        header: &Header,
+        header: Header,
         breach: &Breach,
         failures: &[Failure],
-        questions: &Questions,
     ) -> Result<Option<Explained>, Error> {
-        let Some(mut account) = self.nodes.account(header, breach, failures, self.environment)? else {
-            return Ok(None);
-        };
-        let faults = self.nodes.try_suspects(header, &account, self.threads, interrupts::ends_search())?;
-        account.needed = self.nodes.try_sorted_listings(header, faults, interrupts::ends_search())?;
-        let mut explained = Explained::new(header, account);
-        if questions.likelihood {
-            let mut waiting = Waiting::new(self.environment, self.err);
-            let progress = &mut |runs| waiting.tell(|| format!("measuring the likelihood: {runs} runs"));
-            explained.likelihood =
-                self.nodes.likelihood(header, breach, self.threads, progress, interrupts::ends_search())?;
-            explained.account.certain = explained.likelihood.as_ref().map(Likelihood::words);
-        }
-        Ok(Some(explained))
+        Ok(self.explain_cases(&[Case { header, breach, failures }], &Questions::default(), &mut io::sink())?.pop())
     }
 
-    /// Explains the shortest run of the most frequent causes of a search. `--likelihood` applies only to its first failing seed.
+    /// Prints and returns the accounts of the commonest causes of a search. `--likelihood` applies only to its first failing seed.
     pub(super) fn explain_search(
         &mut self,
         built: &Built,
         summary: &Summary,
         questions: &Questions,
+        out: &mut dyn Write,
     ) -> Result<Vec<Explained>, Error> {
-        let (asked, mut all) = (summary.first().filter(|_| questions.likelihood), Vec::new());
+        if interrupts::received().is_some() {
+            return Ok(Vec::new());
+        }
+        let asked = if questions.likelihood { summary.first() } else { None };
+        let mut cases = Vec::new();
         for (seed, breach) in examples::to_explain(summary, asked) {
-            if interrupts::received().is_none() {
-                let questions = Questions { likelihood: Some(seed) == asked && all.is_empty() };
-                all.extend(self.explain_one(&built.header(seed), breach, &summary.failures[&seed], &questions)?);
+            cases.push(Case { header: built.header(seed), breach, failures: &summary.failures[&seed] });
+        }
+        let likelihood = cases.first().is_some_and(|first| Some(first.header.plan.seed) == asked);
+        self.explain_cases(&cases, &Questions { likelihood }, out)
+    }
+
+    /// An account needs one or two runs, and its trials need many. So the user gets all accounts before the first trial.
+    fn explain_cases(
+        &mut self,
+        cases: &[Case<'_>],
+        questions: &Questions,
+        out: &mut dyn Write,
+    ) -> Result<Vec<Explained>, Error> {
+        out.flush()?;
+        let mut all = Vec::new();
+        for Case { header, breach, failures } in cases {
+            let shown = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
+            let Some(account) = self.nodes.account(header, breach, failures, self.environment)? else { break };
+            drop(shown);
+
+            writeln!(out, "\n{BOLD}Account of seed {}{BOLD:#}", header.plan.seed)?;
+            print_rows(account.rows_of_run(), self.environment, out)?;
+            all.push(Explained::new(header, account));
+            if interrupts::received().is_some() {
+                break;
             }
         }
+
+        // The trials of a single account continue it. Those of several need to name their failures.
+        let has_several = all.len() > 1;
+        if has_several {
+            writeln!(out, "\n{BOLD}Trials{BOLD:#}")?;
+        }
+        for (index, (explained, case)) in all.iter_mut().zip(cases).enumerate() {
+            self.run_trials(explained, case, questions.likelihood && index == 0)?;
+            let mut rows = explained.account.rows_of_trials();
+            if has_several {
+                for (_, _, text) in &mut rows {
+                    text.insert_str(0, &format!("seed {}, {}: ", explained.seed, case.breach.property));
+                }
+            }
+            print_rows(rows, self.environment, out)?;
+        }
         Ok(all)
+    }
+
+    /// Runs changed plans, to find the faults that a failure needs, and the events between which it became certain.
+    fn run_trials(&mut self, explained: &mut Explained, case: &Case<'_>, wants_likelihood: bool) -> Result<(), Error> {
+        let Case { header, breach, .. } = case;
+        let ends = interrupts::ends_search();
+        let shown = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
+        let faults = self.nodes.try_suspects(header, &explained.account, self.threads, ends)?;
+        explained.account.needed = self.nodes.try_sorted_listings(header, faults, ends)?;
+        drop(shown);
+
+        if wants_likelihood {
+            let mut waiting = Waiting::new(self.environment, self.err);
+            let progress = &mut |runs| waiting.tell(|| format!("measuring the likelihood: {runs} runs"));
+            explained.likelihood = self.nodes.likelihood(header, breach, self.threads, progress, ends)?;
+            explained.account.certain = explained.likelihood.as_ref().map(Likelihood::words);
+        }
+        Ok(())
     }
 }
 
@@ -116,20 +169,32 @@ impl Explained {
     /// Prints it after an empty line.
     pub(super) fn tell(&self, title: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
-        for (word, mark, text) in self.account.rows() {
-            let style = match (mark, word.as_str()) {
-                (WRONG, _) => BAD,
-                (_, "broken") => BOLD,
-                (_, "") => FAINT,
-                _ => anstyle::Style::new(),
-            };
-            writeln!(out, "{FAINT}{word:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
-        }
-        Ok(())
+        print_rows(self.account.rows(), environment, out)
     }
 }
 
-/// Prints the accounts of some seeds.
-pub(super) fn tell_each(all: &[Explained], environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    all.iter().try_for_each(|one| one.tell(&format!("Account of seed {}", one.seed), environment, out))
+/// Prints and returns accounts that need no trials.
+pub(super) fn print_all(
+    all: &[Explained],
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<Vec<Explained>, Error> {
+    for explained in all {
+        explained.tell(&format!("Account of seed {}", explained.seed), environment, out)?;
+    }
+    Ok(all.to_vec())
+}
+
+/// Prints rows of an account, and flushes them.
+fn print_rows(rows: Vec<(String, char, String)>, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    for (word, mark, text) in rows {
+        let style = match (mark, word.as_str()) {
+            (WRONG, _) => BAD,
+            (_, "broken") => BOLD,
+            (_, "") => FAINT,
+            _ => anstyle::Style::new(),
+        };
+        writeln!(out, "{FAINT}{word:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
+    }
+    out.flush()
 }

@@ -3,7 +3,6 @@
 //!
 //! One bug fails many seeds. So the text has only the first seed with each cause, unless the user wants all of them.
 
-use super::account::{self, Explained};
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, wrap};
 use super::report::next_note;
 use super::scope::{self, Sign};
@@ -36,6 +35,8 @@ pub(super) struct Printer<'a> {
     pub(super) is_quiet: bool,
     /// Whether the command prints the whole run of a single seed instead of its failures.
     pub(super) shows_run: bool,
+    /// Whether that run is complete, so that the search only collects its outcome.
+    pub(super) has_outcome: bool,
     pub(super) environment: &'a Environment,
 }
 
@@ -122,6 +123,7 @@ impl<'a> Printer<'a> {
             warnings: String::new(),
             is_quiet: false,
             shows_run: false,
+            has_outcome: false,
             environment,
         }
     }
@@ -203,20 +205,15 @@ impl<'a> Printer<'a> {
 
     /// Prints the result of a search. `remark`, such as `[no test files]`, is part of that line unless the search stopped early.
     pub(super) fn summary(&self, summary: &Summary, remark: &str, out: &mut dyn Write) -> io::Result<()> {
-        self.explained(summary, &[], remark, out)
+        if !self.reports.is_text() {
+            return writeln!(out, "{}", json::search(summary, &[]));
+        }
+        self.verdict(summary, remark, out)?;
+        self.statistics(summary, out)
     }
 
-    /// Like `summary`, and also prints these accounts.
-    pub(super) fn explained(
-        &self,
-        summary: &Summary,
-        accounts: &[Explained],
-        remark: &str,
-        out: &mut dyn Write,
-    ) -> io::Result<()> {
-        if !self.reports.is_text() {
-            return writeln!(out, "{}", json::search(summary, accounts));
-        }
+    /// Prints the part of a summary that comes before the accounts, as text.
+    pub(super) fn verdict(&self, summary: &Summary, remark: &str, out: &mut dyn Write) -> io::Result<()> {
         if let Some(messages) = &self.about.build {
             return writeln!(out, "{messages}\nFAIL\t{} [build failed]", self.about.name);
         }
@@ -258,8 +255,12 @@ impl<'a> Printer<'a> {
         if !reached.is_empty() {
             writeln!(out, "  {FAINT}{}{FAINT:#}", self.wrapped(&format!("reached: {}", reached.join(", ")), 2))?;
         }
-        account::tell_each(accounts, self.environment, out)?;
-        if self.is_hunt() && !self.is_quiet { self.counts(&summary.tally, &scope, out) } else { Ok(()) }
+        out.flush()
+    }
+
+    /// Prints the part of a summary that comes after the accounts.
+    pub(super) fn statistics(&self, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
+        if self.has_frame() { self.counts(&summary.tally, &summary.scope(), out) } else { Ok(()) }
     }
 
     /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.

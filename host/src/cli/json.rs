@@ -231,7 +231,7 @@ pub(super) fn search(summary: &Summary, accounts: &[Explained]) -> Value {
         failed: summary.failures.len(),
         wanted: summary.wanted,
         stopped: summary.stopped,
-        causes: summary.by_cause().into_iter().map(cause).collect(),
+        causes: summary.by_length().into_iter().map(cause).collect(),
         accounts: accounts.to_vec(),
         events: summary.events,
         wall_us: u64::try_from(summary.wall.as_micros()).unwrap_or(u64::MAX),

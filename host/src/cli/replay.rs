@@ -1,6 +1,6 @@
 //! `replay` and `diff`: compare a run with its recording, and two recordings with each other.
 
-use super::account::Explained;
+use super::account::{self, Explained};
 use super::json::Replayed;
 use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
 use super::programs::status;
@@ -93,7 +93,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
         });
         report.write_json(&json, out)?;
     } else {
-        tell(&report, accounts, &args.show, environment, out)?;
+        tell(&report, &args.show, environment, out, &mut |out| account::print_all(accounts, environment, out))?;
         let (verdict, style) = match recorded {
             _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),

@@ -55,7 +55,7 @@ pub(super) fn run(
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
     let (inquirer, is_wanted) =
         (&mut Inquirer { nodes, threads: cores(), environment, err }, args.bug_report.report.is_some());
-    let accounts = &explain(&report, args.show.has_account() || is_wanted, &args.questions, inquirer)?;
+    let accounts = &explain(&report, &args.show, is_wanted, &args.questions, inquirer, out)?;
     let drawn = &args.bug_report.complete(accounts, &built, &|seed| Some(reproduce(args, seed)));
     let (private, written) =
         (files.private_parts(nodes, &disk), files.write(&header, drawn, &report.record, nodes, &disk));
@@ -74,7 +74,6 @@ pub(super) fn run(
             false => writeln!(out, "{}", as_search(&json, &built, &report))?,
         }
     } else {
-        tell(&report, accounts, &args.show, environment, out)?;
         write!(out, "{}", plan::warnings(&header.plan.scenario, &built.changes, environment))?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
         if let (Some(file), Ok(Some(bytes))) = (&args.paths.out, &written) {
@@ -127,25 +126,31 @@ pub(super) fn show_seed(
     if !report.is_well() {
         out.write_all(&held)?;
     }
-    let accounts = explain(&report, show.has_account(), questions, inquirer)?;
+    let accounts = explain(&report, show, false, questions, inquirer, out)?;
     if show.format.is_json() {
         report.write_json(&report.json(&accounts, report.compared(true)), out)?;
     } else {
-        tell(&report, &accounts, show, environment, out)?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
     }
     Ok(Shown { outcome: report.outcome(), time: report.record.trace.at(), accounts })
 }
 
-/// Returns the accounts of a single run, if it fails and an output has a place for them.
+/// Returns the accounts of a single run, if it fails and an output has a place for them. If the output is text, this prints the
+/// report up to its digest, with the verdicts before the runs that the accounts need.
 fn explain(
     report: &Report<'_>,
-    is_wanted: bool,
+    show: &Show,
+    has_bug_report: bool,
     questions: &account::Questions,
     inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
 ) -> Result<Vec<Explained>, Error> {
-    let failures = if is_wanted || questions.likelihood { report.failures() } else { Vec::new() };
-    inquirer.explain(report.header, &failures, questions)
+    let is_wanted = show.has_account() || has_bug_report || questions.likelihood;
+    let failures = if is_wanted { report.failures() } else { Vec::new() };
+    let text = &mut notes(show.format.is_text(), out);
+    tell(report, show, inquirer.environment, text, &mut |text| {
+        inquirer.explain(report.header, &failures, questions, text)
+    })
 }
 
 /// The events that the files and comparisons of a run need.
@@ -301,23 +306,29 @@ impl<'a> Files<'a> {
     }
 }
 
-/// Prints the report as text, without the digest.
+/// Prints the accounts of a run, and returns them.
+type PrintAccounts<'a> = &'a mut dyn FnMut(&mut dyn Write) -> Result<Vec<Explained>, Error>;
+
+/// Prints the report as text, without the digest. Returns its accounts.
 pub(super) fn tell(
     report: &Report<'_>,
-    accounts: &[Explained],
     show: &Show,
     environment: &Environment,
     out: &mut dyn Write,
-) -> Result<(), Error> {
+    print_accounts: PrintAccounts<'_>,
+) -> Result<Vec<Explained>, Error> {
     // Programs have no terms and logs, and send no operations, as far as raftbox knows.
     let has_programs = report.header.plan.scenario.has_programs();
     if !show.quiet && !has_programs {
         report.table(environment, out)?;
     }
     report.verdicts(environment, out)?;
-    account::tell_each(accounts, environment, out)?;
+    let accounts = print_accounts(out)?;
     if !accounts.is_empty() || !has_programs {
         writeln!(out)?;
     }
-    if has_programs { Ok(()) } else { report.numbers(out) }
+    if !has_programs {
+        report.numbers(out)?;
+    }
+    Ok(accounts)
 }

@@ -120,8 +120,9 @@ impl ClusterSearch<'_> {
         let mut subject = built.subject(self.tool());
         let shown = self.show(built, inquirer, out)?;
         // Only these two options need another run of the seed.
-        if let Some(shown) = shown.as_ref().filter(|_| !execution.twice && execution.ledger.is_none()) {
-            subject.reuse(Some(shown.outcome.clone()));
+        let has_outcome = shown.is_some() && !execution.twice && execution.ledger.is_none();
+        if has_outcome {
+            subject.reuse(shown.as_ref().map(|shown| shown.outcome.clone()));
         }
         let about = &About { seeds: seeds.clone(), ..subject.about.clone() };
         let printer = Printer {
@@ -129,6 +130,7 @@ impl ClusterSearch<'_> {
             warnings: plan::warnings(&built.scenario, self.changes, inquirer.environment),
             is_quiet: self.is_quiet && is_hunt,
             shows_run: shown.is_some(),
+            has_outcome,
             ..Printer::new(about, &execution.reports, inquirer.environment)
         };
         let (summary, ended) = execution.search(subject, seeds, &printer, out, inquirer.err)?;
@@ -136,13 +138,18 @@ impl ClusterSearch<'_> {
         let junit = execution.reports.write_junit(&about.tool, summaries);
 
         let walk = examples::of_walks(&built.scenario, &summary);
-        let mut accounts = match &shown {
-            Some(shown) => shown.accounts.clone(),
-            None if walk.is_some() && !self.questions.likelihood => Vec::new(),
-            None if is_aborted || self.is_quiet && !self.questions.likelihood => Vec::new(),
-            None => inquirer.explain_search(built, &summary, self.questions)?,
+        let wants_accounts = !is_aborted && (self.questions.likelihood || walk.is_none() && !self.is_quiet);
+        let mut accounts = match shown {
+            Some(shown) => {
+                tell_result(&printer, &summary, &shown, out)?;
+                shown.accounts
+            }
+            None if wants_accounts => self.print_with_accounts(&printer, built, &summary, inquirer, out)?,
+            None => {
+                printer.summary(&summary, "", out)?;
+                Vec::new()
+            }
         };
-        tell_result(&printer, &summary, shown.as_ref(), &accounts, out)?;
         // Only a hunt reports on the seeds before one that could not run.
         if is_aborted && !is_hunt {
             return ended.map(|()| code::ABORTED);
@@ -173,6 +180,27 @@ impl ClusterSearch<'_> {
         Ok(code_of(summaries))
     }
 
+    /// Prints the result, and returns its accounts. Text has the verdict before the runs that the accounts need.
+    fn print_with_accounts(
+        &self,
+        printer: &Printer<'_>,
+        built: &Built,
+        summary: &Summary,
+        inquirer: &mut Inquirer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<Vec<Explained>, Error> {
+        if !self.is_text() {
+            let accounts = inquirer.explain_search(built, summary, self.questions, &mut io::sink())?;
+            writeln!(out, "{}", json::search(summary, &accounts))?;
+            return Ok(accounts);
+        }
+
+        printer.verdict(summary, "", out)?;
+        let accounts = inquirer.explain_search(built, summary, self.questions, out)?;
+        printer.statistics(summary, out)?;
+        Ok(accounts)
+    }
+
     /// Writes the bug report. It first adds the accounts that the report and the page need, but that the terminal output did not.
     fn report(
         &self,
@@ -183,7 +211,7 @@ impl ClusterSearch<'_> {
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         if accounts.is_empty() && self.bug_report.is_wanted() {
-            *accounts = inquirer.explain_search(built, summary, self.questions)?;
+            *accounts = inquirer.explain_search(built, summary, self.questions, &mut io::sink())?;
         }
         let causes = accounts.len();
         // The page has the first failing seed, which need not be the shortest run of its cause. A walk's page has the shrunk run.
@@ -193,7 +221,7 @@ impl ClusterSearch<'_> {
             && let Some(breach) = first_breach(failures)
             && accounts.iter().all(|one| (one.seed, one.event) != (*seed, breach.event))
         {
-            accounts.extend(inquirer.explain_one(&built.header(*seed), breach, failures, &Questions::default())?);
+            accounts.extend(inquirer.explain_one(built.header(*seed), breach, failures)?);
         }
         *accounts = self.bug_report.complete(accounts, built, &|seed| summary.about.command(seed));
         self.bug_report.write(accounts[..causes].iter().map(|one| &one.account), &mut notes(self.is_text(), out))
@@ -220,14 +248,8 @@ impl ClusterSearch<'_> {
 }
 
 /// Prints the result, without the parts that the user has seen with a shown run.
-fn tell_result(
-    printer: &Printer<'_>,
-    summary: &Summary,
-    shown: Option<&Shown>,
-    accounts: &[Explained],
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let Some(Shown { outcome, time, .. }) = shown else { return printer.explained(summary, accounts, "", out) };
+fn tell_result(printer: &Printer<'_>, summary: &Summary, shown: &Shown, out: &mut dyn Write) -> io::Result<()> {
+    let Shown { outcome, time, .. } = shown;
     // A ledger can add seeds that failed before, or skip this one.
     let is_all = summary.seeds == 1 && summary.first().is_none_or(|seed| seed == outcome.seed);
     if is_all && printer.reports.is_text() {

@@ -221,6 +221,10 @@ impl Observer for Progress<'_, '_> {
                 ));
             }
         }
+        // An interrupt during the trials of a failure must not discard that failure.
+        if self.printer.has_outcome {
+            return None;
+        }
         if interrupts::received().is_none() {
             return (self.out.has_failed() && !self.keeps_results).then_some(Stop::Unread);
         }

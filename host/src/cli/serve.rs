@@ -303,7 +303,7 @@ fn findings(
 ) -> Result<BTreeMap<String, Vec<u8>>, Error> {
     let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     let mut inquirer = Inquirer { nodes, threads: cores(), environment, err: out };
-    let found = inquirer.explain(header, &failures, &Questions { likelihood: true })?;
+    let found = inquirer.explain(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
     // From here on, Ctrl-C ends the server.
     super::interrupts::reset();
     let found = found.first().ok_or_else(|| wrong("--likelihood: this run violates no property"))?;

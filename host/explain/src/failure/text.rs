@@ -27,6 +27,11 @@ fn fenced(code: &str) -> String {
     format!("{fence}\n{code}\n{fence}")
 }
 
+/// Returns a line without a mark.
+fn row(word: &str, text: &str) -> (String, char, String) {
+    (word.to_owned(), ' ', text.to_owned())
+}
+
 impl FailureAccount {
     /// Returns the sentence below its headline.
     pub(super) fn subtitle(&self) -> String {
@@ -42,19 +47,22 @@ impl FailureAccount {
 
     /// Returns the facts that follow the steps in each form of an account, each after a word.
     pub(super) fn findings(&self) -> Vec<(&'static str, String)> {
+        [self.findings_of_run(), self.findings_of_trials()].concat()
+    }
+
+    fn findings_of_trials(&self) -> Vec<(&'static str, String)> {
+        let known = [("needed", &self.needed), ("certain", &self.certain)];
+        known.into_iter().filter_map(|(word, text)| Some((word, text.clone()?))).collect()
+    }
+
+    fn findings_of_run(&self) -> Vec<(&'static str, String)> {
         let mut all = Vec::from_iter(self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())));
         if let Some(more @ 1..) = self.waits.len().checked_sub(WAITS_MAX) {
             all.push(("waits", format!("`--format json` has {more} more")));
         }
         let lab = self.lab.clone().unwrap_or_default();
         all.extend([("seen at", lab.place), ("suspect", lab.suspect), ("later", self.later.join(", "))]);
-        let known = [
-            ("harm", &self.harm),
-            ("hint", &self.hint),
-            ("source", &self.no_source),
-            ("needed", &self.needed),
-            ("certain", &self.certain),
-        ];
+        let known = [("harm", &self.harm), ("hint", &self.hint), ("source", &self.no_source)];
         all.extend(known.map(|(word, text)| (word, text.clone().unwrap_or_default())));
         all.retain(|(_, text)| !text.is_empty());
         all
@@ -63,8 +71,14 @@ impl FailureAccount {
     /// Returns its lines. Each has a word or a time, a mark or a space, and a text.
     #[must_use]
     pub fn rows(&self) -> Vec<(String, char, String)> {
+        [self.rows_of_run(), self.rows_of_trials()].concat()
+    }
+
+    /// Returns the lines that follow from the failing run alone.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rows_of_run(&self) -> Vec<(String, char, String)> {
         let Self { property, promise, .. } = self;
-        let row = |word: &str, text: &str| (word.to_owned(), ' ', text.to_owned());
         let mut rows = match self.lab {
             Some(_) => vec![row("rule", &format!("{property}: {promise}"))],
             None => vec![row("promise", &format!("{promise} ({property})"))],
@@ -79,13 +93,22 @@ impl FailureAccount {
             None if self.breach.is_wrong_step || self.lab.is_some() => row("mark", "! is the step that broke the rule"),
             None => row("mark", "! is the step after which a crash lost acknowledged data"),
         });
-        rows.extend(self.findings().iter().map(|(word, text)| row(word, text)));
+        rows.extend(self.findings_of_run().iter().map(|(word, text)| row(word, text)));
         if let Some(LabHints { lesson, .. }) = &self.lab {
             rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
             if !lesson.is_empty() {
                 rows.push(row("lesson", &format!("raftbox lesson {lesson}")));
             }
-        } else if self.needed.is_none() {
+        }
+        rows
+    }
+
+    /// Returns the lines that need runs of changed plans.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rows_of_trials(&self) -> Vec<(String, char, String)> {
+        let mut rows = Vec::from_iter(self.findings_of_trials().iter().map(|(word, text)| row(word, text)));
+        if self.lab.is_none() && self.needed.is_none() {
             let command = self.shrink_command();
             rows.push(row("needed", &format!("not tried; `{command}` finds the faults that this failure needs")));
         }

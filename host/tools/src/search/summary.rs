@@ -6,9 +6,11 @@ use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
 use crate::released::failures::store;
 use crate::scope::{Absence, Item, Scope, Topic};
+use raftbox_event::sorted::SharedSort as _;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::released::failures::Broken;
 use serde::Serialize;
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::time::Duration;
@@ -183,10 +185,20 @@ impl Summary {
         self.failed.keys().next().copied()
     }
 
-    /// Returns the different causes of the failures, each with its shortest run. One bug usually fails many seeds.
+    /// Returns the different causes of the failures, each with its shortest run. The commonest one comes first.
     #[must_use]
     #[doc(hidden)]
     pub fn by_cause(&self) -> Vec<&Cause> {
+        // An undecided property is no violation, so it comes last however common it is.
+        let mut causes = self.by_length();
+        causes.shared_sort_by_key(|cause| (cause.first.event.is_none(), Reverse(cause.seeds)));
+        causes
+    }
+
+    /// Returns the same causes, the one with the shortest run first. JSON has them in this order.
+    #[must_use]
+    #[doc(hidden)]
+    pub fn by_length(&self) -> Vec<&Cause> {
         self.causes.shortest_first()
     }
 
