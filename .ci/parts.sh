@@ -67,7 +67,7 @@ costly=(
   schedulers:: servers::the_example go::versions:: go::assertions::versions_of go::assertions::the_sdk_for_rust guests::the_raft_of_tikv
   go::modules::modules_in_the_cache go::gob::it_passes portable::a_rust_program
   # Many cases of a feature of which .ci/run has at least one.
-  go::clusters::go_programs_speak go::stores:: go::replicas::each_bug data::reports:: captions::each_caption guides::your_tests
+  go::clusters::go_programs_speak go::stores:: go::replicas::each_bug data::reports:: captions::each_caption
   go::course::each_ go::course::a_standstill go::course::a_lab_without
   # Long searches.
   long::acts:: long::campaign:: long::conformance:: long::crashes:: long::disk_model:: long::shrink:: long::walks:: page::monkey::
