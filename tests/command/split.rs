@@ -117,12 +117,29 @@ fn only_a_long_search_moves_to_the_optimising_compiler_and_later_edits_start_the
         run(&program, u64::MAX);
     }
     assert_eq!(compiler(&program), Compiler::Baseline);
-    program.forecast(5, 995);
+    program.forecast(5, 4);
     assert_eq!(compiler(&program), Compiler::Optimizing);
     assert_eq!(run(&program, u64::MAX), first);
 
     let edited = Program::new(&go_module("", "", &[]), Some(cache.path())).unwrap();
     assert_eq!(compiler(&edited), Compiler::Optimizing);
+}
+
+#[test]
+fn a_very_long_search_compiles_the_whole_module_and_gets_the_same_runs() {
+    let cache = tempfile::tempdir().unwrap();
+    let ends_in_wild_call = format!("{LONG_LOOP} (call_indirect (i32.const 5000))");
+    let module = go_module("", &ends_in_wild_call, &[]);
+    let program = Program::new(&module, Some(cache.path())).unwrap();
+    let first = run(&program, u64::MAX);
+    assert!(program.usage().unwrap().is_split);
+
+    program.forecast(1, 1_000);
+    assert!(!program.usage().unwrap().is_split);
+    assert_eq!(run(&program, u64::MAX), first);
+
+    let next_start = Program::new(&module, Some(cache.path())).unwrap().usage().unwrap();
+    assert_eq!((next_start.is_split, next_start.compiled_bytes), (false, 0));
 }
 
 #[test]

@@ -20,6 +20,11 @@ pub(crate) mod places;
 
 use wasm_encoder::{BlockType, InstructionSink};
 
+/// Makes the changes that each module with Go's code gets.
+pub(crate) fn prepare_go(module: &[u8]) -> Vec<u8> {
+    jumps::direct(go_stacks::expose(module))
+}
+
 /// Writes an empty loop, which costs no fuel. Both compilers check the fuel at the start of a loop.
 ///
 /// Cranelift also checks it where a program copies, fills or grows its memory by a variable length, and Winch does not. With this loop

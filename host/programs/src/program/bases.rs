@@ -39,7 +39,7 @@ impl<'a> SplitPlan<'a> {
     pub(super) fn new(program: &'a GoModule<'a>, program_key: u128, cache: ModuleCache) -> Self {
         let own_base = BaseIndex::of(program);
         let mut plan = Self { program, program_key, cache, reuse: None };
-        if plan.cache.contains(base_key(&own_base)) {
+        if plan.cache.contains(own_base.key) {
             plan.reuse = Some(Reuse::new(program, own_base));
             return plan;
         }
@@ -49,7 +49,7 @@ impl<'a> SplitPlan<'a> {
             let contents = fs::read(file).unwrap_or_default();
             let Some(base) = cache::intact(&contents).and_then(BaseIndex::decode) else { continue };
             let is_too_large = base.function_count() > BASE_SIZE_FACTOR * own_base.function_count();
-            if is_too_large || !plan.cache.contains(base_key(&base)) {
+            if is_too_large || !plan.cache.contains(base.key) {
                 continue;
             }
 
@@ -76,7 +76,7 @@ impl<'a> SplitPlan<'a> {
     /// `check_imports` gets the data module first. A base with an import that the host lacks must not reach other programs.
     pub(super) fn compile(mut self, check_imports: &dyn Fn(&Module) -> Result<()>) -> Result<(Module, SplitCode)> {
         // The chosen base can be damaged, or another process has just removed it. Then the program gets its own.
-        let cached_base = self.reuse.as_ref().and_then(|reuse| self.cache.load(base_key(&reuse.base)));
+        let cached_base = self.reuse.as_ref().and_then(|reuse| self.cache.load(reuse.base.key));
         let reuse = match self.reuse.take() {
             Some(reuse) if cached_base.is_some() => reuse,
             _ => Reuse::new(self.program, BaseIndex::of(self.program)),
@@ -91,11 +91,11 @@ impl<'a> SplitPlan<'a> {
         })?;
         let base = match cached_base {
             Some(base) => base,
-            None => self.cache.load_or_compile(base_key(&reuse.base), &|| Ok(encode::base(self.program)))?,
+            None => self.cache.load_or_compile(reuse.base.key, &|| Ok(encode::base(self.program)))?,
         };
 
         // This offers a new base to other programs. For an old one, it records the use and repairs a damaged index.
-        if let Some(file) = self.cache.file(base_key(&reuse.base), INDEX_EXTENSION) {
+        if let Some(file) = self.cache.file(reuse.base.key, INDEX_EXTENSION) {
             cache::keep(&file, &reuse.base.encode());
         }
         Ok((data, SplitCode { base, delta, entry_slot: self.program.entry_slot() }))
@@ -103,10 +103,6 @@ impl<'a> SplitPlan<'a> {
 
     /// Returns the key of a module that depends on both the program and its base.
     fn key(&self, role: &str, reuse: &Reuse) -> u128 {
-        xxh3_128(format!("{role} {} {}", self.program_key, base_key(&reuse.base)).as_bytes())
+        xxh3_128(format!("{role} {} {}", self.program_key, reuse.base.key).as_bytes())
     }
-}
-
-fn base_key(base: &BaseIndex) -> u128 {
-    xxh3_128(&base.encode())
 }

@@ -1,12 +1,12 @@
 //! Gets the machine code of a program from one compiler, or from the cache.
 
 use super::bases::{SplitCode, SplitPlan};
-use super::engines::{Compiler, Kind, Pool, Slot};
+use super::engines::{Compiler, Form, Kind, Pool, Slot};
 use super::linked::Linked;
 use crate::calls;
 use crate::ending::Failure;
 use crate::rewrite::places::Places;
-use crate::rewrite::{go_stacks, jumps};
+use crate::rewrite::{self, go_stacks};
 use crate::split::{self, GoModule};
 use raftbox_sim::cache::{self, ModuleCache};
 use std::path::Path;
@@ -39,17 +39,36 @@ impl<'a> Source<'a> {
 
     /// Whether both compilers count the same fuel for it, and notice the end of that fuel in the same function.
     pub(super) fn compilers_agree(&self) -> bool {
-        self.go_module.is_some() || self.places.is_some_and(|places| places.checks_fuel_after_copies)
+        self.can_split() || self.places.is_some_and(|places| places.checks_fuel_after_copies)
     }
 
-    /// Looks for the code that the cache has from this compiler.
+    /// Looks for the code that the cache has from this compiler. A Go program is split if that is possible.
     pub(super) fn plan(&self, compiler: Compiler, folder: Option<&Path>) -> Result<CompilePlan<'_>> {
-        let kind = Kind {
-            compiler,
-            has_threads: self.places.is_some(),
-            pauses_loops: self.pauses_loops,
-            is_split: self.go_module.is_some(),
+        self.plan_with(compiler, self.go_module.as_ref(), folder)
+    }
+
+    /// Does the same for the fastest code. That is never split, so no later build can reuse it.
+    pub(super) fn plan_fastest(&self, folder: Option<&Path>) -> Result<CompilePlan<'_>> {
+        self.plan_with(Compiler::Optimizing, None, folder)
+    }
+
+    pub(super) fn can_split(&self) -> bool {
+        self.go_module.is_some()
+    }
+
+    fn plan_with<'s>(
+        &'s self,
+        compiler: Compiler,
+        split: Option<&'s GoModule<'s>>,
+        folder: Option<&Path>,
+    ) -> Result<CompilePlan<'s>> {
+        let form = match split {
+            Some(_) => Form::SplitGo,
+            None if self.places.is_some() => Form::Threads,
+            None if self.pauses_loops => Form::WholeGo,
+            None => Form::Plain,
         };
+        let kind = Kind { compiler, form };
         let pool = if self.is_go { kind.pool() } else { None };
         let engine = match pool {
             Some(pool) => pool.engine.clone(),
@@ -59,14 +78,14 @@ impl<'a> Source<'a> {
         // A base has the imports of another program, which another version of raftbox may lack.
         let rewriting = if self.is_go { [env!("CARGO_PKG_VERSION"), split::SOURCES].concat() } else { String::new() };
         let cache = ModuleCache::new(&engine, folder, &rewriting);
-        let layout = match &self.go_module {
+        let layout = match split {
             Some(go_module) => Layout::Split(SplitPlan::new(go_module, self.hash, cache)),
             None => Layout::Whole(cache),
         };
         Ok(CompilePlan { source: self, kind, pool, layout })
     }
 
-    fn code_bytes(&self) -> usize {
+    pub(super) fn code_bytes(&self) -> usize {
         for payload in Parser::new(0).parse_all(self.bytes) {
             if let Ok(Payload::CodeSectionStart { range, .. }) = payload {
                 return range.len();
@@ -77,7 +96,7 @@ impl<'a> Source<'a> {
 
     fn compile_whole(&self, cache: &ModuleCache) -> Result<Module> {
         let module = cache.load_or_compile(self.hash, &|| {
-            Ok(if self.is_go { jumps::direct(go_stacks::expose(self.bytes)) } else { self.bytes.to_vec() })
+            Ok(if self.is_go { rewrite::prepare_go(self.bytes) } else { self.bytes.to_vec() })
         })?;
         if module.get_export("_start").is_none() || module.get_export("memory").is_none() {
             wasmtime::bail!("the module is not a WASI command: it does not export `_start` and `memory`");
@@ -115,7 +134,7 @@ impl CompilePlan<'_> {
         let linked = match layout {
             Layout::Whole(cache) => Links::new(&source.compile_whole(&cache)?, None, kind)?,
             Layout::Split(plan) => {
-                let (data, code) = plan.compile(&|data| Links::new(data, None, kind).map(drop))?;
+                let (data, code) = plan.compile(&|data| Linked::new(data, None, kind.form, true).map(drop))?;
                 Links::new(&data, Some(code), kind)?
             }
         };
@@ -132,8 +151,8 @@ struct Links {
 impl Links {
     fn new(main: &Module, split: Option<SplitCode>, kind: Kind) -> Result<Self> {
         Ok(Self {
-            alone: Arc::new(Linked::new(main, split.clone(), kind.has_threads, false)?),
-            in_cluster: Arc::new(Linked::new(main, split, kind.has_threads, true)?),
+            alone: Arc::new(Linked::new(main, split.clone(), kind.form, false)?),
+            in_cluster: Arc::new(Linked::new(main, split, kind.form, true)?),
         })
     }
 }

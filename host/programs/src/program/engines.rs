@@ -37,15 +37,25 @@ pub enum Compiler {
 #[derive(Clone, Copy)]
 pub(super) struct Kind {
     pub(super) compiler: Compiler,
-    pub(super) has_threads: bool,
-    pub(super) pauses_loops: bool,
-    /// Only a program that pauses loops is split.
-    pub(super) is_split: bool,
+    pub(super) form: Form,
+}
+
+/// The forms of modules that need different settings.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Form {
+    /// A module with one thread, whose loops never pause.
+    Plain,
+    /// A Rust program with threads. Its loops pause.
+    Threads,
+    /// A Go program whose loops pause, in one module.
+    WholeGo,
+    /// The same, [split] into three modules.
+    SplitGo,
 }
 
 impl Kind {
     pub(super) fn config(self) -> Config {
-        let stack = if self.has_threads { THREAD_STACK_BYTES } else { STACK_BYTES };
+        let stack = if self.form == Form::Threads { THREAD_STACK_BYTES } else { STACK_BYTES };
         // Winch keeps all locals in the frame, so the same recursion needs more room.
         let stack = if self.compiler == Compiler::Baseline { 2 * stack } else { stack };
         let mut config = Config::new();
@@ -61,22 +71,23 @@ impl Kind {
             .consume_fuel(true)
             .async_stack_size(stack + HOST_STACK_BYTES)
             .max_wasm_stack(stack);
-        if self.has_threads {
+        if self.form == Form::Threads {
             memory::share(&mut config);
         }
-        if self.pauses_loops {
+        if self.form != Form::Plain {
             // Loop pauses depend on fuel, and only Cranelift charges for the bytes of a copy. Make those free, so both compilers agree.
             let mut cost = OperatorCost::new();
-            (cost.variable.memory_copy_per_byte, cost.variable.memory_fill_per_byte) = (0, 0);
-            config.operator_cost(if self.is_split { split::fuel_costs(cost) } else { cost });
+            cost.variable.memory_copy_per_byte = 0;
+            cost.variable.memory_fill_per_byte = 0;
+            config.operator_cost(if self.form == Form::SplitGo { split::fuel_costs(cost) } else { cost });
         }
         config
     }
 
     /// Returns the pool for Go programs of this kind. They all share it, because each slot takes up to 9 GiB of address space.
     pub(super) fn pool(self) -> Option<&'static Pool> {
-        static POOLS: [[OnceLock<Option<Pool>>; 3]; 2] = [const { [const { OnceLock::new() }; 3] }; 2];
-        let pool = &POOLS[self.compiler as usize][usize::from(self.pauses_loops) + usize::from(self.is_split)];
+        static POOLS: [[OnceLock<Option<Pool>>; 4]; 2] = [const { [const { OnceLock::new() }; 4] }; 2];
+        let pool = &POOLS[self.compiler as usize][self.form as usize];
         pool.get_or_init(|| Pool::new(self)).as_ref()
     }
 }
@@ -92,7 +103,7 @@ impl Pool {
         let slots = SLOTS_PER_CORE * u32::try_from(std::thread::available_parallelism().ok()?.get()).ok()?;
         let mut limits = PoolingAllocationConfig::new();
         limits.total_core_instances(slots).total_memories(slots).total_tables(slots).total_stacks(slots);
-        if kind.is_split {
+        if kind.form == Form::SplitGo {
             limits.total_core_instances(3 * slots).total_memories(2 * slots).total_tables(2 * slots);
             limits.max_memories_per_module(2).max_tables_per_module(2);
         }
@@ -140,9 +151,7 @@ mod tests {
     fn each_instance_is_new_in_the_pool_and_beyond_it() {
         let program = Program::new(&wat::parse_str(SPOILER).unwrap(), None).unwrap();
         let run = || program.run(&Settings::new("a".to_owned()), 0, Schedule::USUAL).unwrap();
-        let pool = Kind { compiler: Compiler::Optimizing, has_threads: false, pauses_loops: false, is_split: false }
-            .pool()
-            .unwrap();
+        let pool = Kind { compiler: Compiler::Optimizing, form: Form::Plain }.pool().unwrap();
         let slots = pool.free.load(Ordering::Relaxed);
         let first = run();
         assert_eq!(first.ending, Ending::Exit(0));

@@ -1,6 +1,7 @@
 //! Links the machine code of a program to the system calls, and creates its instances.
 
 use super::bases::SplitCode;
+use super::engines::Form;
 use crate::calls;
 use crate::process::Process;
 use crate::split::encode::{BASE, DATA, GO_TABLE};
@@ -11,18 +12,19 @@ pub(super) struct Linked {
     /// The module with the imports and the memory of the program. Unless the program is split, it has the code too.
     pub(super) main: InstancePre<Process>,
     pub(super) split: Option<SplitCode>,
+    pub(super) form: Form,
     linker: Linker<Process>,
 }
 
 impl Linked {
-    pub(super) fn new(main: &Module, split: Option<SplitCode>, has_threads: bool, in_cluster: bool) -> Result<Self> {
+    pub(super) fn new(main: &Module, split: Option<SplitCode>, form: Form, in_cluster: bool) -> Result<Self> {
         let mut linker = Linker::new(main.engine());
         calls::define(&mut linker, in_cluster)?;
-        if has_threads {
+        if form == Form::Threads {
             calls::threads::define(&mut linker)?;
         }
         calls::rust::define(&mut linker, main)?;
-        Ok(Self { main: linker.instantiate_pre(main)?, split, linker })
+        Ok(Self { main: linker.instantiate_pre(main)?, split, form, linker })
     }
 
     /// Instantiates a program without threads, and gives the store its fuel. Returns the function `_start`.

@@ -4,6 +4,8 @@
 //! which it breaks even. A program moves when a search expects to run that many more. Without such a forecast, it moves when it has
 //! run that many, which at worst costs twice as much as the best choice.
 //!
+//! A Go program has a third tier. Split code is a little slower than a whole module, so a long search compiles the whole one.
+//!
 //! A process keeps the code with which it has started. The choice changes no run, unless the native stack overflows. A program whose fuel
 //! the compilers count differently always gets the optimising one.
 
@@ -19,6 +21,8 @@ use std::time::Duration;
 /// Optimising one byte of code pays off after this many executed instructions. For a server on hashicorp/raft, a byte
 /// takes about 3.5 µs, and an instruction saves about 1.2 ns. A faster processor shortens both.
 const BREAK_EVEN_PER_BYTE: u64 = 3_000;
+/// The same for the move from optimised split code to a whole module, which saves about 0.09 ns for each instruction.
+const WHOLE_BREAK_EVEN_PER_BYTE: u64 = 40_000;
 /// The optimising compiler needs about this many times as long as the quick one.
 const COMPILE_TIME_RATIO: usize = 4;
 /// The bytes of code that the optimising compiler handles in about a tenth of a second.
@@ -38,7 +42,13 @@ pub fn is_optimizing() -> bool {
 /// The machine code of a program, which can get faster.
 pub(super) struct Tiers {
     first: Compiled,
-    upgrade: Option<Upgrade>,
+    /// The possible moves, with the fastest code first.
+    upgrades: Vec<Upgrade>,
+    /// The bytes of the program, if it can move.
+    module: Vec<u8>,
+    /// The size of its code.
+    code_bytes: usize,
+    cache: Option<PathBuf>,
     /// The instructions that all its processes have run.
     instructions: AtomicU64,
     /// That number at the start of the current search.
@@ -47,10 +57,10 @@ pub(super) struct Tiers {
     instructions_at_forecast: AtomicU64,
 }
 
-/// The move to the optimising compiler.
+/// A move to faster code.
 struct Upgrade {
-    module: Vec<u8>,
-    cache: Option<PathBuf>,
+    /// Whether it compiles a program whole that could be split.
+    is_whole: bool,
     /// The instructions after which the move has paid for itself.
     break_even: u64,
     has_started: AtomicBool,
@@ -63,30 +73,41 @@ impl Tiers {
     pub(super) fn new(source: &Source<'_>, cache: Option<&Path>, compiler: Option<Compiler>) -> wasmtime::Result<Self> {
         let chosen = source.plan(compiler.unwrap_or(Compiler::Optimizing), cache)?;
         let bytes_to_optimize = chosen.bytes_to_compile();
-        let has_choice = compiler.is_none() && source.compilers_agree() && bytes_to_optimize > NEGLIGIBLE_BYTES;
+        if compiler.is_some() {
+            return Ok(Self::starting_with(chosen.compile()?, Vec::new(), source, cache));
+        }
+
+        let mut upgrades = Vec::new();
+        if source.can_split() {
+            let whole = source.plan_fastest(cache)?;
+            if whole.bytes_to_compile() == 0 {
+                return Ok(Self::starting_with(whole.compile()?, upgrades, source, cache));
+            }
+            // The whole module spares the work on the split one. A quarter of that work counts as lost, because an edit could reuse it.
+            let extra_bytes = whole.bytes_to_compile().saturating_sub(bytes_to_optimize * 3 / 4);
+            upgrades.push(Upgrade::new(true, WHOLE_BREAK_EVEN_PER_BYTE * extra_bytes as u64));
+        }
 
         // The quick compiler does not support all processors and instructions. If it fails, the optimising one takes over.
-        if has_choice
+        if source.compilers_agree()
+            && bytes_to_optimize > NEGLIGIBLE_BYTES
             && let Ok(quick) = source.plan(Compiler::Baseline, cache)
             && quick.bytes_to_compile() < COMPILE_TIME_RATIO * bytes_to_optimize
             && let Ok(first) = quick.compile()
         {
-            let upgrade = Upgrade {
-                module: source.bytes.to_vec(),
-                cache: cache.map(Path::to_owned),
-                break_even: BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64,
-                has_started: AtomicBool::new(false),
-                result: OnceLock::new(),
-            };
-            return Ok(Self::starting_with(first, Some(upgrade)));
+            upgrades.push(Upgrade::new(false, BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64));
+            return Ok(Self::starting_with(first, upgrades, source, cache));
         }
-        Ok(Self::starting_with(chosen.compile()?, None))
+        Ok(Self::starting_with(chosen.compile()?, upgrades, source, cache))
     }
 
-    fn starting_with(first: Compiled, upgrade: Option<Upgrade>) -> Self {
+    fn starting_with(first: Compiled, upgrades: Vec<Upgrade>, source: &Source<'_>, cache: Option<&Path>) -> Self {
         Self {
             first,
-            upgrade,
+            module: if upgrades.is_empty() { Vec::new() } else { source.bytes.to_vec() },
+            code_bytes: source.code_bytes(),
+            upgrades,
+            cache: cache.map(Path::to_owned),
             instructions: AtomicU64::new(0),
             instructions_before_search: AtomicU64::new(0),
             instructions_at_forecast: AtomicU64::new(0),
@@ -98,11 +119,10 @@ impl Tiers {
     /// It waits for a move that has started, because slow runs would only take the cores from the compiler. It stops waiting when
     /// `is_interrupted` says so.
     pub(super) fn current(&self, is_interrupted: &dyn Fn() -> bool) -> &Compiled {
-        let Some(upgrade) = &self.upgrade else { return &self.first };
-        while upgrade.has_started.load(Ordering::Relaxed) && upgrade.result.get().is_none() && !is_interrupted() {
+        while self.upgrades.iter().any(Upgrade::is_running) && !is_interrupted() {
             std::thread::sleep(INTERRUPT_POLL);
         }
-        upgrade.result.get().and_then(Option::as_ref).unwrap_or(&self.first)
+        self.upgrades.iter().find_map(|upgrade| upgrade.result.get()?.as_ref()).unwrap_or(&self.first)
     }
 
     pub(super) fn instructions(&self) -> u64 {
@@ -125,32 +145,51 @@ impl Tiers {
         }
     }
 
-    /// Starts the move if it pays for this many instructions.
+    /// Starts the move to the fastest code that pays for this many instructions.
     ///
     /// It has a thread of its own, and the command does not wait for it at its end. A single process that outlasts it leaves optimised
     /// code in the cache for the next run.
     #[allow(clippy::disallowed_methods, reason = "a seed gives the same run with both compilers")]
     fn upgrade_if_worth(self: &Arc<Self>, instructions: u64) {
-        let Some(upgrade) = &self.upgrade else { return };
-        if instructions < upgrade.break_even || upgrade.has_started.swap(true, Ordering::Relaxed) {
+        // After one move, a whole module spares no other work. It must then repay all its time.
+        let has_moved = self.upgrades.iter().any(Upgrade::has_started);
+        let least = if has_moved { WHOLE_BREAK_EVEN_PER_BYTE * self.code_bytes as u64 } else { 0 };
+        let is_due = |upgrade: &Upgrade| upgrade.has_started() || instructions >= upgrade.break_even.max(least);
+        let Some(index) = self.upgrades.iter().position(is_due) else { return };
+        if self.upgrades[index].has_started.swap(true, Ordering::Relaxed) {
             return;
         }
 
         let tiers = Arc::clone(self);
         OPTIMIZING.fetch_add(1, Ordering::Relaxed);
         std::thread::spawn(move || {
-            tiers.upgrade.iter().for_each(Upgrade::run);
+            tiers.upgrades[index].run(&tiers.module, tiers.cache.as_deref());
             OPTIMIZING.fetch_sub(1, Ordering::Relaxed);
         });
     }
 }
 
 impl Upgrade {
-    fn run(&self) {
+    fn new(is_whole: bool, break_even: u64) -> Self {
+        Self { is_whole, break_even, has_started: AtomicBool::new(false), result: OnceLock::new() }
+    }
+
+    fn has_started(&self) -> bool {
+        self.has_started.load(Ordering::Relaxed)
+    }
+
+    fn is_running(&self) -> bool {
+        self.has_started() && self.result.get().is_none()
+    }
+
+    fn run(&self, module: &[u8], cache: Option<&Path>) {
         // Processes wait for the result, so it must also arrive after a panic of the compiler.
         let compiled = catch_unwind(AssertUnwindSafe(|| {
-            let places = Places::of(&self.module);
-            Source::new(&self.module, places.as_ref()).plan(Compiler::Optimizing, self.cache.as_deref())?.compile()
+            let places = Places::of(module);
+            let source = Source::new(module, places.as_ref());
+            let plan =
+                if self.is_whole { source.plan_fastest(cache) } else { source.plan(Compiler::Optimizing, cache) };
+            plan?.compile()
         }));
         self.result.get_or_init(|| compiled.ok()?.ok());
     }

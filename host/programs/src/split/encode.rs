@@ -3,7 +3,8 @@
 use super::go_module::{FIRST_SLOT, GoModule, PAGE_BYTES, table_slot, to_u32};
 use super::instructions::{self, Instruction};
 use super::reuse::Reuse;
-use crate::rewrite::{self, go_stacks, jumps};
+use crate::rewrite;
+use raftbox_abi::boundary::MEMORY;
 use wasm_encoder::{
     CodeSection, ConstExpr, DataSection, ElementSection, Elements, EntityType, ExportKind, ExportSection, Function,
     FunctionSection, GlobalType, HeapType, ImportSection, InstructionSink, MemArg, MemorySection, MemoryType, Module,
@@ -19,8 +20,6 @@ pub(crate) const BASE: &str = "raftbox base";
 pub(crate) const GO_TABLE: &str = "table";
 /// A copy of the base's original table, with the index 1. The delta moves functions from there to their slots in Go's table.
 const BASE_TABLE: &str = "original table";
-/// The memory of the program, with the index 0.
-const MEMORY: &str = "memory";
 /// The memory with the addresses for the base, with the index 1. They are in the order of the instructions that load them.
 const ADDRESS_MEMORY: &str = "addresses";
 
@@ -58,7 +57,7 @@ pub(crate) fn base(program: &GoModule<'_>) -> Vec<u8> {
     module.section(&imports).section(&function_section(program, &functions)).section(&tables);
     module.section(&RawSection { id: SectionId::Global.into(), data: program.global_section });
     module.section(&exports).section(&elements).section(&code).section(&name_section(program, &functions));
-    jumps::direct(go_stacks::expose(&module.finish()))
+    rewrite::prepare_go(&module.finish())
 }
 
 /// Returns the data of a program, or `None` if one of its segments is invalid.
@@ -130,7 +129,7 @@ pub(crate) fn delta(program: &GoModule<'_>, reuse: &Reuse) -> Option<Vec<u8>> {
     let mut module = with_types(program);
     module.section(&imports).section(&declarations).section(&memory_export()).section(&start);
     module.section(&elements).section(&code).section(&name_section(program, &functions));
-    Some(jumps::direct(go_stacks::expose(&module.finish())))
+    Some(rewrite::prepare_go(&module.finish()))
 }
 
 /// Returns the function that puts each function of the program into its slot of Go's table.

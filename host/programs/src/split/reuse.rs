@@ -2,10 +2,13 @@
 
 use super::go_module::GoModule;
 use std::collections::BTreeMap;
+use xxhash_rust::xxh3::xxh3_128;
 
 /// The facts about a base that a program needs in order to use it. The cache keeps them beside its machine code.
 pub(crate) struct BaseIndex {
     pub(super) functions: Vec<BaseFunction>,
+    /// The key of the base in the cache, which is the hash of this index.
+    pub(crate) key: u128,
 }
 
 pub(super) struct BaseFunction {
@@ -20,7 +23,9 @@ impl BaseIndex {
             fingerprint: function.fingerprint,
             address_count: function.addresses.len(),
         });
-        Self { functions: functions.collect() }
+        let mut index = Self { functions: functions.collect(), key: 0 };
+        index.key = xxh3_128(&index.encode());
+        index
     }
 
     /// Returns its bytes. Two bases with the same bytes can replace each other.
@@ -34,6 +39,7 @@ impl BaseIndex {
     }
 
     pub(crate) fn decode(mut bytes: &[u8]) -> Option<Self> {
+        let key = xxh3_128(bytes);
         let mut functions = Vec::new();
         while !bytes.is_empty() {
             let (fingerprint, rest) = bytes.split_first_chunk()?;
@@ -44,7 +50,7 @@ impl BaseIndex {
             });
             bytes = rest;
         }
-        Some(Self { functions })
+        Some(Self { functions, key })
     }
 
     pub(crate) fn function_count(&self) -> usize {
