@@ -30,17 +30,7 @@ use wasmtime::{Engine, Module};
 /// # Errors
 /// If wasmtime cannot compile the module.
 pub fn module(engine: &Engine, bytes: &[u8], cache: Option<&Path>) -> wasmtime::Result<Module> {
-    changed_module(engine, bytes, cache, ("", <[u8]>::to_vec))
-}
-
-/// A change of a module before it is compiled. Its name is a part of the key in the cache.
-type Change = (&'static str, fn(&[u8]) -> Vec<u8>);
-
-/// Does the same as [`module`], with a change.
-#[doc(hidden)]
-pub fn changed_module(engine: &Engine, bytes: &[u8], cache: Option<&Path>, change: Change) -> wasmtime::Result<Module> {
-    let (name, apply) = change;
-    ModuleCache::new(engine, cache, name).load_or_compile(xxhash_rust::xxh3::xxh3_128(bytes), &|| Ok(apply(bytes)))
+    ModuleCache::new(engine, cache, "").load_or_compile(xxhash_rust::xxh3::xxh3_128(bytes), &|| Ok(bytes.to_vec()))
 }
 
 /// The compiled modules of one engine. Each has a key, which is a hash of everything that its bytes depend on.
@@ -343,14 +333,14 @@ mod tests {
     #[test]
     fn callers_that_start_together_compile_a_module_once() {
         static COMPILED: AtomicU32 = AtomicU32::new(0);
-        let count: Change = ("", |bytes| {
+        let count = || {
             COMPILED.fetch_add(1, Ordering::Relaxed);
-            bytes.to_vec()
-        });
+            Ok(b"\0asm\x01\0\0\0".to_vec())
+        };
         let (folder, engine, start) = (cache(&[]), Engine::default(), Barrier::new(4));
         let call = || {
             start.wait();
-            changed_module(&engine, b"\0asm\x01\0\0\0", Some(folder.path()), count).unwrap();
+            ModuleCache::new(&engine, Some(folder.path()), "").load_or_compile(0, &count).unwrap();
         };
         std::thread::scope(|scope| (0..4).for_each(|_| drop(scope.spawn(call))));
         assert_eq!((COMPILED.load(Ordering::Relaxed), left(&folder).len()), (1, 1));

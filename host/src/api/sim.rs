@@ -6,7 +6,7 @@ pub use crate::event::draw;
 #[cfg(feature = "wasmtime")]
 #[doc(hidden)]
 pub mod cache {
-    pub use raftbox_sim::cache::{Entry, Kind, changed_module, entries, hold, mark_used, module, trim};
+    pub use raftbox_sim::cache::{Entry, Kind, entries, hold, mark_used, module, trim};
 }
 
 /// The engines that run guests and programs.

@@ -10,19 +10,19 @@ use std::path::Path;
 
 /// The facts about an admitted module that an engine needs. Only `raftbox lint` reads the other fields of [`Admitted`].
 #[derive(Serialize, Deserialize)]
-struct Admission {
-    memory_bytes: u64,
-    globals: Vec<StoredGlobal>,
-    has_inspect: bool,
-    has_describe: bool,
-    has_initialize: bool,
+pub(super) struct Admission {
+    pub(super) memory_bytes: u64,
+    pub(super) globals: Vec<StoredGlobal>,
+    pub(super) has_inspect: bool,
+    pub(super) has_describe: bool,
+    pub(super) has_initialize: bool,
 }
 
 #[derive(Serialize, Deserialize)]
-struct StoredGlobal {
-    name: String,
+pub(super) struct StoredGlobal {
+    pub(super) name: String,
     #[serde(with = "StoredType")]
-    kind: Type,
+    pub(super) kind: Type,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -53,7 +53,7 @@ pub(super) fn cached(
 }
 
 impl Admission {
-    fn with_module(self, bytes: Vec<u8>) -> Admitted {
+    pub(super) fn with_module(self, bytes: Vec<u8>) -> Admitted {
         Admitted {
             bytes,
             memory_bytes: self.memory_bytes,

@@ -1,6 +1,7 @@
 //! Finds the guests of a run, checks them with the gate, and compiles them. A guest is the built-in node, a user's own
 //! module, a broken node that a scenario names, or a guest from a recorded run.
 
+use super::admissions::{Admission, StoredGlobal};
 use super::stacks::Readable;
 use super::{admissions, crates};
 use crate::Error;
@@ -263,20 +264,14 @@ pub(crate) fn declaration(file: &Path) -> Result<Declaration, Error> {
 
 /// Returns the built-in guest without a check, which saves time at each start. A test does the check.
 pub(crate) fn built_in(arena: u64) -> gate::Admitted {
-    let bytes = gate::resize(BYTES, arena);
-    gate::Admitted {
-        bytes,
+    let admission = Admission {
         memory_bytes: arena.next_multiple_of(64 << 10),
-        globals: vec![gate::Global { name: "__stack_pointer".into(), kind: Type::I32 }],
+        globals: vec![StoredGlobal { name: "__stack_pointer".into(), kind: Type::I32 }],
         has_inspect: true,
         has_describe: true,
         has_initialize: false,
-        imports: Vec::new(),
-        functions: 0,
-        code_bytes: 0,
-        changes: Vec::new(),
-        declaration: Declaration::default(),
-    }
+    };
+    admission.with_module(gate::resize(BYTES, arena))
 }
 
 #[cfg(test)]
