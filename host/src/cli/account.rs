@@ -111,7 +111,7 @@ impl Inquirer<'_> {
             let Some(account) = self.nodes.account(header, breach, failures, self.environment)? else { break };
             drop(shown);
 
-            writeln!(out, "\n{BOLD}Account of seed {}{BOLD:#}", header.plan.seed)?;
+            writeln!(out, "\n{BOLD}{}{BOLD:#}", title(header.plan.seed))?;
             print_rows(account.rows_of_run(), self.environment, out)?;
             all.push(Explained::new(header, account));
             if interrupts::received().is_some() {
@@ -173,16 +173,9 @@ impl Explained {
     }
 }
 
-/// Prints and returns accounts that need no trials.
-pub(super) fn print_all(
-    all: &[Explained],
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<Vec<Explained>, Error> {
-    for explained in all {
-        explained.tell(&format!("Account of seed {}", explained.seed), environment, out)?;
-    }
-    Ok(all.to_vec())
+/// Returns the title of the account of a seed.
+pub(super) fn title(seed: u64) -> String {
+    format!("Account of seed {seed}")
 }
 
 /// Prints rows of an account, and flushes them.

@@ -4,7 +4,7 @@ use super::account::{self, Explained};
 use super::json::Replayed;
 use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
 use super::programs::status;
-use super::run::tell;
+use super::run::{print_numbers, print_verdicts};
 use super::watch::{Watch, describer};
 use super::{Diff, Environment, Error, Replay, code, files, notes, plan, scope, wrong};
 use crate::cluster::guests::Guests;
@@ -93,7 +93,11 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
         });
         report.write_json(&json, out)?;
     } else {
-        tell(&report, &args.show, environment, out, &mut |out| account::print_all(accounts, environment, out))?;
+        print_verdicts(&report, &args.show, environment, out)?;
+        for explained in accounts {
+            explained.tell(&account::title(explained.seed), environment, out)?;
+        }
+        print_numbers(&report, accounts, out)?;
         let (verdict, style) = match recorded {
             _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),

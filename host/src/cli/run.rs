@@ -147,10 +147,14 @@ fn explain(
 ) -> Result<Vec<Explained>, Error> {
     let is_wanted = show.has_account() || has_bug_report || questions.likelihood;
     let failures = if is_wanted { report.failures() } else { Vec::new() };
-    let text = &mut notes(show.format.is_text(), out);
-    tell(report, show, inquirer.environment, text, &mut |text| {
-        inquirer.explain(report.header, &failures, questions, text)
-    })
+    if !show.format.is_text() {
+        return inquirer.explain(report.header, &failures, questions, &mut std::io::sink());
+    }
+
+    print_verdicts(report, show, inquirer.environment, out)?;
+    let accounts = inquirer.explain(report.header, &failures, questions, out)?;
+    print_numbers(report, &accounts, out)?;
+    Ok(accounts)
 }
 
 /// The events that the files and comparisons of a run need.
@@ -306,29 +310,29 @@ impl<'a> Files<'a> {
     }
 }
 
-/// Prints the accounts of a run, and returns them.
-type PrintAccounts<'a> = &'a mut dyn FnMut(&mut dyn Write) -> Result<Vec<Explained>, Error>;
-
-/// Prints the report as text, without the digest. Returns its accounts.
-pub(super) fn tell(
+/// Prints the part of a report before its accounts.
+pub(super) fn print_verdicts(
     report: &Report<'_>,
     show: &Show,
     environment: &Environment,
     out: &mut dyn Write,
-    print_accounts: PrintAccounts<'_>,
-) -> Result<Vec<Explained>, Error> {
-    // Programs have no terms and logs, and send no operations, as far as raftbox knows.
-    let has_programs = report.header.plan.scenario.has_programs();
-    if !show.quiet && !has_programs {
+) -> Result<(), Error> {
+    // Programs have no terms and logs, as far as raftbox knows.
+    if !show.quiet && !report.header.plan.scenario.has_programs() {
         report.table(environment, out)?;
     }
     report.verdicts(environment, out)?;
-    let accounts = print_accounts(out)?;
-    if !accounts.is_empty() || !has_programs {
+    Ok(())
+}
+
+/// Prints the part of a report between its accounts and its digest.
+pub(super) fn print_numbers(report: &Report<'_>, accounts: &[Explained], out: &mut dyn Write) -> Result<(), Error> {
+    let has_guests = !report.header.plan.scenario.has_programs();
+    if has_guests || !accounts.is_empty() {
         writeln!(out)?;
     }
-    if !has_programs {
+    if has_guests {
         report.numbers(out)?;
     }
-    Ok(accounts)
+    Ok(())
 }
