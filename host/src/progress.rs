@@ -1,7 +1,8 @@
 //! Shows that a long build goes on: with a spinner on a terminal, and otherwise with a line from time to time.
 
-use indicatif::{ProgressBar, ProgressFinish, ProgressStyle};
+use indicatif::{MultiProgress, ProgressBar, ProgressFinish, ProgressStyle};
 use std::io::{self, Write};
+use std::sync::LazyLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, RecvTimeoutError, Sender};
 use std::time::Duration;
@@ -15,10 +16,33 @@ pub(crate) fn log_builds() {
     LOGS_BUILDS.store(true, Ordering::Relaxed);
 }
 
-/// The time before the first line. A build after a small edit ends sooner.
-const FIRST_PAUSE: Duration = Duration::from_secs(5);
-/// The pauses double up to this length.
-const LONGEST_PAUSE: Duration = Duration::from_secs(60);
+/// The times of progress lines. Each comes at twice the time of the last one, up to a longest pause.
+#[derive(Clone, Copy)]
+pub(crate) struct LineSchedule {
+    next: Duration,
+    longest_pause: Duration,
+}
+
+impl LineSchedule {
+    pub(crate) const fn in_seconds(first: u64, longest_pause: u64) -> Self {
+        Self { next: Duration::from_secs(first), longest_pause: Duration::from_secs(longest_pause) }
+    }
+
+    /// Whether a line is due at this time. If so, it counts as written.
+    pub(crate) fn take_due(&mut self, elapsed: Duration) -> bool {
+        let is_due = elapsed >= self.next;
+        if is_due {
+            self.next = elapsed + elapsed.min(self.longest_pause);
+        }
+        is_due
+    }
+}
+
+/// A build after a small edit ends before the first line.
+const BUILD_LINES: LineSchedule = LineSchedule::in_seconds(5, 60);
+
+/// One phase can contain another. This gives each spinner its own line.
+static SPINNERS: LazyLock<MultiProgress> = LazyLock::new(MultiProgress::new);
 
 /// Shows one phase of a build until it is dropped. The default shows nothing.
 #[derive(Default)]
@@ -31,6 +55,7 @@ pub(crate) struct BuildProgress {
 impl BuildProgress {
     pub(crate) fn on_terminal(phase: &str) -> Self {
         let spinner = ProgressBar::new_spinner().with_message(phase.to_owned()).with_finish(ProgressFinish::AndClear);
+        let spinner = SPINNERS.add(spinner);
         spinner.set_style(ProgressStyle::with_template("{spinner} {msg} ({elapsed})").expect("the template is valid"));
         spinner.enable_steady_tick(Duration::from_millis(100));
         Self { _spinner: Some(spinner), _logging: None }
@@ -54,10 +79,10 @@ impl BuildProgress {
 /// Writes a line after each pause that the build outlasts.
 fn log(phase: &str, outlasts: &mut dyn FnMut(Duration) -> bool, err: &mut dyn Write) {
     let mut elapsed = Duration::ZERO;
-    let mut pause = FIRST_PAUSE;
-    while outlasts(pause) {
-        elapsed += pause;
-        pause = elapsed.min(LONGEST_PAUSE);
+    let mut lines = BUILD_LINES;
+    while outlasts(lines.next - elapsed) {
+        elapsed = lines.next;
+        lines.take_due(elapsed);
         drop(writeln!(err, "after {} s, still {phase}", elapsed.as_secs()));
     }
 }

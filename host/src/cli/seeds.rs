@@ -5,6 +5,7 @@ use super::findings::{Printer, counted};
 use super::paint::grouped;
 use super::{Environment, Error, Format, files, interrupts, junit, quantity};
 use crate::environment::ENDS_SEEDS;
+use crate::progress::LineSchedule;
 use crate::{Search, Summary, pack};
 use clap::ValueHint;
 use indicatif::{ProgressBar, ProgressStyle};
@@ -148,7 +149,7 @@ impl Execution {
         search = self.budget.iter().fold(search, |search, budget| search.budget(Duration::from_micros(budget.0)));
         search = self.ledger.iter().fold(search, Search::ledger);
         let (bar, keeps_results) = (ProgressBar::hidden(), self.ledger.is_some() || self.reports.junit.is_some());
-        let mut progress = Progress { printer, bar, keeps_results, next_sign: FIRST_SIGN, is_waiting: false, out, err };
+        let mut progress = Progress { printer, bar, keeps_results, lines: PROGRESS_LINES, is_waiting: false, out, err };
         let found = search.follow(&mut progress);
         progress.bar.finish_and_clear();
         found.map(|(summary, errors)| (summary, files::all_written(errors.into_iter().map(Err))))
@@ -165,15 +166,8 @@ fn shard(text: &str) -> Result<(u64, u64), String> {
     parts.filter(|(one, of)| (1..=*of).contains(one)).ok_or_else(|| "expected I/N, for example 2/4".into())
 }
 
-/// The time of the first progress line. Each later one comes at twice the time of the previous one.
-const FIRST_SIGN: Duration = Duration::from_secs(30);
-/// The longest time between two progress lines. Some CI systems end a job that is silent for ten minutes.
-const SIGNS_APART: Duration = Duration::from_secs(300);
-
-/// Returns the time of the progress line after the one at `last`.
-fn next_sign(last: Duration) -> Duration {
-    last + last.min(SIGNS_APART)
-}
+/// Some CI systems end a job that is silent for ten minutes.
+const PROGRESS_LINES: LineSchedule = LineSchedule::in_seconds(30, 300);
 
 /// Follows a search while it runs.
 struct Progress<'a, 'b> {
@@ -181,7 +175,7 @@ struct Progress<'a, 'b> {
     bar: ProgressBar,
     /// Whether a file gets the results.
     keeps_results: bool,
-    next_sign: Duration,
+    lines: LineSchedule,
     /// Whether the user knows that the command waits for the running seeds.
     is_waiting: bool,
     out: &'a mut DeferredErrors<'b>,
@@ -209,8 +203,7 @@ impl Observer for Progress<'_, '_> {
         self.bar.set_position(*seeds);
         let compiling = if raftbox_programs::is_optimizing() { ", compiling faster code" } else { "" };
         self.bar.set_message(format!("{} failed{compiling}", failed.len()));
-        if *wall >= self.next_sign {
-            self.next_sign = next_sign(self.next_sign);
+        if self.lines.take_due(*wall) {
             let Printer { reports, is_quiet, environment: Environment { progress, .. }, .. } = self.printer;
             if reports.is_text() && !is_quiet && !progress && *wanted > 1 {
                 let (ran, wanted, failed) = (grouped(*seeds), counted(*wanted), failed.len());
@@ -253,8 +246,8 @@ mod tests {
 
     #[test]
     fn signs_of_life_become_rare_but_never_stop() {
-        let signs = std::iter::successors(Some(FIRST_SIGN), |last| Some(next_sign(*last)));
-        let seconds: Vec<u64> = signs.take(7).map(|sign| sign.as_secs()).collect();
+        let mut lines = PROGRESS_LINES;
+        let seconds = Vec::from_iter((0..1_100).filter(|second| lines.take_due(Duration::from_secs(*second))));
         assert_eq!(seconds, [30, 60, 120, 240, 480, 780, 1080]);
     }
 }

@@ -1,20 +1,17 @@
 //! Shows the progress of work whose end is unknown: in one changing line of a terminal, and otherwise in a line from time to time.
 
 use super::Environment;
+use crate::progress::LineSchedule;
 use indicatif::ProgressBar;
 use std::io::Write;
-use std::time::{Duration, Instant};
-
-/// The time before the first line, and the longest time between two lines. Each pause is twice the last one.
-const PAUSES: [Duration; 2] = [Duration::from_secs(2), Duration::from_secs(30)];
+use std::time::Instant;
 
 /// Work that goes on.
 pub(super) struct Waiting<'a> {
     spinner: Option<ProgressBar>,
     err: &'a mut dyn Write,
     started: Instant,
-    /// The time of the next line.
-    next: Duration,
+    lines: LineSchedule,
 }
 
 impl<'a> Waiting<'a> {
@@ -24,7 +21,7 @@ impl<'a> Waiting<'a> {
             spinner: environment.progress.then(ProgressBar::new_spinner),
             err,
             started: Instant::now(),
-            next: PAUSES[0],
+            lines: LineSchedule::in_seconds(2, 30),
         }
     }
 
@@ -34,8 +31,7 @@ impl<'a> Waiting<'a> {
         if let Some(spinner) = &self.spinner {
             spinner.set_message(state());
             spinner.tick();
-        } else if time >= self.next {
-            self.next = time + time.min(PAUSES[1]);
+        } else if self.lines.take_due(time) {
             drop(writeln!(self.err, "after {} s, {}", time.as_secs(), state()));
         }
     }
