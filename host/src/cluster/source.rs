@@ -8,6 +8,7 @@ use raftbox_observe::logs::progress::APPLIED;
 use raftbox_programs::Settings;
 use raftbox_programs::client::{Config, Dialect, Protocol};
 use raftbox_scenario::{self as scenario, Scenario, Setting, Source};
+use raftbox_toolchain::go::SCHEDULE;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Program, Unbuilt, harness};
 use raftbox_toolchain::surroundings::{describes_machine, move_sources, passed_on};
@@ -19,8 +20,10 @@ use std::path::Path;
 
 /// The flags with which Go builds the same program in any folder. Those of the user follow, and can undo them.
 const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
-/// The entry of `flags` that builds a Go program with the standard library of schedule 4, instead of that of schedule 3.
-const NEWEST_LIBRARY: &str = "--schedule=4";
+/// The start of an entry of `flags` that builds a Go program with the standard library of an earlier schedule.
+const SCHEDULE_FLAG: &str = "--schedule=";
+/// The first schedule whose library can run in a cluster.
+const FIRST_SCHEDULE: u8 = 3;
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
 pub(super) fn build(
@@ -146,6 +149,17 @@ fn rust(
     Err(wrong(format!("{}: {what}", path.join("Cargo.toml").display())))
 }
 
+/// Returns the schedule that the flags of a Go program name, if they name one.
+fn schedule_in(words: &[String]) -> Result<Option<u8>, Error> {
+    let Some(text) = words.iter().rev().find_map(|word| word.strip_prefix(SCHEDULE_FLAG)) else { return Ok(None) };
+    match text.parse() {
+        Ok(schedule @ FIRST_SCHEDULE..=SCHEDULE) => Ok(Some(schedule)),
+        _ => Err(wrong(format!(
+            "`flags` has {SCHEDULE_FLAG}{text}; expected a number from {FIRST_SCHEDULE} to {SCHEDULE}"
+        ))),
+    }
+}
+
 fn go(
     path: &Path,
     scenario::Program { flags: words, tap, .. }: &scenario::Program,
@@ -156,10 +170,9 @@ fn go(
 ) -> Result<(Vec<u8>, Settings), Error> {
     let failed = |failure: raftbox_programs::Failure| Error::Build(failure.0);
     let portable = PORTABLE.iter().filter(|_| !is_test).map(|flag| (*flag).to_owned());
-    let of_go = words.iter().filter(|word| *word != NEWEST_LIBRARY).cloned();
+    let of_go = words.iter().filter(|word| !word.starts_with(SCHEDULE_FLAG)).cloned();
     let mut flags = Flags::split(&portable.chain(of_go).collect::<Vec<_>>()).map_err(wrong)?;
-    // Schedule 3 is the default: the commands that 0.1.3 printed for clusters name no schedule, and must still give the same runs.
-    flags.schedule = Some(if words.iter().any(|word| word == NEWEST_LIBRARY) { 4 } else { 3 });
+    flags.schedule = schedule_in(words)?;
     (flags.is_for_cluster, flags.tap) = (true, *tap);
     if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
         return Err(wrong(format!(
