@@ -81,10 +81,11 @@ pub(crate) struct Kernel {
 impl Kernel {
     pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
         let schedule = if settings.has_schedule_5 { schedule } else { schedule.before_5() };
+        let schedule = Schedule { vary: settings.supported(schedule.vary), ..schedule };
         let (unusual, mut loopback) = (Unusual::new(seed, schedule.vary), Stack::new(LOCALHOST, 1));
         (loopback.tcp.freed.unusual, loopback.udp.freed.unusual) = (unusual.clone(), unusual.clone());
         Ok(Self {
-            clock: Clock::new(START, Skew::default(), seed),
+            clock: Clock::new(START, Skew::of_date(schedule.date_offset()), seed),
             schedule,
             unusual,
             interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, schedule.late, seed),

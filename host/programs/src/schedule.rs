@@ -48,6 +48,9 @@ pub struct Schedule {
     /// The legal but rare behaviours that the run may show, such as a reused port.
     #[serde(skip)]
     pub vary: Variations,
+    /// With [`Variation::Clock`]: the nanoseconds from the start of the run to the next full hour.
+    #[serde(skip)]
+    pub until_full_hour: u64,
     /// Whether the program was built for version 4 of the schedule, or an earlier one. It then keeps the old rules for loops and the clock.
     #[serde(skip)]
     pub is_before_5: bool,
@@ -76,6 +79,7 @@ impl Schedule {
         loop_pause: 10_000 * MICROSECOND,
         head_start: HEAD_START,
         vary: Variations::NONE,
+        until_full_hour: 1_000 * MICROSECOND,
         is_before_5: false,
         free_work: 0,
     };
@@ -97,15 +101,23 @@ impl Schedule {
         let order = if one_of(&[0, 1, 2, 3]) == 0 { Order::Queue } else { Order::Shuffled };
         let late = one_of(&[0, 0, 20_000 * MICROSECOND]);
         let vary = Variation::ALL.into_iter().filter(|_| one_of(&[0, 1, 2]) == 0).collect();
-        Self { look, oversleep, order, interrupt: Strategy::of(seed), late, vary, ..Self::USUAL }
+
+        // A test can need microseconds to reach its critical moment, and a cluster seconds. So each power of two from 16 µs to 17 s
+        // has the same chance.
+        let shortest = 1 << chance.within((14, 33));
+        let until_full_hour = shortest + chance.below(shortest);
+        Self { look, oversleep, order, interrupt: Strategy::of(seed), late, vary, until_full_hour, ..Self::USUAL }
     }
 
-    /// Does the same for a cluster, where only folder listings vary. Another variation would change every later step, so a run without it
-    /// could not show that a failure depends on it.
+    /// Does the same for a cluster, where only folder listings, TCP and the clock vary.
     #[must_use]
     pub fn of_cluster(seed: u64) -> Self {
         let drawn = Self::of(seed);
-        let vary = drawn.vary.iter().filter(|kind| *kind == Variation::Listings).collect();
+        let vary = drawn
+            .vary
+            .iter()
+            .filter(|kind| matches!(kind, Variation::Listings | Variation::Clock) || kind.cuts_tcp())
+            .collect();
         Self { vary, head_start: HEAD_START_OF_SERVER, ..drawn }
     }
 
@@ -124,6 +136,12 @@ impl Schedule {
             interrupt: if let Some(Choice::Drawn(strategy)) = fixed.interrupt { strategy } else { self.interrupt },
             ..self
         }
+    }
+
+    /// Returns the nanoseconds by which the date is ahead of the usual one.
+    pub(crate) fn date_offset(&self) -> i64 {
+        const HOUR: i64 = 3_600_000_000_000;
+        if self.vary.has(Variation::Clock) { HOUR - self.until_full_hour.cast_signed() } else { 0 }
     }
 
     /// Removes the parts that version 5 has added.

@@ -5,6 +5,7 @@ use crate::corrections::{Addition, Version};
 use crate::errno::Answer;
 use crate::files::{Device, Disk, Files};
 use crate::schedule::interrupt;
+use raftbox_scenario::schedule::Variations;
 use serde::{Deserialize, Serialize};
 use std::fmt::Display;
 use std::path::PathBuf;
@@ -38,6 +39,9 @@ pub struct Settings {
     /// Whether the program runs on version 5 of the schedule. Earlier run files and packs lack this key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_5: bool,
+    /// The same for version 6.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_schedule_6: bool,
     /// Whether the facts of its Raft nodes are dropped, and its lines with `@raft` stay lines.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ignores_facts: bool,
@@ -89,6 +93,16 @@ const WORK_MAX: u64 = 100_000_000_000;
 const TIMEOUT: u64 = 600_000_000_000;
 
 impl Settings {
+    /// Returns those of some variations that its version of the schedule has.
+    #[must_use]
+    pub fn supported(&self, vary: Variations) -> Variations {
+        match (self.has_schedule_5, self.has_schedule_6) {
+            (false, _) => Variations::NONE,
+            (true, false) => vary.before_6(),
+            (true, true) => vary,
+        }
+    }
+
     /// The home folder of a program.
     pub const HOME: &str = "/home/user";
 
@@ -112,6 +126,7 @@ impl Settings {
             is_released_0_1_1: false,
             version: Version::CURRENT,
             has_schedule_5: true,
+            has_schedule_6: true,
             ignores_facts: false,
             work: WORK_MAX,
             timeout: TIMEOUT,

@@ -143,7 +143,7 @@ impl Inquirer<'_> {
         let ends = interrupts::ends_search();
         let shown = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
         let faults = self.nodes.try_suspects(header, &explained.account, self.threads, ends)?;
-        explained.account.needed = self.nodes.try_sorted_listings(header, faults, ends)?;
+        explained.account.needed = self.nodes.try_usual_choices(header, faults, ends)?;
         drop(shown);
 
         if wants_likelihood {

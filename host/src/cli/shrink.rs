@@ -369,7 +369,7 @@ fn explain(inquirer: &Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<
         true => Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before)),
         false => nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words()),
     };
-    explained.account.needed = nodes.try_sorted_listings(header, faults, interrupts::ends_search())?;
+    explained.account.needed = nodes.try_usual_choices(header, faults, interrupts::ends_search())?;
     Ok(Some(explained))
 }
 

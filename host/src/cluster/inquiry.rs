@@ -11,14 +11,14 @@ use raftbox_observe::files::Files;
 use raftbox_programs::{Schedule, WrittenFile};
 use raftbox_scenario::Setting;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::schedule::Variation::Listings;
+use raftbox_scenario::schedule::{Variation, Variations};
 use raftbox_scenario::swarm::mix;
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::engine::{Engine as _, Node as _};
 use raftbox_sim::simulation::Simulation;
 use raftbox_tools::harm::{self, Harm};
-use raftbox_tools::hunt::judge_until;
+use raftbox_tools::hunt::{Outcome, judge_until};
 use raftbox_tools::likelihood::{self, Likelihood};
 use raftbox_tools::needed::{self, Needed};
 use raftbox_tools::shrink::suspects::{self, Scene};
@@ -67,24 +67,75 @@ impl Nodes {
         Ok(unless_ended(tried, ends)?.map(|tried| tried.words(account.shrink_command())))
     }
 
-    /// Runs the plan with sorted folder listings. If it then passes, this adds the order of listings to `faults`, the text of its needs.
-    pub(crate) fn try_sorted_listings(
+    /// Runs the plan without each unusual choice of its seed. Adds the choices that its failure needs to `faults`, the text of its needs.
+    pub(crate) fn try_usual_choices(
         &self,
         header: &Header,
         faults: Option<String>,
         ends: &AtomicBool,
     ) -> Result<Option<String>, Abort> {
-        let (scenario, seed) = (&header.plan.scenario, header.plan.seed);
-        let vary = Schedule::of_cluster(seed).with(&mix(scenario, seed).schedule()).vary;
-        if !scenario.has_programs() || !vary.has(Listings) {
+        let scenario = &header.plan.scenario;
+        if !scenario.has_programs() {
             return Ok(faults);
         }
-        let (mut sorted, others) = (header.clone(), vary.without(Listings));
-        sorted.plan.scenario.node.insert("vary".into(), Setting::Text(others.to_string()));
-        let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &sorted, ends)));
-        let passes = unless_ended(outcome, ends)?.is_some_and(|outcome| outcome.is_well());
-        let listings = passes.then(|| format!("{} (a run with `--set vary={others}` has passed)", Listings.describe()));
-        Ok(listings.into_iter().chain(faults).reduce(|first, second| format!("{first}; {second}")))
+        let vary = Schedule::of_cluster(header.plan.seed).with(&mix(scenario, header.plan.seed).schedule()).vary;
+        let mut needs = Vec::new();
+        let mut add_need = |kind: Variation, others: Variations| {
+            needs.push(format!("{} (a run with `--set vary={others}` has passed)", kind.describe()));
+        };
+
+        for kind in [Variation::Listings, Variation::Clock] {
+            if vary.has(kind) && self.passes_with(header, vary.without(kind), None, ends)? {
+                add_need(kind, vary.without(kind));
+            }
+        }
+
+        // Each of the two kinds of cuts can suffice for the failure, so both go together.
+        let uncut = vary.iter().filter(|kind| !kind.cuts_tcp()).collect();
+        if let Some(kind) = vary.iter().filter(|kind| kind.cuts_tcp()).last()
+            && self.needs_cuts(header, vary, uncut, ends)?
+        {
+            add_need(kind, uncut);
+        }
+        Ok(needs.into_iter().chain(faults).reduce(|first, second| format!("{first}; {second}")))
+    }
+
+    /// Other segments change all later timing, and that alone ends most races. So the failure must also follow the cuts in runs whose
+    /// timing differs for another reason.
+    fn needs_cuts(
+        &self,
+        header: &Header,
+        cut: Variations,
+        uncut: Variations,
+        ends: &AtomicBool,
+    ) -> Result<bool, Abort> {
+        for oversleep in ["70us", "130us", "190us"] {
+            if self.passes_with(header, cut, Some(oversleep), ends)?
+                || !self.passes_with(header, uncut, Some(oversleep), ends)?
+            {
+                return Ok(false);
+            }
+        }
+        self.passes_with(header, uncut, None, ends)
+    }
+
+    /// Whether a plan passes with these parts of a schedule. An interrupted run does not.
+    fn passes_with(
+        &self,
+        header: &Header,
+        vary: Variations,
+        oversleep: Option<&str>,
+        ends: &AtomicBool,
+    ) -> Result<bool, Abort> {
+        let mut changed = header.clone();
+        let settings = &mut changed.plan.scenario.node;
+        settings.insert("vary".into(), Setting::Text(vary.to_string()));
+        if let Some(time) = oversleep {
+            settings.insert("oversleep".into(), Setting::Text(time.into()));
+        }
+
+        let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &changed, ends)));
+        Ok(unless_ended(outcome, ends)?.as_ref().is_some_and(Outcome::is_well))
     }
 
     /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.

@@ -16,9 +16,9 @@ pub(crate) enum Need {
 impl Runner {
     /// Returns the parts that the failure of a test needs.
     pub(crate) fn needs(&self, seed: u64, test: &str) -> Result<Vec<Need>, Abort> {
-        let schedule = Schedule::of(seed).with(&self.scheduling.fixed);
+        let mut schedule = Schedule::of(seed).with(&self.scheduling.fixed);
+        schedule.vary = self.binary.settings.supported(schedule.vary).iter().filter(|kind| !kind.cuts_tcp()).collect();
         let suspects = match self.binary.language {
-            _ if !self.binary.settings.has_schedule_5 => Variations::NONE,
             Language::Go => schedule.vary.without(Variation::Wakeups).without(Variation::WeakCas),
             Language::Rust | Language::Wasi => schedule.vary,
         };

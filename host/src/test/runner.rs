@@ -17,7 +17,7 @@ use raftbox_programs::interrupt::{Choice, Plan, Step};
 use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::sha256;
-use raftbox_scenario::schedule::{Overrides, Variations};
+use raftbox_scenario::schedule::Overrides;
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::census::{Census, LeftOut, Reason};
 use raftbox_toolchain::go::harness::{can_skip, selecting};
@@ -143,8 +143,16 @@ impl Binary {
         if self.module.is_empty() {
             return Ok(Compiled::Nothing(self.left_out));
         }
-        if !self.settings.has_schedule_5 && scheduling.fixed.vary.is_some_and(|vary| vary != Variations::NONE) {
-            return Err(wrong(format!("--vary needs schedule 5, but {} was built for an earlier one", self.name)));
+        let vary = scheduling.fixed.vary.unwrap_or_default();
+        if let Some(kind) = vary.iter().find(|kind| kind.cuts_tcp()) {
+            return Err(wrong(format!("--vary {kind} applies only between the machines of a cluster")));
+        }
+        if self.settings.supported(vary) != vary {
+            let needed = if vary.before_6() == vary { 5 } else { 6 };
+            return Err(wrong(format!(
+                "--vary needs schedule {needed}, but {} was built for an earlier one",
+                self.name
+            )));
         }
         let program = environment.compile(&self.name, &self.module)?;
         let is_watched = raftbox_programs::has_reports(&self.module);

@@ -98,7 +98,7 @@ pub struct Toolchain {
 }
 
 /// The newest version of the schedule.
-pub const SCHEDULE: u8 = 5;
+pub const SCHEDULE: u8 = 6;
 
 /// `GOOS` and `GOARCH` of the build. `LINUX` has those of the system whose source files the packages get.
 const WASI: [&str; 2] = ["wasip1", "wasm"];
@@ -361,6 +361,7 @@ impl Layout {
         // No timeout of raftbox: Go's own `-test.timeout` ends the test, and prints the stacks.
         let mut settings = Settings { timeout: u64::MAX, work: WORK_MAX, ..Settings::new(format!("{name}.test")) };
         settings.has_schedule_5 = flags.has_schedule_5();
+        settings.has_schedule_6 = flags.is_for_cluster || flags.schedule.is_none_or(|version| version > 5);
         settings.args.extend(flags.test.iter().cloned());
         settings.mounts = vec![(text(&self.module), self.module.clone()), zones];
         settings.mounts.extend(self.workspace.iter().map(|path| (text(path), path.clone())));

@@ -29,10 +29,41 @@ impl Unusual {
             && Chance::keyed(self.seed, Purpose::Unusual, [kind as u64, *count, 0]).below(ONE_IN) == 0
     }
 
+    pub(crate) fn segment_sizes(&self) -> SegmentSizes {
+        SegmentSizes { seed: self.seed, allowed: self.allowed }
+    }
+
     /// Orders the entries of a folder by a hash of their names, as ext4 does. So two listings agree.
     pub(crate) fn shuffle<T>(&self, entries: &mut [(String, T)]) {
         if self.allowed.has(Variation::Listings) {
             entries.sort_by_cached_key(|(name, _)| xxh3_64_with_seed(name.as_bytes(), self.seed));
         }
+    }
+}
+
+/// The sizes into which TCP cuts a stream between two machines. The default cuts nothing.
+#[derive(Clone, Copy, Debug, Default)]
+pub(crate) struct SegmentSizes {
+    seed: u64,
+    allowed: Variations,
+}
+
+impl SegmentSizes {
+    /// The payload of a segment on Ethernet, with Linux's usual options.
+    pub(crate) const ETHERNET: u64 = 1_448;
+    /// One of this many segments is tiny. Each segment costs a turn, so a stream of only tiny ones would slow a run many times.
+    const TINY_ONE_IN: u64 = 8;
+
+    /// Returns the most bytes of the segment with a sequence number.
+    pub(crate) fn limit(self, sequence: u64) -> u64 {
+        if self.allowed.has(Variation::TinySegments) {
+            let mut chance = Chance::keyed(self.seed, Purpose::Unusual, [Variation::TinySegments as u64, sequence, 0]);
+            if chance.below(Self::TINY_ONE_IN) == 0 {
+                // The scale is 2 to 256 bytes, so that cuts fall into a length prefix as well as into a body.
+                let scale = 2 << chance.below(8);
+                return 1 + chance.below(scale);
+            }
+        }
+        if self.allowed.has(Variation::Segments) { Self::ETHERNET } else { u64::MAX }
     }
 }

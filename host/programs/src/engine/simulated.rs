@@ -107,9 +107,10 @@ impl Simulated {
         later: i64,
         kernel: &mut Kernel,
     ) -> Self {
-        let Kernel { files, clock, version, facts, .. } = kernel;
+        let Kernel { files, clock, version, facts, schedule, unusual, .. } = kernel;
         let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules, *version));
         let mut stack = Stack::new(addresses.own(), boot);
+        stack.tcp.cut_segments(unusual.segment_sizes());
         if !version.has(Addition::OptionalKeepalive) {
             stack.tcp.keep_alive_by_default();
         }
@@ -121,7 +122,7 @@ impl Simulated {
             stack,
             signal: None,
             storage,
-            later,
+            later: later.saturating_add(schedule.date_offset()),
             answers: BTreeMap::new(),
             alarm: None,
             began: 0,

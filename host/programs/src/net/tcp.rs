@@ -6,7 +6,7 @@
 //!
 //! Some things differ from Linux, so that a run needs few datagrams:
 //!
-//! - Segments have up to 64 KiB. What a program writes in one turn travels together.
+//! - Segments have up to 64 KiB, unless the seed cuts them. A repeated one is never cut. What a program writes in one turn travels together.
 //! - An acknowledgement waits up to 150 ms for data that it can travel with.
 //! - A sign of life from the other end puts off the next keepalive probe, whoever sent the first one.
 //! - There is no congestion control: only the buffers limit a sender. That of the receiver has 64 KiB and grows to 6 MiB, that
@@ -43,6 +43,7 @@ pub(crate) use ports::FREE;
 #[cfg(test)]
 use segment::describe;
 
+use crate::chance::unusual::SegmentSizes;
 use crate::errno::{Answer, Errno};
 use connection::{Connection, Stage};
 use options::Options;
@@ -156,6 +157,11 @@ impl Sockets {
     /// Turns keepalive on for each new socket.
     pub(crate) fn keep_alive_by_default(&mut self) {
         self.defaults.keepalive.is_on = true;
+    }
+
+    /// Sets the sizes of the segments that new sockets send to other machines.
+    pub(crate) fn cut_segments(&mut self, sizes: SegmentSizes) {
+        self.defaults.segment_sizes = sizes;
     }
 
     fn next_id(&mut self) -> SocketId {

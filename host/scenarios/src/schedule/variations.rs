@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::fmt;
 
 keywords! {
-    /// A kind of unusual choice. `host/toolchain/rust/threads.rs` has the numbers of the last two.
+    /// A kind of unusual choice. `host/toolchain/rust/threads.rs` has the numbers of `Wakeups` and `WeakCas`.
     Variation, "variation" {
         /// The listing of a folder is not sorted.
         Listings = "listings",
@@ -15,12 +15,25 @@ keywords! {
         Wakeups = "wakeups",
         /// A weak compare-and-swap fails, although the value is the expected one.
         WeakCas = "weak-cas",
+        /// TCP between machines has the segments of Ethernet.
+        Segments = "segments",
+        /// Some of its segments have only a few bytes.
+        TinySegments = "tiny-segments",
+        /// The run starts just before a full hour, which is also a full minute and second.
+        Clock = "clock",
     }
 }
 
 impl Variation {
     /// All kinds, in the order of their numbers.
-    pub const ALL: [Self; 4] = [Self::Listings, Self::Ports, Self::Wakeups, Self::WeakCas];
+    pub const ALL: [Self; 7] =
+        [Self::Listings, Self::Ports, Self::Wakeups, Self::WeakCas, Self::Segments, Self::TinySegments, Self::Clock];
+
+    /// Whether it cuts the TCP between machines, which only a cluster has.
+    #[must_use]
+    pub fn cuts_tcp(self) -> bool {
+        matches!(self, Self::Segments | Self::TinySegments)
+    }
 
     /// Describes the choice, and why a program must expect it.
     #[must_use]
@@ -30,6 +43,9 @@ impl Variation {
             Self::Ports => "a freed port was given to another socket, which is rare on Linux",
             Self::Wakeups => "`Condvar::wait` or `park` returned without a reason, which Rust allows",
             Self::WeakCas => "`compare_exchange_weak` failed without a reason, which happens on ARM",
+            Self::Segments => "TCP cut long writes into segments of 1,448 bytes, as on Ethernet",
+            Self::TinySegments => "TCP delivered the first bytes of some writes alone, as a stream may",
+            Self::Clock => "the run began just before a full second and hour",
         }
     }
 }
@@ -51,6 +67,12 @@ impl Variations {
     /// Returns its kinds.
     pub fn iter(self) -> impl Iterator<Item = Variation> {
         Variation::ALL.into_iter().filter(move |kind| self.has(*kind))
+    }
+
+    /// Returns it without the kinds that version 6 of the schedule has added.
+    #[must_use]
+    pub fn before_6(self) -> Self {
+        self.iter().filter(|kind| !kind.cuts_tcp() && *kind != Variation::Clock).collect()
     }
 
     /// Returns it without a kind.

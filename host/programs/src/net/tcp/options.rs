@@ -1,6 +1,7 @@
 //! The settings of a socket.
 
 use super::timers::{Keepalive, MILLISECOND};
+use crate::chance::unusual::SegmentSizes;
 
 /// A setting of a socket. A listener passes its settings on to the connections that it accepts. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -35,6 +36,7 @@ pub(super) struct Options {
     pub(super) collects: bool,
     /// The time without an answer after which the connection is broken, or 0 for the default.
     pub(super) user_timeout: u64,
+    pub(super) segment_sizes: SegmentSizes,
     pub(super) read_buffer: Option<usize>,
     pub(super) write_buffer: Option<usize>,
 }

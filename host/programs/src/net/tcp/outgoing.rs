@@ -2,12 +2,13 @@
 //!
 //! Places are counted as in [`incoming`](super::incoming): the `SYN` has place 0, and the first byte has place 1.
 
+use crate::chance::unusual::SegmentSizes;
 use std::collections::VecDeque;
 
 /// The most bytes of a segment.
 pub(super) const SEGMENT: usize = 1 << 16;
 /// A shorter segment waits for more room at the receiver, if more bytes wait behind it: the usual payload on Ethernet.
-const SHORT: u64 = 1448;
+const SHORT: u64 = SegmentSizes::ETHERNET;
 /// The size of the buffer at the start: a usual one of Linux on Ethernet.
 const BUFFER: usize = 87_040;
 /// The largest size to which the buffer grows: the default maximum of `tcp_wmem`.
@@ -127,7 +128,7 @@ impl Outgoing {
 
     /// Returns the next bytes to send, if there are some and the other end has room. `hurries` is false for a connection
     /// that collects small writes while others are on their way.
-    pub(super) fn send(&mut self, hurries: bool) -> Option<Chunk> {
+    pub(super) fn send(&mut self, hurries: bool, sizes: SegmentSizes) -> Option<Chunk> {
         let left = self.written.saturating_sub(self.next);
         let room = self.limit.saturating_sub(self.next);
         let is_short = left < SHORT && !self.ends;
@@ -139,7 +140,7 @@ impl Outgoing {
         {
             return None;
         }
-        let chunk = self.chunk(self.next, room);
+        let chunk = self.chunk(self.next, room.min(sizes.limit(self.start.wrapping_add(self.next))));
         assert!(chunk.ends || !chunk.bytes.is_empty(), "a new segment makes progress");
         self.next += chunk.bytes.len() as u64 + u64::from(chunk.ends);
         Some(chunk)

@@ -1,6 +1,7 @@
 //! Sends segments, and repeats lost ones.
 
 use super::{Connection, Stage, microseconds};
+use crate::chance::unusual::SegmentSizes;
 use crate::errno::Errno;
 use crate::net::tcp::outgoing::Chunk;
 use crate::net::tcp::remnant::Remnant;
@@ -146,7 +147,8 @@ impl Connection {
             return;
         }
         let was_idle = !self.outgoing.is_in_flight();
-        while let Some(chunk) = self.outgoing.send(!self.options.collects) {
+        let sizes = if self.is_local { SegmentSizes::default() } else { self.options.segment_sizes };
+        while let Some(chunk) = self.outgoing.send(!self.options.collects, sizes) {
             segments.push(self.data(chunk, now));
         }
         if was_idle && self.outgoing.is_in_flight() {
