@@ -21,8 +21,10 @@ impl Version {
     pub const V0_1_4: Self = Self(2);
     /// The machine of release 0.1.5.
     pub const V0_1_5: Self = Self(3);
+    /// The machine of release 0.1.6.
+    pub const V0_1_6: Self = Self(4);
     /// The machine of new runs.
-    pub const CURRENT: Self = Self::V0_1_5;
+    pub const CURRENT: Self = Self::V0_1_6;
 
     pub(crate) fn has(self, addition: Addition) -> bool {
         self >= addition.since()
@@ -87,6 +89,8 @@ pub(crate) enum Addition {
     LinuxWatches,
     /// Notes say when a program reads damaged data, or gets the error of an earlier sync.
     DiskNotes,
+    /// Bytes that were rewritten and synced no longer count as damaged.
+    RepairedBytes,
 }
 
 impl Addition {
@@ -116,6 +120,7 @@ impl Addition {
             | Self::NamedRefusals
             | Self::LinuxWatches
             | Self::DiskNotes => Version::V0_1_5,
+            Self::RepairedBytes => Version::V0_1_6,
         }
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! A program keeps its files in memory, so it can only meet the damage that was there at its start.
 
+use crate::corrections::{Addition, Version};
 use raftbox_event::DiskEncounter;
 use raftbox_sim::world::metadata::{About, ByteRanges, Metadata};
 use raftbox_sim::world::turn::Turn;
@@ -16,26 +17,32 @@ pub(super) struct Damage {
     has_wrong_names: bool,
     /// Whether a damaged read was recorded since the last write. An excuse cannot end without a write, so one note is enough.
     is_recorded: bool,
+    /// Whether bytes that were rewritten and synced count as healthy.
+    sees_repairs: bool,
 }
 
 impl Damage {
     /// Returns `None` if the disk had no fault.
-    pub(super) fn of(metadata: &Metadata) -> Option<Self> {
-        let has_wrong_names = metadata.files.values().any(|about| about.is_suspect);
-        metadata.had_fault.then(|| Self { has_wrong_names, ..Self::default() })
+    pub(super) fn of(metadata: &Metadata, version: Version) -> Option<Self> {
+        let sees_repairs = version.has(Addition::RepairedBytes);
+        let is_doubtful = |about: &About| if sees_repairs { !about.doubtful.is_empty() } else { about.is_suspect };
+        let has_wrong_names = metadata.files.values().any(is_doubtful);
+        metadata.had_fault.then(|| Self { has_wrong_names, sees_repairs, ..Self::default() })
     }
 
     /// Finds the damage in a file that the program starts with.
     pub(super) fn add_file(&mut self, file: u32, about: &About, bytes: &[u8]) {
         let places = self.places.entry(file).or_default();
-        if about.is_suspect {
+        if about.is_suspect && !self.sees_repairs {
             // The end of the file can be wrong too, and a read at the end finds that.
             return places.push(0..bytes.len() as u64 + 1);
         }
+
+        places.clone_from(&about.doubtful);
         for (&offset, value) in &about.corrupted {
             let is_still_there = usize::try_from(offset).is_ok_and(|offset| bytes.get(offset) == Some(value));
             if is_still_there {
-                places.push(offset..offset + 1);
+                places.insert(offset..offset + 1);
             }
         }
     }

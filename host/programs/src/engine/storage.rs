@@ -68,7 +68,7 @@ impl Storage {
         // An earlier program on this machine can have left changes that are not durable.
         let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());
         let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|freed| (freed.file, changes)).collect();
-        let mut damage = if version.has(Addition::DiskNotes) { Damage::of(turn.metadata()) } else { None };
+        let mut damage = if version.has(Addition::DiskNotes) { Damage::of(turn.metadata(), version) } else { None };
         // A file whose name was lost leaves its number to a new one.
         turn.free_files(&|file| file > last || (changes == 0 && removed.contains_key(&file)));
         let mut used = 0;

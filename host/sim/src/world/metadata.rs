@@ -23,6 +23,20 @@ impl ByteRanges {
         self.touching(bytes).map(|range| range.end.min(bytes.end) - range.start.max(bytes.start)).sum()
     }
 
+    /// Whether it has no byte.
+    #[must_use]
+    pub fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    /// Adds a range, which can overlap others.
+    pub fn insert(&mut self, bytes: Range<u64>) {
+        if !bytes.is_empty() {
+            self.remove(&bytes);
+            self.0.insert(bytes.start, bytes.end);
+        }
+    }
+
     /// Adds a range behind all others.
     pub fn push(&mut self, bytes: Range<u64>) {
         assert_eq!(self.within(&(bytes.start..u64::MAX)), 0, "ranges are added in order");
@@ -50,8 +64,18 @@ pub struct About {
     pub holes: ByteRanges,
     /// The bytes that `rot` has changed, by their offsets, each with its wrong value.
     pub corrupted: BTreeMap<u64, u8>,
-    /// Whether any part of it can be wrong: writes were lost or misplaced, or it comes from another machine.
+    /// Whether a fault has ever put all of it in doubt: writes were lost or misplaced, or it comes from another machine.
     pub is_suspect: bool,
+    /// The bytes that are still in doubt, because no durable write has replaced them. They reach beyond its end if that can be wrong.
+    pub doubtful: ByteRanges,
+}
+
+impl About {
+    /// Puts the bytes before `end` in doubt.
+    pub(super) fn suspect(&mut self, end: u64) {
+        self.is_suspect = true;
+        self.doubtful.insert(0..end);
+    }
 }
 
 /// The metadata on a disk.
@@ -81,13 +105,13 @@ impl Metadata {
     /// Records that any part of a file can be wrong.
     pub(super) fn suspect(&mut self, file: u32) {
         self.had_fault = true;
-        self.files.entry(file).or_default().is_suspect = true;
+        self.files.entry(file).or_default().suspect(u64::MAX);
     }
 
     /// Records that any part of any file can be wrong.
     pub(super) fn suspect_all(&mut self) {
         self.had_fault = true;
-        self.files.values_mut().for_each(|about| about.is_suspect = true);
+        self.files.values_mut().for_each(|about| about.suspect(u64::MAX));
     }
 }
 

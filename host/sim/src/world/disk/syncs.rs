@@ -81,8 +81,9 @@ impl Disk {
             self.failed = true;
             self.current();
         }
+        #[cfg(any(test, feature = "wasmtime"))]
         if !ok || self.lies {
-            self.suspect_all();
+            self.suspect_written_bytes();
         }
         if ok && self.lies {
             return Some(sync.ticket);
@@ -108,6 +109,28 @@ impl Disk {
         Some(sync.ticket)
     }
 
+    /// Records that a sync has lost writes. Only bytes that a file has, on the disk or in the node's view, can then be wrong.
+    #[cfg(any(test, feature = "wasmtime"))]
+    fn suspect_written_bytes(&mut self) {
+        self.metadata.had_fault = true;
+        for file in Vec::from_iter(self.metadata.files.keys().copied()) {
+            let end = self.len(file).max(self.durable.get(file).map_or(0, |durable| durable.len));
+            self.metadata.files.entry(file).or_default().suspect(end);
+        }
+    }
+
+    /// Ends the doubt about the bytes of an operation that has become durable. A misdirected write repairs nothing.
+    #[cfg(any(test, feature = "wasmtime"))]
+    fn repair(&mut self, Operation { file, offset, len, truncates, .. }: Operation) {
+        if self.metadata.had_fault
+            && !self.has_misdirected
+            && let Some(about) = self.metadata.files.get_mut(&file)
+        {
+            let end = if truncates { u64::MAX } else { offset + len as u64 };
+            about.doubtful.remove(&(offset..end));
+        }
+    }
+
     /// Removes the oldest operation from the queue, and makes it durable if `ok`.
     fn settle(&mut self, ok: bool) {
         let operation = self.operations.pop_front().expect("a sync covers only operations that were issued");
@@ -121,6 +144,8 @@ impl Disk {
         self.waiting.needed -= operation.len;
         if ok {
             self.durable.apply(operation, self.waiting.of(operation));
+            #[cfg(any(test, feature = "wasmtime"))]
+            self.repair(operation);
         } else {
             self.lost += 1;
         }
