@@ -91,6 +91,8 @@ pub(crate) enum Addition {
     DiskNotes,
     /// Bytes that were rewritten and synced no longer count as damaged.
     RepairedBytes,
+    /// The built-in client takes the status 410 for a missing key.
+    GoneKeys,
 }
 
 impl Addition {
@@ -120,7 +122,7 @@ impl Addition {
             | Self::NamedRefusals
             | Self::LinuxWatches
             | Self::DiskNotes => Version::V0_1_5,
-            Self::RepairedBytes => Version::V0_1_6,
+            Self::RepairedBytes | Self::GoneKeys => Version::V0_1_6,
         }
     }
 }

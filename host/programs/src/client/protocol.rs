@@ -110,7 +110,9 @@ impl Dialect {
             _ if !self.is_careful() => usual,
             // Servers with Raft also send CLUSTERDOWN if they lose the leadership after they have appended the command.
             Reply::Rejected if text.starts_with("CLUSTERDOWN") || wording::is_interrupted(text) => Reply::Unknown,
-            Reply::Done | Reply::Value(_) if status != Some(404) && wording::reports_failure(action, text) => {
+            Reply::Done | Reply::Value(_)
+                if !matches!(status, Some(404 | 410)) && wording::reports_failure(action, text) =>
+            {
                 Reply::Unclear
             }
             _ => usual,
@@ -322,6 +324,7 @@ impl Protocol {
             (_, 202 | 408 | 499, _) => Reply::Unknown,
             (_, 200..300, Action::Read) => Reply::Value(dialect.value(&operation.key(), &body)),
             (_, 404, Action::Read) => Reply::Value(None),
+            (_, 410, Action::Read) if dialect.version.has(Addition::GoneKeys) => Reply::Value(None),
             (_, 200..300, _) if action.is_conditional() && body.trim() == "false" => Reply::Mismatch,
             (_, 200..300, _) => Reply::Done,
             (_, 409 | 412, _) if action.is_conditional() => Reply::Mismatch,
@@ -479,6 +482,7 @@ mod tests {
     fn a_status_says_whether_an_operation_happened() {
         let reply = |action, status, body| answered(&http(""), &Dialect::default(), action, status, body);
         assert_eq!(reply(Action::Read, 200, "\"7\"\n"), Reply::Value(Some("7".into())));
+        assert_eq!(reply(Action::Read, 410, "error: gone"), Reply::Value(None));
         assert_eq!(
             [reply(Action::Read, 404, "no"), reply(Action::Read, 202, "7")],
             [Reply::Value(None), Reply::Unknown]
