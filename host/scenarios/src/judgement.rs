@@ -5,6 +5,7 @@
 
 mod cause;
 mod known;
+mod pasted;
 
 pub use cause::CauseKey;
 pub use known::Known;

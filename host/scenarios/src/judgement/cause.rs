@@ -14,8 +14,10 @@ impl CauseKey {
     #[must_use]
     pub fn of(breach: &Breach) -> Self {
         let mut breach = breach.clone();
-        // These depend on the crashes and the members of a run, and not on the bug.
-        breach.caveats.retain(|caveat| !matches!(caveat, Caveat::PosixNames | Caveat::Names(_)));
+        // These depend on the faults and the members of a run, and not on the bug.
+        breach
+            .caveats
+            .retain(|caveat| !matches!(caveat, Caveat::PosixNames | Caveat::Names(_) | Caveat::DamagedDisk(_)));
         match &breach.kind {
             // The operations around a wrong answer differ in each run, so only its kind counts.
             BreachKind::WrongAnswer { call } => Self::of_message(&breach.property, call),
@@ -32,12 +34,6 @@ impl CauseKey {
     #[must_use]
     pub fn of_message(property: &str, message: &str) -> Self {
         Self::new(property, None, message)
-    }
-
-    /// Whether the message of a violation has a part, apart from numbers and machines.
-    pub(super) fn has_part(breach: &Breach, part: &str) -> bool {
-        let message = breach.to_string();
-        message.contains(part) || shape(&message).contains(&shape(part))
     }
 
     fn new(property: &str, test: Option<&str>, message: &str) -> Self {

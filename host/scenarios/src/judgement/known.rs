@@ -1,6 +1,6 @@
 //! The failures that a file accepts, so that a search fails only on new ones.
 
-use super::CauseKey;
+use super::pasted;
 use crate::mistake::{Checked, wrong};
 use raftbox_check::{Breach, Ruling};
 use serde::{Deserialize, Serialize};
@@ -23,7 +23,7 @@ impl Known {
     /// Whether a violation is this failure.
     #[must_use]
     pub fn is(&self, breach: &Breach) -> bool {
-        self.property == breach.property && CauseKey::has_part(breach, &self.cause)
+        self.property == breach.property && pasted::matches(&self.cause, &self.property, &breach.to_string())
     }
 
     /// Whether a ruling is one of these failures.

@@ -1,0 +1,104 @@
+//! Matches a text that a user has pasted from one failure against the message of another.
+//!
+//! Only the values that differ from seed to seed are wildcards: numbers and machines. So `S2 lost 17@3` matches `S1 lost 9@2`. But `crc32`
+//! and `main.go:5` match only themselves.
+
+/// These stand for a number and for a list of machines. A printed message has no control characters.
+const NUMBER: &str = "\u{1}";
+const MACHINES: &str = "\u{2}";
+
+/// The fewest hexadecimal digits of a hash. A shorter word, such as `e2e`, is a name.
+const HASH_DIGITS: usize = 6;
+
+/// Whether the message of a violated property has a pasted text.
+pub(super) fn matches(pasted: &str, property: &str, message: &str) -> bool {
+    let pattern = with_wildcards(pasted);
+
+    // The command prints these words before the message.
+    let mut pattern = pattern.as_str();
+    for prefix in ["✗".to_owned(), format!("seed {NUMBER}:"), format!("{property} by event {NUMBER}:")] {
+        pattern = pattern.strip_prefix(&prefix).unwrap_or(pattern).trim_start();
+    }
+
+    // A text of only wildcards, such as `503`, would match nearly each message. The user means that very value.
+    let has_words = pattern.contains(char::is_alphabetic);
+    contains(message, pasted) || has_words && contains(&with_wildcards(message), pattern)
+}
+
+/// Whether a text has a part that neither begins nor ends within a number.
+fn contains(text: &str, part: &str) -> bool {
+    let splits_number = |offset: usize| {
+        let (before, after) = text.split_at(offset);
+        before.ends_with(char::is_numeric) && after.starts_with(char::is_numeric)
+    };
+    text.match_indices(part).any(|(start, _)| !splits_number(start) && !splits_number(start + part.len()))
+}
+
+/// Replaces numbers and machines by their wildcards, and each run of white space by one space.
+fn with_wildcards(text: &str) -> String {
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
+    let is_separator = |letter: char| !letter.is_alphanumeric() && letter != '_';
+
+    let mut result = String::new();
+    for piece in text.split_inclusive(is_separator) {
+        let word = piece.trim_end_matches(is_separator);
+        if is_machine(word) {
+            let list = result.strip_suffix(", ").or(result.strip_suffix(" and "));
+            match list.filter(|list| list.ends_with(MACHINES)) {
+                Some(list) => result.truncate(list.len()),
+                None => result += MACHINES,
+            }
+        } else if is_number(word) && !precedes_fixed_number(&result) {
+            result += NUMBER;
+        } else {
+            result += word;
+        }
+        result += &piece[word.len()..];
+    }
+    result
+}
+
+fn is_machine(word: &str) -> bool {
+    word.strip_prefix(['S', 'C', 's', 'c']).is_some_and(|number| number.parse::<u8>().is_ok())
+}
+
+/// A number can have a unit, as `20ms` has, or be a hash.
+fn is_number(word: &str) -> bool {
+    let is_hash = word.len() >= HASH_DIGITS && word.bytes().all(|byte| byte.is_ascii_hexdigit());
+    word.starts_with(char::is_numeric) || is_hash && word.contains(char::is_numeric)
+}
+
+/// Whether the next number names the bug: as an exit code, or as a line of a source file.
+fn precedes_fixed_number(text: &str) -> bool {
+    let extension =
+        text.strip_suffix(':').and_then(|file| file.rsplit_once('.')).map_or("", |(_, extension)| extension);
+    let is_file = !extension.is_empty() && extension.chars().all(char::is_alphabetic);
+    is_file || text.ends_with("exit code ")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_numbers_and_machines_are_wildcards() {
+        let message =
+            "S1 ends with exit code 2: S2 and S3 lost 17@3 after 20ms, hash f00d1234 of sha256, at main.go:56";
+        for pasted in [
+            "",
+            "S4 ends with exit code 2",
+            "S1, S4 and S5 lost 9@1 after\n  7s, hash 0badcafe",
+            "✗ seed 7: rule by event 12: S3 ends with",
+            "rule by event 12: S3 ends with",
+            "sha256, at main.go:56",
+            "17",
+        ] {
+            assert!(matches(pasted, "rule", message), "{pasted}");
+        }
+        for pasted in
+            ["crc32", "of sha1", "main.go:5", "exit code 1", "503", "7", "S9", "7 ends", "lost S1", "rule", "by event"]
+        {
+            assert!(!matches(pasted, "rule", message), "{pasted}");
+        }
+    }
+}
