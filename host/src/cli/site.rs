@@ -19,7 +19,7 @@ Examples:
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// Folder of the site; raftbox replaces only the files that it has written there
+    /// Folder of the site; raftbox replaces only the files that it has written there, and that nobody has changed
     #[arg(value_name = "DIR", value_hint = ValueHint::DirPath)]
     folder: PathBuf,
     /// Your own lessons (.toml) and nodes (.wasm or a crate), or folders with them
