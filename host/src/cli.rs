@@ -19,6 +19,7 @@
 //! | `programs` | `test`, and the loop over test programs for `go` and `cargo` |
 //! | `schedules`, `lanes` | print the interruptions that a failing test needs |
 //! | `tool_flags` | separates the flags of raftbox from those of Go and cargo |
+//! | `outputs` | refuses two flags that would write the same file |
 //! | `interrupts` | handles Ctrl-C and other signals |
 //! | `paint`, `deferred` | colours, line lengths, and an output that may fail |
 
@@ -46,6 +47,7 @@ mod lesson;
 mod lint;
 mod merge;
 mod new;
+mod outputs;
 mod paint;
 mod plan;
 mod programs;
@@ -513,7 +515,7 @@ pub fn main_with(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> u8 {
-    let cli = match Cli::try_parse_from(args) {
+    let cli = match outputs::parse::<Cli>(args) {
         Ok(cli) => cli,
         Err(error) => {
             let text = error.render();

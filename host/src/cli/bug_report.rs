@@ -5,6 +5,7 @@ use super::{Error, files};
 use crate::cluster::Built;
 use clap::ValueHint;
 use raftbox_explain::failure::{FailureAccount, PICTURE_MARK, PICTURE_WIDTH, REPORT_MARK};
+use raftbox_tools::hunt::ledger::short_hash;
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::Write;
@@ -32,13 +33,45 @@ fn summary() -> Option<PathBuf> {
     std::env::var_os(SUMMARY).filter(|file| !file.is_empty()).map(PathBuf::from)
 }
 
+/// The number of pictures whose files are checked before a search. Hardly any report has more.
+const RESERVED_PICTURES: usize = 9;
+/// The start of the last line of a report or a picture. The hash of all other lines follows.
+const SEAL: &str = "<!-- raftbox replaces this file only while it has the hash ";
+
 /// Returns the file for the picture of the account with a number, from 1.
-fn picture(report: &Path, number: usize) -> Result<PathBuf, Error> {
-    let file = report.with_extension(if number == 1 { "svg".into() } else { format!("{number}.svg") });
-    if file == report || files::is_device(report) {
-        return Err(super::wrong(format!("{FLAG} {}: expected a Markdown file, such as bug.md", report.display())));
+fn picture(report: &Path, number: usize) -> PathBuf {
+    report.with_extension(if number == 1 { "svg".into() } else { format!("{number}.svg") })
+}
+
+/// Returns the files that the pictures of a report can get.
+pub(super) fn pictures(report: &Path) -> impl Iterator<Item = PathBuf> {
+    (1..=RESERVED_PICTURES).map(|number| picture(report, number))
+}
+
+fn sealed(text: &str) -> String {
+    let text = text.trim_end();
+    format!("{text}\n\n{SEAL}{} -->\n", short_hash(text.as_bytes()))
+}
+
+/// Checks that a file is new, or still has what raftbox wrote. People add their notes to a report.
+fn check_unchanged(file: &Path, mark: &str) -> Result<(), Error> {
+    files::check_new(FLAG, file, mark, if mark == REPORT_MARK { "report by raftbox" } else { "picture by raftbox" })?;
+    if !files::starts_with(file, mark) {
+        return Ok(());
     }
-    files::check_new(FLAG, &file, PICTURE_MARK, "picture by raftbox").map(|()| file)
+
+    let text = files::read_text(file, "report")?;
+    if text.rsplit_once(SEAL).is_some_and(|(body, _)| sealed(body) == text) {
+        return Ok(());
+    }
+    let why = "this file was changed, or comes from an earlier release; remove it, or use another name";
+    Err(super::wrong(format!("{FLAG} {}: {why}", file.display())))
+}
+
+/// Writes a report or a picture. It checks the file again, because a search can take hours.
+fn write_sealed(file: &Path, mark: &str, text: &str) -> Result<(), Error> {
+    check_unchanged(file, mark)?;
+    files::write_new(FLAG, file, sealed(text).as_bytes()).map(drop)
 }
 
 /// Reads a source file that a stack names by its path in a Go module or Cargo workspace. Returns `None` if several files match.
@@ -61,7 +94,11 @@ impl BugReport {
     /// Checks before the run whether the files can be written.
     pub(super) fn check(&self) -> Result<(), Error> {
         let Some(file) = &self.report else { return Ok(()) };
-        picture(file, 1).and_then(|_| files::check_new(FLAG, file, REPORT_MARK, "report by raftbox"))
+        if picture(file, 1) == *file || files::is_device(file) {
+            return Err(super::wrong(format!("{FLAG} {}: expected a Markdown file, such as bug.md", file.display())));
+        }
+        check_unchanged(file, REPORT_MARK)?;
+        pictures(file).try_for_each(|picture| check_unchanged(&picture, PICTURE_MARK))
     }
 
     /// Whether an account would be written anywhere.
@@ -106,15 +143,15 @@ impl BugReport {
         }
         let (Some(file), mut text) = (&self.report, String::new()) else { return Ok(()) };
         for (account, number) in accounts.zip(1..) {
-            let picture = picture(file, number)?;
-            files::write_new(FLAG, &picture, account.picture(self.width, false).as_bytes())?;
+            let picture = picture(file, number);
+            write_sealed(&picture, PICTURE_MARK, &account.picture(self.width, false))?;
             text += &account.markdown(Some(&picture.file_name().unwrap_or_default().to_string_lossy()));
             writeln!(out, "saved the picture of {} in {}", account.property, picture.display())?;
         }
         if text.is_empty() {
             return Ok(writeln!(out, "no failure has an account, so {} was not written", file.display())?);
         }
-        files::write_new(FLAG, file, text.as_bytes())?;
+        write_sealed(file, REPORT_MARK, &text)?;
         Ok(writeln!(out, "saved the report in {}", file.display())?)
     }
 }

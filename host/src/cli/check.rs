@@ -68,10 +68,10 @@ pub(super) struct Args {
     #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>)]
     timeout: Option<Span>,
     /// Draw the first history that is not linearizable, as SVG
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     svg: Option<PathBuf>,
     /// Draw the first history that is not linearizable, as an HTML page with the explanation
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     html: Option<PathBuf>,
     /// Omit histories that are linearizable
     #[arg(long, short)]

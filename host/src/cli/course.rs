@@ -25,7 +25,7 @@ pub(super) struct Course {
     #[arg(long, value_name = "N,N", value_delimiter = ',', requires = "faults")]
     steps: Option<Vec<usize>>,
     /// Write the cluster of the first failure as one page, without the sources
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "pack")]
+    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, conflicts_with = "pack", help_heading = "Files to write")]
     html: Option<PathBuf>,
     #[command(flatten)]
     bug_report: BugReport,

@@ -48,7 +48,7 @@ pub(super) struct Args {
     #[command(flatten)]
     jobs: Jobs,
     /// Save the result as a run file
-    #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath)]
+    #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     out: Option<PathBuf>,
 }
 

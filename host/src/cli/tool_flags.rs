@@ -39,7 +39,7 @@ pub(super) fn parse<T: clap::Parser>(words: &[String], out: &mut dyn Write) -> R
     };
     let words = if verb == "test" { words } else { &["--help".to_owned()] };
     let (ours, theirs) = parted(&command, words);
-    match T::try_parse_from(ours) {
+    match super::outputs::parse(ours) {
         Ok(parsed) => Ok(Some((parsed, theirs))),
         Err(error) if error.use_stderr() => Err(wrong(error.to_string().trim_start_matches("error: ").trim())),
         Err(help) => Ok(write!(out, "{}", help.render().ansi()).map(|()| None)?),
