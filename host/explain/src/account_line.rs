@@ -36,7 +36,7 @@ pub struct Line {
     /// Whether it shows a violation, without being the wrong step. It is for the picture, and can change in any release.
     #[serde(default, skip_serializing_if = "Not::not")]
     pub(crate) is_harm: bool,
-    /// The lines of the user's source around it. It is for the picture, and can change in any release.
+    /// The lines of the user's source around it. Only the accounts inside a saved page have it, and it can change in any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) excerpt: Option<Excerpt>,
     /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`, and the

@@ -58,12 +58,17 @@ fn suite(found: &Summary, lack_tests: bool) -> TestSuite {
     };
     suite.set_time(found.wall);
     // An inconclusive property is an error, not a failure.
-    let mut properties: BTreeMap<(&str, bool), Vec<String>> = BTreeMap::new();
+    let mut properties: BTreeMap<(&str, bool), BTreeMap<u64, Vec<String>>> = BTreeMap::new();
     for (seed, failures) in &found.failures {
         for Failure { property, what, event, exit, .. } in failures {
             let line = format!("seed {seed}: {what}\n{}", about.command(*seed).unwrap_or_default());
             let test = exit.as_ref().and_then(|exit| exit.test.as_ref());
-            properties.entry((test.unwrap_or(property), event.is_some())).or_default().push(line);
+            properties
+                .entry((test.unwrap_or(property), event.is_some()))
+                .or_default()
+                .entry(*seed)
+                .or_default()
+                .push(line);
         }
     }
     let Range { start, end } = about.seeds;
@@ -80,15 +85,15 @@ fn suite(found: &Summary, lack_tests: bool) -> TestSuite {
             suite.add_test_case(case(test.to_owned(), TestCaseStatus::success()));
         }
     }
-    for ((property, is_violated), lines) in properties {
+    for ((property, is_violated), by_seed) in properties {
         let (kind, what) = if is_violated {
             (NonSuccessKind::Failure, if about.tested == Tested::Guests { "was violated in" } else { "failed in" })
         } else {
             (NonSuccessKind::Error, "was inconclusive in")
         };
         let mut status = TestCaseStatus::non_success(kind);
-        status.set_message(format!("{property} {what} {} seeds", lines.len()));
-        status.set_description(lines.join("\n"));
+        status.set_message(format!("{property} {what} {} seeds", by_seed.len()));
+        status.set_description(Vec::from_iter(by_seed.into_values().flatten()).join("\n"));
         suite.add_test_case(case(property.to_owned(), status));
     }
     suite
