@@ -94,7 +94,7 @@ pub(super) struct Options {
     /// Where goroutines or threads are interrupted: none, a rate such as 1/5, priorities, sites or pairs [default: from the seed]
     #[arg(long, value_name = "HOW", help_heading = "Schedule")]
     pub(super) interrupt: Option<Choice>,
-    /// Unusual choices to make: none, or a list of listings, ports, wakeups and weak-cas [default: from the seed]
+    /// Unusual choices to make: none, or a list of listings, ports, wakeups, weak-cas, clock, segments and tiny-segments [default: from the seed]
     #[arg(long, value_name = "KINDS", help_heading = "Schedule")]
     vary: Option<Variations>,
 

@@ -55,7 +55,7 @@ fn with_wildcards(text: &str) -> String {
         }
         result += &piece[word.len()..];
     }
-    result
+    result.replace(&format!("{NUMBER}.{NUMBER}"), NUMBER)
 }
 
 fn is_machine(word: &str) -> bool {
@@ -87,7 +87,7 @@ mod tests {
         for pasted in [
             "",
             "S4 ends with exit code 2",
-            "S1, S4 and S5 lost 9@1 after\n  7s, hash 0badcafe",
+            "S1, S4 and S5 lost 9@1 after\n  7.5s, hash 0badcafe",
             "✗ seed 7: rule by event 12: S3 ends with",
             "rule by event 12: S3 ends with",
             "sha256, at main.go:56",
