@@ -22,7 +22,7 @@
 
 mod collections;
 pub mod edn;
-mod entry;
+pub(crate) mod entry;
 pub(crate) mod first_values;
 pub(crate) mod form;
 #[doc(hidden)]

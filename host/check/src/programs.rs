@@ -37,7 +37,7 @@ mod tests;
 
 #[doc(hidden)]
 pub use exits::KILLED;
-pub use history::{JudgedHistory, is_entry};
+pub use history::{JudgedHistory, entry_in, is_entry};
 pub use members::Operating;
 pub use released::{Failure, Judged};
 pub use starts::{STABLE, Starts};
@@ -45,6 +45,7 @@ pub use starts::{STABLE, Starts};
 use crate::assertions::{self, Counts};
 use crate::excuse::{Excuses, Ground};
 use crate::facts::{self, JudgedFacts, RaftFacts, Servers};
+use crate::history::entry::EntryType;
 use crate::{
     Breach, Excuse, Missing, Ruling, Status, add_ruling, election_safety, liveness, state_machine_safety,
     term_monotonic,
@@ -53,7 +54,7 @@ use client_checks::ClientChecks;
 use disks::Disks;
 use exits::Exits;
 use groups::Groups;
-use history::PrintedHistory;
+use history::{PrintedHistory, entry_type};
 use leaders::Leaders;
 use lines::{LongLines, quote, resembles_entry};
 use majority::Majority;
@@ -68,7 +69,7 @@ use raftbox_observe::members::NodeSet;
 use raftbox_observe::{EventRef, Observed};
 use reached::Reached;
 use replicas::Replicas;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::OnceLock;
 
@@ -148,10 +149,12 @@ pub struct Programs {
     replicas: Replicas,
     assertions: OwnAssertions,
     history: PrintedHistory,
+    /// The machines that have printed a request of the history.
+    invokers: BTreeSet<NodeId>,
     client_checks: ClientChecks,
     reached: Reached,
     /// The places of the loops that raftbox has paused.
-    loops: std::collections::BTreeSet<String>,
+    loops: BTreeSet<String>,
     /// The cached result of [`failures`](Self::failures), which returns a reference. The next event clears it.
     released: OnceLock<Vec<Failure>>,
 }
@@ -301,9 +304,15 @@ impl Programs {
         }
         self.assertions.printed(self.last, node, line, &self.disks, &mut self.excuses);
         let line = &line[..assertions::start(line).unwrap_or(line.len())];
-        if is_entry(line) {
-            self.reached.operation(line);
-            return self.history.add(self.last, line);
+        if let Some(entry) = entry_in(line) {
+            if entry_type(&entry) == Some(EntryType::Invoke) {
+                self.invokers.insert(node);
+            }
+            // The log of a server can have `client`, `op` and the type `info`. It is no history without a request.
+            if is_entry(&entry) || node > SERVERS_MAX || self.invokers.contains(&node) {
+                self.reached.operation(&entry);
+                return self.history.add(self.last, &entry);
+            }
         }
         if node > SERVERS_MAX
             && let Ok(report) = line.parse()

@@ -2,19 +2,15 @@
 //!
 //! A fact is a line, `@raft GROUP ID KIND key=value ...`. The machine records the text after `@raft` as a note. [`Change`] describes each kind.
 
+mod printed;
+
+pub use printed::{in_line, in_line_of_0_1_5};
+
 use raftbox_abi::note::{EntryKind, Role};
 use raftbox_event::{Effect, Event, NodeId};
 
 /// The kind of the note. Run files store it.
 pub const NOTE: u32 = 0x5246_0001;
-const MARK: &str = "@raft ";
-
-/// Returns the fact in a printed line. A logger can put its own words before it.
-#[must_use]
-pub fn in_line(line: &[u8]) -> Option<&[u8]> {
-    let (before, fact) = str::from_utf8(line).ok()?.split_once(MARK)?;
-    (before.is_empty() || before.ends_with(char::is_whitespace)).then(|| fact.trim().as_bytes())
-}
 
 /// Returns the machine and the text of the fact in an event.
 #[inline]
@@ -103,7 +99,10 @@ struct Fields<'a>(Vec<(&'a str, &'a str)>);
 
 impl<'a> Fields<'a> {
     fn text(&mut self, key: &str) -> Option<&'a str> {
-        Some(self.0.swap_remove(self.0.iter().position(|(known, _)| *known == key)?).1)
+        let (_, value) = self.0.swap_remove(self.0.iter().position(|(known, _)| *known == key)?);
+        // Loggers print an empty value as `""`, and a list as `[1,2]`.
+        let value = value.trim_matches('"');
+        Some(value.strip_prefix('[').and_then(|list| list.strip_suffix(']')).unwrap_or(value))
     }
 
     fn needed(&mut self, key: &str) -> Result<&'a str, String> {
@@ -215,21 +214,12 @@ impl<'a> RaftFact<'a> {
 
 /// Returns the IDs in a list.
 pub fn ids(list: &str) -> impl Iterator<Item = &str> {
-    list.split(',').filter(|id| !id.is_empty())
+    list.split(',').map(|id| id.trim_matches('"')).filter(|id| !id.is_empty())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn a_fact_can_follow_the_words_of_a_logger() {
-        for line in ["@raft a 1 commit index=7", "12:00:01 @raft  a 1 commit\tindex=7\r"] {
-            let fact = RaftFact::read(str::from_utf8(in_line(line.as_bytes()).unwrap()).unwrap());
-            assert_eq!(fact, Ok(RaftFact { group: "a", node: "1", change: Change::Commit { index: 7 } }));
-        }
-        assert_eq!([&b"mail@raft a 1"[..], b"@rafts"].map(in_line), [None; 2]);
-    }
 
     #[test]
     fn a_mistake_is_named() {

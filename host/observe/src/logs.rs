@@ -2,7 +2,7 @@
 //!
 //! A rule is a text that occurs in a line. It can contain `{term}`, `{index}`, `{node}`, `{group}`, and `*` for any text. The
 //! rules of well-known servers are built in, and a cluster file can add its own. Rules see a line without its colours. They see a line
-//! of JSON also as `name=value name=value`. If the [facts](crate::facts) of a server have its roles, they take the place of its lines.
+//! of JSON or logfmt also as `name=value name=value`. If the [facts](crate::facts) of a server have its roles, they take the place of its lines.
 
 mod built_in;
 #[doc(hidden)]
@@ -10,11 +10,12 @@ pub mod progress;
 mod rule;
 
 use crate::facts::{Change, RaftFact};
+use crate::log_line::LogLine;
 use raftbox_abi::note::Role;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Effect, Event, NodeId, Operation, place_of};
-use rule::{fields, find};
-pub use rule::{has_unreadable_value, without_colours};
+use rule::find;
+pub use rule::has_unreadable_value;
 
 /// The meaning of a rule.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -158,9 +159,8 @@ impl Logs {
     pub fn term_in(&self, line: &[u8]) -> Option<u64> {
         self.term_rules.first()?;
         let line = String::from_utf8_lossy(line);
-        let line = without_colours(&line);
-        let fields = fields(&line);
-        self.term_rules.iter().find_map(|rule| find(rule, &line).or_else(|| find(rule, fields.as_deref()?))?.term)
+        let line = LogLine::new(&line);
+        self.term_rules.iter().find_map(|rule| line.forms().find_map(|form| find(rule, form))?.term)
     }
 
     /// Returns the keys of the cluster file's rules that no line has matched.
@@ -307,21 +307,19 @@ impl Logs {
     }
 
     fn read(&mut self, node: NodeId, line: &str) -> Option<Reported> {
-        let line = without_colours(line);
-        let fields = fields(&line);
-        let forms = || std::iter::once(&*line).chain(fields.as_deref());
-        let matched = |rule: &str| forms().find_map(|form| Some((find(rule, form)?, form)));
+        let line = LogLine::new(line);
+        let matched = |rule: &str| line.forms().find_map(|form| Some((find(rule, form)?, form)));
         let own = self.own_rules.iter_mut().find_map(|(rule, meaning, has_matched)| {
             let found = matched(rule)?;
             *has_matched = true;
             Some((found, *meaning))
         });
-        self.servers[place_of(node)].starts += u32::from(built_in::starts_a_group(&line));
+        self.servers[place_of(node)].starts += u32::from(built_in::starts_a_group(line.text()));
         self.has_started_several |= self.servers[place_of(node)].starts > 1;
         let ((values, line), meaning) = match own {
             Some(own) => own,
             None if self.has_only_own_rules => return None,
-            None => built_in::rules_for(&line).find_map(|(rule, meaning)| Some((matched(rule)?, *meaning)))?,
+            None => built_in::rules_for(line.text()).find_map(|(rule, meaning)| Some((matched(rule)?, *meaning)))?,
         };
         let other = values.node.and_then(|name| self.named(name));
         let log = &mut self.servers[place_of(node)];

@@ -93,6 +93,8 @@ pub(crate) enum Addition {
     RepairedBytes,
     /// The built-in client takes the status 410 for a missing key.
     GoneKeys,
+    /// A fact can have colours, stand in JSON or logfmt, and lack its newline at an exit.
+    WrappedFacts,
 }
 
 impl Addition {
@@ -122,7 +124,7 @@ impl Addition {
             | Self::NamedRefusals
             | Self::LinuxWatches
             | Self::DiskNotes => Version::V0_1_5,
-            Self::RepairedBytes | Self::GoneKeys => Version::V0_1_6,
+            Self::RepairedBytes | Self::GoneKeys | Self::WrappedFacts => Version::V0_1_6,
         }
     }
 }

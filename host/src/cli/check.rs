@@ -14,7 +14,7 @@ use raftbox_check::history::{edn, recorder::Recorder, shown};
 use raftbox_event::units::{Size, Span, seconds};
 use raftbox_explain::event_lines::printable;
 use raftbox_observe::Observed;
-use raftbox_observe::logs::without_colours;
+use raftbox_observe::log_line::without_colours;
 use raftbox_tools::run_file::{Body, MARK, RunFile};
 use scope::HistoryScope;
 use std::io::Write;

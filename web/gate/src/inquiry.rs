@@ -1,6 +1,6 @@
 //! The evidence of a run for `inspector.js`. All answers are JSON, and that script has their types.
 
-use raftbox_check::programs::is_entry;
+use raftbox_check::programs::entry_in;
 use raftbox_check::{Breach, Ruling};
 use raftbox_event::{Endpoint, SERVERS_MAX, printable};
 use raftbox_explain::evidence::Evidence;
@@ -135,7 +135,7 @@ impl Inquiry {
             let is_tester = line.node > SERVERS_MAX && is_lab;
             let machine = if is_tester { "test".into() } else { Endpoint::of_node(line.node).to_string() };
             let text = line.text.replace('\t', "    ");
-            json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": is_entry(&text) })
+            json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": entry_in(&text).is_some() })
         });
         Value::from_iter(lines).to_string()
     }

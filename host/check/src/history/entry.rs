@@ -103,7 +103,7 @@ impl fmt::Display for Process<'_> {
 
 /// The kind of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum EntryType {
+pub(crate) enum EntryType {
     Invoke,
     Ok,
     /// It did not happen.
@@ -122,7 +122,7 @@ impl EntryType {
         }
     }
 
-    pub(super) fn of(word: &str) -> Option<Self> {
+    pub(crate) fn of(word: &str) -> Option<Self> {
         Some(match word.strip_prefix(':').unwrap_or(word) {
             "invoke" => Self::Invoke,
             "ok" => Self::Ok,

@@ -2,6 +2,7 @@
 
 use super::HISTORY;
 use super::disks::Disks;
+use crate::history::entry::EntryType;
 use crate::history::judgement::{Doubt, Judgement};
 use crate::history::linearizability::{Options, Verdict as Found};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
@@ -10,6 +11,8 @@ use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, printable};
 use raftbox_observe::EventRef;
+use raftbox_observe::log_line::LogLine;
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`. Structured logs
@@ -19,6 +22,30 @@ pub fn is_entry(line: &str) -> bool {
     let line = line.trim();
     let has = |key: &str| line.contains(key);
     line.starts_with('{') && line.ends_with('}') && has("\"process\"") && has("\"type\"") && has("\"f\"")
+}
+
+/// Returns the entry of a history in a line. It can have colours, or be the message of a structured line.
+#[must_use]
+pub fn entry_in(line: &str) -> Option<Cow<'_, str>> {
+    if !line.contains("\"type") {
+        return None;
+    }
+    if has_fields_of_entry(line) {
+        return Some(line.into());
+    }
+    let line = LogLine::new(line);
+    let mut texts = std::iter::once(line.text().into()).chain(line.fields().into_iter().map(|field| field.value));
+    texts.find(|text: &Cow<'_, str>| has_fields_of_entry(text)).map(|entry| entry.into_owned().into())
+}
+
+/// An entry can also say `client` and `op`. Those names are common in other logs, so it then needs a known type too.
+fn has_fields_of_entry(text: &str) -> bool {
+    let has_other_names = || is_entry(&text.replace("\"client\"", "\"process\"").replace("\"op\"", "\"f\""));
+    is_entry(text) || entry_type(text).is_some() && has_other_names()
+}
+
+pub(super) fn entry_type(entry: &str) -> Option<EntryType> {
+    EntryType::of(&word(entry, "type")?.trim().to_ascii_lowercase())
 }
 
 /// Returns a field of an entry whose value is a word in quotation marks.

@@ -2,6 +2,7 @@
 
 use super::history::word;
 use raftbox_event::{LINE_BYTES_MAX, NodeId, printable};
+use raftbox_observe::log_line::LogLine;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
@@ -39,8 +40,19 @@ pub(super) fn quote(line: &str) -> String {
     format!("{}{}", printable(&line[..end]), if end < line.len() { "…" } else { "" })
 }
 
-/// Whether a line seems to be an entry of a history: with other text around it, cut off, without a key, in capitals, or in EDN.
+/// Whether a line seems to be an entry of a history: with other text around it, cut off, without a key, in capitals, in logfmt, or in EDN.
 pub(super) fn resembles_entry(line: &str) -> bool {
+    if line.contains("nvoke") || line.contains("INVOKE") {
+        // The fields of an entry can be inside a message.
+        let plain = line.to_ascii_lowercase().replace("\\\"", "\"").replace("\"{", "{");
+        let plain = LogLine::new(&plain);
+        let fields = plain.fields();
+        let is_request = fields.iter().any(|field| field.name == "type" && field.value.ends_with("invoke"));
+        let has_more = fields.iter().any(|field| ["process", "client", "f", "op", "value"].contains(&field.name));
+        if is_request && has_more || line.contains(":type :invoke") {
+            return true;
+        }
+    }
     if !line.contains("rocess") && !line.contains("\"f\"") {
         return false;
     }

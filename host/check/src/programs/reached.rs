@@ -55,7 +55,7 @@ impl Reached {
 
     /// Counts an entry of the history.
     pub(super) fn operation(&mut self, entry: &str) {
-        if let Some(f) = word(entry, "f") {
+        if let Some(f) = word(entry, "f").or_else(|| word(entry, "op")) {
             self.add(&format!("{f} operations"), word(entry, "type") == Some("ok"));
         }
     }

@@ -4,7 +4,7 @@
 //! The request is the last data before it on that connection. The same step leads from a proxy to the server behind it.
 
 use crate::account_line::{ActionKind, Line};
-use raftbox_check::programs::is_entry;
+use raftbox_check::programs::entry_in;
 use raftbox_event::datagram::content::{self, Content};
 use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::{
@@ -267,11 +267,9 @@ impl Traffic {
 
     /// Notes the start or the end of an operation, if the line belongs to a history.
     fn print(&mut self, node: NodeId, line: &str, moment: EventRef) {
-        if !is_entry(line) {
-            return;
-        }
-        let Ok(entry) = serde_json::from_str::<Value>(line) else { return };
-        let process = entry["process"].to_string();
+        let Some(entry) = entry_in(line) else { return };
+        let Ok(entry) = serde_json::from_str::<Value>(&entry) else { return };
+        let process = entry.get("process").unwrap_or(&entry["client"]).to_string();
         if entry["type"].as_str().is_some_and(|kind| kind.ends_with("invoke")) {
             self.invokes.insert(moment.event, Invoke { node, began: moment, ended: None });
             self.open.insert(process, moment.event);

@@ -8,7 +8,7 @@ use crate::evidence::{Evidence, Output, TimedOperation, within};
 use crate::incident::{Category, Incident};
 use crate::phrases::shortened;
 use crate::timeline::Topic;
-use raftbox_check::programs::is_entry;
+use raftbox_check::programs::entry_in;
 use raftbox_check::reasons::last_line;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::EventRef;
@@ -157,7 +157,7 @@ impl<'a> Chain<'a> {
     ) -> impl DoubleEndedIterator<Item = &'a Output> + use<'a> {
         within(&self.evidence.output, events, |line| line.moment.event)
             .iter()
-            .filter(move |line| line.node == node && !line.text.trim().is_empty() && !is_entry(&line.text))
+            .filter(move |line| line.node == node && !line.text.trim().is_empty() && entry_in(&line.text).is_none())
     }
 
     /// Returns the line that a machine has printed in an event.

@@ -6,7 +6,7 @@ use crate::phrases::{becomes, commits, votes_for};
 use crate::turning::Point;
 use raftbox_abi::note::Role;
 use raftbox_check::assertions::{self, Assertion};
-use raftbox_check::programs::is_entry;
+use raftbox_check::programs::entry_in;
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::{Cause, Connection, Effect, Endpoint, Event, Micros, NodeId, printable};
 use raftbox_observe::client_line::is_sending;
@@ -85,7 +85,7 @@ impl Programs {
                 let line = String::from_utf8_lossy(line);
                 if let Some(what) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
                     story.add('✗', Tone::Bad, format!("{name} {what}")).about(node, Topic::State);
-                } else if !(is_entry(&line)
+                } else if !(entry_in(&line).is_some()
                     || assertions::start(&line) == Some(0)
                     || self.is_progress(event)
                     || is_sending(node, &line))

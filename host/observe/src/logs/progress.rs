@@ -2,8 +2,9 @@
 //!
 //! The built-in client can ask each server for its state. It prints the replies, and the rule `applied` sees them as lines of that server.
 
-use super::rule::{fields, find, without_colours};
+use super::rule::find;
 use crate::client_line::ClientLine;
+use crate::log_line::LogLine;
 use raftbox_event::{Cause, Effect, Event, NodeId, Operation, SERVERS_MAX, Standing, place_of};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -211,11 +212,10 @@ impl Progress {
 
     fn read(&mut self, node: NodeId, line: &str, keys: &[&str]) -> Option<Report> {
         self.rules.first()?;
-        let line = without_colours(line);
-        let fields = fields(&line);
+        let line = LogLine::new(line);
         let mut rules = self.rules.iter_mut().filter(|(key, ..)| keys.contains(key));
         let (key, values) = rules.find_map(|(key, rule, has_matched)| {
-            let values = find(rule, &line).or_else(|| find(rule, fields.as_deref()?))?;
+            let values = line.forms().find_map(|form| find(rule, form))?;
             *has_matched = true;
             Some((*key, values))
         })?;

@@ -1,6 +1,6 @@
 //! Matches a rule against a line.
 
-use std::borrow::Cow;
+use crate::log_line::LogLine;
 
 /// The placeholders of rules.
 const FIELDS: [&str; 5] = ["{term}", "{index}", "{node}", "{group}", "{hash}"];
@@ -70,9 +70,7 @@ pub(super) fn find<'a>(rule: &str, line: &'a str) -> Option<Values<'a>> {
 /// Whether a line has the text of a rule, but a value that the rule cannot read.
 #[must_use]
 pub fn has_unreadable_value(rule: &str, line: &str) -> bool {
-    let line = without_colours(line);
-    let is_unreadable = |form: &str| search(rule, form).is_some_and(|values| values.is_unreadable);
-    is_unreadable(&line) || fields(&line).is_some_and(|fields| is_unreadable(&fields))
+    LogLine::new(line).forms().any(|form| search(rule, form).is_some_and(|values| values.is_unreadable))
 }
 
 fn search<'a>(rule: &str, mut line: &'a str) -> Option<Values<'a>> {
@@ -85,21 +83,4 @@ fn search<'a>(rule: &str, mut line: &'a str) -> Option<Values<'a>> {
         })?;
     }
     Some(values)
-}
-
-/// Removes the escape sequences that give a line its colours.
-#[doc(hidden)]
-#[must_use]
-pub fn without_colours(line: &str) -> Cow<'_, str> {
-    let Some((first, rest)) = line.split_once("\u{1b}[") else { return line.into() };
-    let texts = rest
-        .split("\u{1b}[")
-        .map(|part| part.split_once(|end: char| end.is_ascii_alphabetic()).map_or("", |(_, text)| text));
-    std::iter::once(first).chain(texts).collect::<String>().into()
-}
-
-/// Returns the fields of a line of JSON as `name=value name=value`.
-pub(super) fn fields(line: &str) -> Option<String> {
-    let inner = line.trim().strip_prefix("{\"")?.strip_suffix('}')?;
-    Some(inner.replace("\": ", "=").replace("\":", "=").replace(", \"", " ").replace(",\"", " ").replace('"', ""))
 }

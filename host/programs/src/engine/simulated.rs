@@ -95,6 +95,8 @@ pub(crate) struct Simulated {
     lines: Lines,
     /// Whether a line with `@raft` is a fact.
     reads_facts: bool,
+    /// Whether that also holds inside the line of any logger.
+    unwraps_facts: bool,
 }
 
 impl Simulated {
@@ -128,6 +130,7 @@ impl Simulated {
             began: 0,
             lines: Lines::new(version.has(Addition::UnfinishedLines)),
             reads_facts: facts.is_some(),
+            unwraps_facts: version.has(Addition::WrappedFacts),
         };
         clock.now = machine.begin(clock);
         machine
@@ -187,11 +190,19 @@ impl Simulated {
 
     /// Records the printed lines.
     fn lines(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
-        for line in self.lines.add(bytes) {
-            match facts::in_line(&line).filter(|_| self.reads_facts) {
-                Some(fact) => self.turn().fact(fact),
-                None => self.turn().print(&line)?,
-            }
+        self.lines.add(bytes).iter().try_for_each(|line| self.record(line))
+    }
+
+    /// Records a line, or the fact in it.
+    fn record(&mut self, line: &[u8]) -> Result<(), engine::Stop> {
+        let fact = if self.unwraps_facts {
+            facts::in_line(&String::from_utf8_lossy(line))
+        } else {
+            facts::in_line_of_0_1_5(line)
+        };
+        match fact.filter(|_| self.reads_facts) {
+            Some(fact) => self.turn().fact(fact.as_bytes()),
+            None => self.turn().print(line)?,
         }
         Ok(())
     }
@@ -200,7 +211,7 @@ impl Simulated {
     pub(crate) fn exit(&mut self, code: u32, printed: &[u8], now: u64) -> Result<(), engine::Stop> {
         self.lines(printed)?;
         if let Some(line) = self.lines.rest() {
-            self.turn().print(&line)?;
+            if self.unwraps_facts { self.record(&line) } else { self.turn().print(&line) }?;
         }
         self.stack.close_all(now);
         self.end(now, u64::MAX)?;
