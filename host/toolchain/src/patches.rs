@@ -56,10 +56,18 @@ const PATCHES: [Patch; 18] = [
     Patch { package: "rustls-platform-verifier", versions: ["0.6.0", "0.7.1"], edits: "roots.edits" },
 ];
 
-/// The taps of Raft libraries, each with a file that tells the library from a user's crate of that name.
-pub(crate) const TAPS: [(Patch, &str); 2] = [
-    (Patch { package: "raft", versions: ["0.7.0", "0.7.0"], edits: "raft.edits" }, "src/raw_node.rs"),
-    (Patch { package: "openraft", versions: ["0.9.26", "0.9.26"], edits: "openraft.edits" }, "src/engine/mod.rs"),
+/// The taps of Raft libraries, each with a file and a text in it. These tell the library and its forks from other crates.
+pub(crate) const TAPS: [(Patch, &str, &str); 2] = [
+    (
+        Patch { package: "raft", versions: ["0.7.0", "0.7.0"], edits: "raft.edits" },
+        "src/raw_node.rs",
+        "pub struct RawNode<",
+    ),
+    (
+        Patch { package: "openraft", versions: ["0.9.26", "0.9.26"], edits: "openraft.edits" },
+        "src/engine/engine_impl.rs",
+        "fn handle_vote_req(",
+    ),
 ];
 /// The words of the warning about a tap that does not fit.
 pub(crate) const UNTAPPED: &str = "is built without its tap, so the rules of Raft are off";

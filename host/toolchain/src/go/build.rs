@@ -114,7 +114,7 @@ impl Toolchain {
             let errors = match self.link(&words, &package.patterns(), &package.folder, flags, &overlay) {
                 Err(errors) => errors,
                 Ok(mut module) => {
-                    if flags.tap == Some(true) && all.keys().all(|path| taps::of(path).is_none()) {
+                    if flags.tap == Some(true) && all.values().all(|chosen| taps::of(chosen.package).is_none()) {
                         self.warn(format!("`tap = true` has no effect: {} uses no library with a tap", package.path));
                     }
                     for (path, Failure(errors)) in &failed {
@@ -136,7 +136,7 @@ impl Toolchain {
             };
             if let Some(path) = tapped.iter().find(|path| blames(&errors.0, path)) {
                 let module = self.compile(verb, package, &Flags { tap: Some(false), ..plain.clone() }, tests)?;
-                self.warn(taps::unfit(path, first_error(&errors.0)));
+                self.warn(taps::unfit(all[path.as_str()].package, first_error(&errors.0)));
                 return Ok(module);
             }
             let again = Vec::from_iter(

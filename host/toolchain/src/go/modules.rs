@@ -133,11 +133,12 @@ impl Toolchain {
         warning.into_iter().for_each(|warning| self.warn(warning));
         for chosen in packages.iter().filter(|_| flags.has_taps()) {
             let (path, version) = (&chosen.package.path, version(module));
-            let Some(tap) = taps::of(path) else { continue };
+            let Some(tap) = taps::of(chosen.package) else { continue };
             match tap.apply(chosen, &sources) {
-                Err(file) => self.warn(taps::unfit(path, &format!("its {file} has changed"))),
+                Err(file) => self.warn(taps::unfit(chosen.package, &format!("its {file} has changed"))),
                 Ok(with_tap) => {
-                    let warning = tested::warning(&version, tap.versions).filter(|_| !version.is_empty());
+                    let warning =
+                        tested::warning(&version, tap.versions).filter(|_| !version.is_empty() && tap.package == path);
                     warning.into_iter().for_each(|warning| self.warn(format!("{path} {version} {warning}")));
                     sources = with_tap;
                     tapped.push(path.clone());

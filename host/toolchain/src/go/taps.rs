@@ -2,6 +2,7 @@
 
 use super::edits;
 use super::linux_files::Chosen;
+use super::listing::Listed;
 use crate::edit::Sources;
 use crate::patches::UNTAPPED;
 use crate::tested::Versions;
@@ -11,34 +12,44 @@ pub(super) struct Tap {
     /// The package with the Raft node.
     pub(super) package: &'static str,
     pub(super) versions: Versions,
+    /// A file of the package, and a text in it, by which raftbox recognises a fork.
+    signature: (&'static str, &'static str),
     edits: &'static str,
 }
 
 const ETCD: &str = include_str!("../../go/taps/etcd.edits");
+const ETCD_SIGNATURE: (&str, &str) = ("rawnode.go", "func NewRawNode(");
 const TAPS: [Tap; 4] = [
     Tap {
         package: "github.com/hashicorp/raft",
         versions: ["v1.1.2", "v1.8.0"],
+        signature: ("api.go", "func RecoverCluster("),
         edits: include_str!("../../go/taps/hashicorp.edits"),
     },
-    Tap { package: "go.etcd.io/etcd/raft/v3", versions: ["v3.5.0", "v3.5.99"], edits: ETCD },
-    Tap { package: "go.etcd.io/raft/v3", versions: ["v3.6.0", "v3.7.0"], edits: ETCD },
+    Tap { package: "go.etcd.io/etcd/raft/v3", versions: ["v3.5.0", "v3.5.99"], signature: ETCD_SIGNATURE, edits: ETCD },
+    Tap { package: "go.etcd.io/raft/v3", versions: ["v3.6.0", "v3.7.0"], signature: ETCD_SIGNATURE, edits: ETCD },
     Tap {
         package: "github.com/lni/dragonboat/v4/internal/raft",
         versions: ["v4.0.0", "v4.0.0"],
+        signature: ("logentry.go", "type entryLog struct"),
         edits: include_str!("../../go/taps/dragonboat.edits"),
     },
 ];
 
-/// Returns the tap of a package.
-pub(super) fn of(package: &str) -> Option<&'static Tap> {
-    TAPS.iter().find(|tap| tap.package == package)
+/// Returns the tap of a package, which can be a fork or a copy of its library.
+pub(super) fn of(package: &Listed) -> Option<&'static Tap> {
+    let is_fork = |Tap { signature: (file, text), .. }: &&Tap| {
+        package.files.iter().any(|own| own == file) && package.read(file).contains(text)
+    };
+    TAPS.iter().find(|tap| tap.package == package.path).or_else(|| TAPS.iter().rfind(is_fork))
 }
 
 /// Returns the warning that a build has no tap.
-pub(super) fn unfit(package: &str, why: &str) -> String {
-    let [oldest, newest] = of(package).map_or([""; 2], |tap| tap.versions);
-    format!("{package} {UNTAPPED}: {why}; the tap fits {oldest} to {newest}")
+pub(super) fn unfit(package: &Listed, why: &str) -> String {
+    let tap = of(package).expect("only a package with a tap can lack it");
+    let [oldest, newest] = tap.versions;
+    let original = if tap.package == package.path { String::new() } else { format!("{} ", tap.package) };
+    format!("{} {UNTAPPED}: {why}; the tap fits {original}{oldest} to {newest}", package.path)
 }
 
 impl Tap {
@@ -51,6 +62,12 @@ impl Tap {
             sources.texts.extend(plain.read(&name).map(|text| (name, text.replace("\r\n", "\n"))));
         }
         let mut tapped = edits::try_apply(sources, self.edits)?;
+        // The tap of dragonboat imports another package of its module, which has another path in a fork.
+        if let Some(original) = self.package.strip_suffix("/internal/raft")
+            && let Some(text) = tapped.texts.get_mut("internal/raft/raftbox_tap.go")
+        {
+            *text = text.replace(original, &package.module.path);
+        }
         tapped.texts.retain(|name, text| plain.texts.contains_key(name) || plain.read(name).as_ref() != Some(text));
         Ok(tapped)
     }
