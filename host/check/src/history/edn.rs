@@ -191,6 +191,9 @@ fn read(found: entry::Entries<'_>, is_ours: bool, order: Order) -> Result<Record
         }
         mistake
     })?;
+    if !is_ours {
+        left_out.quoted_numbers = entry::count_quoted_numbers(&entries);
+    }
     let collections = collections::rewrite(&mut entries, &pairs, has_lists)?;
     let (mut history, failed) = pairing::history(&entries, &pairs)?;
     if !is_ours {

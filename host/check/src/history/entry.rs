@@ -76,6 +76,24 @@ impl Entry<'_> {
     }
 }
 
+/// Counts the reads that return a number as a text, unless the requests have such texts too.
+pub(super) fn count_quoted_numbers(entries: &[Entry<'_>]) -> usize {
+    let quoted = || entries.iter().filter(|entry| has_quoted_number(&entry.value));
+    if quoted().any(|entry| entry.kind == EntryType::Invoke) {
+        0
+    } else {
+        quoted().filter(|entry| entry.is_read()).count()
+    }
+}
+
+fn has_quoted_number(form: &Form<'_>) -> bool {
+    match form {
+        Form::Text(text) => text.parse::<i64>().is_ok(),
+        Form::List(items) => items.iter().any(has_quoted_number),
+        _ => false,
+    }
+}
+
 fn is_same(one: &Form<'_>, other: &Form<'_>) -> bool {
     match (one, other) {
         (Form::List(one), Form::List(other)) => {

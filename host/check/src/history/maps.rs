@@ -112,6 +112,9 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
         let name = name.name().map_or_else(|| name.shown(), str::to_owned);
         check_other_field(&name, value, kind, lacks)?;
         let is_reason = kind != EntryType::Ok && ["error", "exception"].contains(&&*name);
+        if is_reason && f == "read" && value.shown().contains("key-does-not-exist") {
+            found.left_out.absent_keys += 1;
+        }
         if !is_reason && name != "source" {
             found.left_out.fields.insert(name);
         }

@@ -46,4 +46,8 @@ pub struct LeftOut {
     pub fields: BTreeSet<String>,
     /// The number of answers whose value is not checked, such as the token of a lock.
     pub values: usize,
+    /// The number of failed reads with Maelstrom's error for an absent key.
+    pub absent_keys: usize,
+    /// The number of reads that return a number in quotation marks, although no request has such a value.
+    pub quoted_numbers: usize,
 }

@@ -29,6 +29,7 @@ struct Checked {
     judged: BTreeMap<&'static str, usize>,
     /// The names of untested `keys` and unread `fields`. The numbers of ignored `values` in answers to writes, of entries of a
     /// `nemesis`, and of other `lines`.
+    /// The numbers of reads that fail for `absent_keys`, and that return `quoted_numbers`.
     left_out: Value,
     /// A note on ignored lines or sorted entries, if there are any.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -51,13 +51,21 @@ impl<'a> HistoryScope<'a> {
             let more = if names.len() > NAMES_MAX { ", …" } else { "" };
             count(names.len(), one, many).map(|count| format!("{count} ({list}{more})"))
         };
-        let LeftOut { lines, nemesis, fields, values } = self.left_out;
+        let LeftOut { lines, nemesis, fields, values, absent_keys, quoted_numbers } = self.left_out;
         let left_out = vec![
             // If no key is tested, the verdict says so.
             named(&self.untested, "key that no answer tests", "keys that no answer tests")
                 .filter(|_| !self.judged.is_empty()),
             named(&Vec::from_iter(fields.iter().map(String::as_bytes)), "field", "fields"),
             count(*values, "value in the answer to a write", "values in answers to writes"),
+            count(*absent_keys, "read", "reads").map(|reads| {
+                format!("{reads} that failed with :key-does-not-exist (to judge that, record :ok with nil)")
+            }),
+            count(*quoted_numbers, "number", "numbers").map(|numbers| {
+                format!(
+                    "the quotation marks around {numbers} in reads (values are compared as text, unlike in Knossos)"
+                )
+            }),
             count(*nemesis, "entry of a nemesis", "entries of a nemesis"),
             count(*lines, "line without an operation", "lines without an operation"),
         ];
@@ -76,9 +84,12 @@ impl<'a> HistoryScope<'a> {
     /// Returns the fields `judged` and `left_out` for JSON.
     pub(super) fn fields(&self) -> (BTreeMap<&'static str, usize>, Value) {
         let judged = self.judged.iter().map(|(model, keys)| (model.name(), *keys)).collect();
-        let LeftOut { lines, nemesis, fields, values } = self.left_out;
+        let LeftOut { lines, nemesis, fields, values, absent_keys, quoted_numbers } = self.left_out;
         let keys = Vec::from_iter(self.untested.iter().map(|key| String::from_utf8_lossy(key)));
-        let left_out = json!({ "keys": keys, "fields": fields, "values": values, "nemesis": nemesis, "lines": lines });
+        let left_out = json!({
+            "keys": keys, "fields": fields, "values": values, "nemesis": nemesis, "lines": lines,
+            "absent_keys": absent_keys, "quoted_numbers": quoted_numbers,
+        });
         (judged, left_out)
     }
 }
