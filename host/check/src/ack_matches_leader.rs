@@ -27,6 +27,7 @@ impl AckMatchesLeader {
         if !are_in_term || !node.known || !leader.known || index <= model.tree.base() {
             return;
         }
+        self.finding.examined += 1;
         let (own, right) = (node.at(index), leader.at(index));
         if own.is_some() && own == right {
             return;

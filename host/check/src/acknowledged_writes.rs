@@ -16,7 +16,7 @@
 //!
 //! - Inconclusive without: an acknowledged append or increment, and a later read by the auditor
 
-use super::{Breach, Missing, Status};
+use super::{Breach, Missing, Ruling, Status};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
 use raftbox_event::{ClientId, Effect, Event, Input};
@@ -205,7 +205,12 @@ impl AcknowledgedWrites {
         }
     }
 
-    pub(super) fn status(&self) -> Status {
+    pub(super) fn ruling(&self) -> Ruling {
+        let acknowledged = self.keys.iter().flat_map(|key| &key.writes).filter(|write| write.acknowledged.is_some());
+        Ruling::new(NAME, self.status()).after_examining(acknowledged.count())
+    }
+
+    fn status(&self) -> Status {
         let statuses =
             self.names.iter().map(|(name, key)| self.judge(&String::from_utf8_lossy(name), &self.keys[*key]));
         // The most serious status counts; among violations, the earliest.

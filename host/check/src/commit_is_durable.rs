@@ -21,7 +21,6 @@ pub(super) struct CommitIsDurable {
     pub(super) finding: Finding,
     /// Whether any node has noted a durable entry.
     has_durable_notes: bool,
-    committed: bool,
     /// The first commit whose voters are unknown.
     without_configuration: Option<Missing>,
 }
@@ -35,7 +34,7 @@ impl CommitIsDurable {
             }
             Transition::Committed { clash: Some(clash), .. } => self.disagree(step, model, clash),
             Transition::Committed { index, id, new: true, .. } => {
-                self.committed = true;
+                self.finding.examined += 1;
                 self.committed(step, model, index, id);
             }
             _ => {}
@@ -93,7 +92,7 @@ impl CommitIsDurable {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = if !self.committed {
+        let missing = if self.finding.examined == 0 {
             Some(Missing::any("commit"))
         } else if !self.has_durable_notes {
             Some(Missing::any("durable entry"))

@@ -15,7 +15,6 @@ pub(super) const CLAIM: &str = "A running node never takes back a commit";
 #[derive(Clone, Debug, Default)]
 pub(super) struct CommitMonotonic {
     pub(super) finding: Finding,
-    committed: bool,
 }
 
 impl CommitMonotonic {
@@ -23,7 +22,7 @@ impl CommitMonotonic {
         let node = step.node;
         match step.transition {
             Transition::Committed { index, before, .. } => {
-                self.committed = true;
+                self.finding.examined += 1;
                 if index < before {
                     self.finding.violated(|| {
                         let what = format!("S{node} lowered its commit index from {before} to {index} within a boot");
@@ -56,6 +55,6 @@ impl CommitMonotonic {
     }
 
     pub(super) fn status(&self, _model: &Model) -> Status {
-        self.finding.status((!self.committed).then(|| Missing::any("commit")))
+        self.finding.status((self.finding.examined == 0).then(|| Missing::any("commit")))
     }
 }

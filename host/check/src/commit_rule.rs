@@ -73,6 +73,7 @@ impl CommitRule {
                 model.leadership(term).is_none() || leaders.any(is_possible)
             }
         };
+        self.finding.examined += 1;
         if !is_right {
             self.report(step, model, own, entry);
         }

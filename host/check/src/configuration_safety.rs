@@ -20,7 +20,6 @@ pub(super) const CLAIM: &str = "Majorities before and after a membership change 
 #[derive(Clone, Debug, Default)]
 pub(super) struct ConfigurationSafety {
     pub(super) finding: Finding,
-    committed: bool,
     /// The configurations that committed entries, each with its first index, in the order of the log. Neighbours
     /// differ.
     decided: Vec<(u64, Configuration)>,
@@ -31,7 +30,7 @@ pub(super) struct ConfigurationSafety {
 impl ConfigurationSafety {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         let Transition::Committed { index, new: true, .. } = step.transition else { return };
-        self.committed = true;
+        self.finding.examined += 1;
         let configuration = &model.node(step.node).configuration;
         if !configuration.is_known() {
             let missing = || Missing::The(format!("configuration in which S{} committed index {index}", step.node));
@@ -69,7 +68,8 @@ impl ConfigurationSafety {
     }
 
     pub(super) fn status(&self, _: &Model) -> Status {
-        let missing = if self.committed { self.without_configuration.clone() } else { Some(Missing::any("commit")) };
+        let missing =
+            if self.finding.examined > 0 { self.without_configuration.clone() } else { Some(Missing::any("commit")) };
         self.finding.status(missing)
     }
 }

@@ -26,7 +26,6 @@ pub(super) struct DurableIsSynced {
     pub(super) finding: Finding,
     /// Whether the trace shows disk operations, and notes about durable state.
     disks: bool,
-    noted: bool,
     /// From S1 on.
     nodes: Vec<ProvenDisk>,
     /// The node whose last sync still covers entries that it notes in this turn.
@@ -157,7 +156,7 @@ impl DurableIsSynced {
 
     /// A node notes that a prefix of its log is durable.
     fn log(&mut self, step: &NodeStep, model: &Model) {
-        self.noted = true;
+        self.finding.examined += 1;
         let node = model.node(step.node);
         let covered = self.node(step.node).log;
         let Some(claimed) = node.at(node.durable) else { return };
@@ -179,7 +178,7 @@ impl DurableIsSynced {
 
     /// A node notes that a new term or vote is durable.
     fn hard_state(&mut self, step: &NodeStep, term: u64) {
-        self.noted = true;
+        self.finding.examined += 1;
         let turn = self.turn;
         let disk = self.node(step.node);
         // One sync may cover several states, which are noted in one turn then.
@@ -204,6 +203,9 @@ impl DurableIsSynced {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status_of_logs(model, &[(self.noted, "durable term or entry"), (self.disks, "disk operation")])
+        self.finding.status_of_logs(
+            model,
+            &[(self.finding.examined > 0, "durable term or entry"), (self.disks, "disk operation")],
+        )
     }
 }

@@ -28,6 +28,7 @@ impl DurableStateMonotonic {
         };
         self.has_durable_terms = true;
         let (node, before, now) = (step.node, change.before, change.now);
+        self.finding.examined += usize::from(before.term > 0);
         let changed = now.term == before.term && before.vote != 0 && now.vote != before.vote && !change.follows;
         if now.term < before.term || changed {
             self.finding.violated(|| {

@@ -40,7 +40,6 @@ pub(super) struct ElectionEnds {
     alarm: Micros,
     /// The longest alarm in earlier times without a leader.
     timeout: Micros,
-    elected: bool,
     /// Whether any node noted its role. Without such notes, a leader would be unknown.
     has_roles: bool,
 }
@@ -57,7 +56,7 @@ impl ElectionEnds {
             Event::Effect(Effect::Note { .. }) => {
                 if let Some(Body::Role { role, .. }) = observed.note.map(|note| &note.body) {
                     self.has_roles = true;
-                    self.elected |= *role == Role::Leader;
+                    self.finding.examined += usize::from(*role == Role::Leader);
                     self.follow_leader(at, model);
                 }
             }
@@ -127,6 +126,6 @@ impl ElectionEnds {
     }
 
     pub(super) fn status(&self) -> Status {
-        self.finding.status((!self.elected).then(|| Missing::any("leader")))
+        self.finding.status((self.finding.examined == 0).then(|| Missing::any("leader")))
     }
 }

@@ -76,6 +76,7 @@ impl ElectionRestriction {
     }
 
     fn compare(&mut self, step: &NodeStep, model: &Model, Ballot { term, candidate, theirs, own }: Ballot) {
+        self.finding.examined += usize::from(candidate != step.node);
         if (theirs.1, theirs.0) >= (own.1, own.0) {
             return;
         }

@@ -21,6 +21,7 @@ pub(super) struct ElectionSafety {
 impl ElectionSafety {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         let Transition::Elected { term, .. } = step.transition else { return };
+        self.finding.examined += 1;
         let (node, first) =
             (step.node, model.leaderships[model.leaderships.partition_point(|led| led.term < term)].node);
         if first != node {

@@ -124,7 +124,6 @@ pub(super) struct ExactlyOnce {
     others: BTreeSet<u64>,
     /// The last index that was checked.
     highest: u64,
-    executed: bool,
 }
 
 impl ExactlyOnce {
@@ -135,7 +134,7 @@ impl ExactlyOnce {
         }
         self.highest = index;
         let Some(&(_, place)) = self.by_hash.find(command, |(hash, _)| *hash == command) else { return };
-        self.executed = true;
+        self.finding.examined += 1;
         let ClientCommand { kind, applied, .. } = self.commands[place];
         let Some((before, first)) = applied else {
             self.commands[place].applied = Some((index, result));
@@ -219,7 +218,7 @@ impl ExactlyOnce {
         let known = self.by_name.get(&client);
         let Some(&place) = known.and_then(|known| known.get(&Attempt::unpack(name).operation)) else { return };
         let Some(Reply::Ok(outcome)) = Reply::decode(body) else { return };
-        self.executed = true;
+        self.finding.examined += 1;
         let Some(again) = Returned::of(&outcome) else { return };
         let command = &mut self.commands[place];
         match command.answered {
@@ -241,7 +240,11 @@ impl ExactlyOnce {
     }
 
     pub(super) fn status(&self, _: &Model) -> Status {
-        self.finding.status(if self.executed { None } else { Some(Missing::any("executed command of a client")) })
+        self.finding.status(if self.finding.examined > 0 {
+            None
+        } else {
+            Some(Missing::any("executed command of a client"))
+        })
     }
 }
 

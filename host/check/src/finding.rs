@@ -1,4 +1,4 @@
-//! The first violation that a checker finds.
+//! The first violation that a checker finds, and the number of steps that it has examined.
 
 use crate::model::Model;
 use crate::released::violation::Kept;
@@ -10,6 +10,8 @@ use crate::{Breach, Missing, Status};
 /// violation. Until the first note of the kind, the checker only doubts.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Finding {
+    /// The number of steps that the checker has compared with its rule.
+    pub(super) examined: usize,
     violation: Option<Box<Kept>>,
     doubt: Option<Box<Kept>>,
     excused: Option<Box<Excused>>,

@@ -18,7 +18,6 @@ pub(super) const CLAIM: &str = "No node's program traps";
 #[derive(Clone, Debug, Default)]
 pub(super) struct GuestTrap {
     pub(super) finding: Finding,
-    booted: bool,
     pub(super) builds: Builds,
     /// The nodes whose disk has had a fault.
     faulty: Vec<NodeId>,
@@ -27,7 +26,7 @@ pub(super) struct GuestTrap {
 impl GuestTrap {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
-            Transition::Booted => self.booted = true,
+            Transition::Booted => self.finding.examined += 1,
             Transition::Trapped => self.finding.violated(|| {
                 let (node, boots) = (step.node, model.node(step.node).boots);
                 let build = self.builds.beside(node, boots);
@@ -61,7 +60,7 @@ impl GuestTrap {
     }
 
     pub(super) fn status(&self, _model: &Model) -> Status {
-        self.finding.status((!self.booted).then(|| Missing::any("boot")))
+        self.finding.status((self.finding.examined == 0).then(|| Missing::any("boot")))
     }
 }
 

@@ -35,8 +35,8 @@ macro_rules! rules {
                 [$(&mut self.$field.finding,)+]
             }
 
-            fn statuses(&self, model: &Model) -> Vec<Status> {
-                vec![$(self.$field.status(model),)+]
+            fn rulings(&self, model: &Model) -> Vec<Ruling> {
+                vec![$(Ruling::new(crate::$field::NAME, self.$field.status(model)).after_examining(self.$field.finding.examined),)+]
             }
         }
     };
@@ -103,10 +103,10 @@ impl Rules {
             return self.observe_all(step, model);
         }
         match step.transition {
-            Transition::Other => ask!(notes durable_is_synced),
+            Transition::Other => ask!(notes durable_is_synced term_monotonic),
             Transition::Durable => ask!(notes durable_is_synced commit_is_durable),
             Transition::Appended { clash: None, replaced: None, .. } => {
-                ask!(notes durable_is_synced log_matching one_change_at_a_time);
+                ask!(notes durable_is_synced leader_append_only log_matching one_change_at_a_time);
             }
             Transition::Applied { .. } => ask!(notes state_machine_safety exactly_once),
             Transition::Acknowledges { .. } => ask!(notes ack_matches_leader saved_before_reply),
@@ -233,24 +233,24 @@ impl RaftJudge {
     }
 
     /// Returns each rule with the kinds of notes that it needs, and its result if it has them.
-    pub(crate) fn statuses(&self) -> impl Iterator<Item = (&'static str, Sight, Status)> {
-        Rules::all().zip(self.rules.statuses(&self.model)).map(|((name, needs), status)| (name, needs, status))
+    pub(crate) fn rulings_with_needs(&self) -> impl Iterator<Item = (Sight, Ruling)> {
+        Rules::NEEDS.iter().copied().zip(self.rules.rulings(&self.model))
     }
 
     /// Returns the ruling on each rule. The notes about messages are optional, so without them their rules have none.
     pub(crate) fn rulings(&self) -> Vec<Ruling> {
         let (sight, mut rulings) = (self.model.sight, Vec::new());
-        for (name, needs, status) in self.statuses() {
+        for (needs, ruling) in self.rulings_with_needs() {
             if needs.covers(Sight::SENDS) && !sight.covers(Sight::SENDS) {
                 continue;
             }
-            let status = match (status, sight.first_missing(needs)) {
+            let status = match (ruling.status, sight.first_missing(needs)) {
                 (Status::Held | Status::Violated(_), Some(note)) => {
                     Status::Unobserved(Missing::Any(format!("note `{note}`")))
                 }
                 (status, _) => status,
             };
-            rulings.push(Ruling::new(name, status));
+            rulings.push(Ruling { status, ..ruling });
         }
         rulings
     }

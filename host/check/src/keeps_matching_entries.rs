@@ -34,6 +34,7 @@ impl KeepsMatchingEntries {
 
     fn judge(&mut self, step: &NodeStep, before: Id, model: &Model) {
         let (id, node, tree) = (step.node, model.node(step.node), &model.tree);
+        self.finding.examined += 1;
         // Only a log that is now a proper prefix can be wrong. Otherwise the node has all entries again, or a conflict replaced them.
         let is_shorter = node.end() != before && tree.holds(before, node.end());
         if !is_shorter || model.gap.is_some() {

@@ -39,6 +39,7 @@ impl LeaderAppendOnly {
                 self.finding.confirm();
             }
         }
+        self.finding.examined += usize::from(leads.is_some() && matches!(step.transition, Transition::Appended { .. }));
         let (how, removed) = match step.transition {
             Transition::Truncated(removed) => ("deleted", removed),
             Transition::Appended { replaced: Some(removed), .. } => ("overwrote", removed),

@@ -41,6 +41,7 @@ impl LeaderCompleteness {
         let until = if again { term } else { term.saturating_sub(1) };
         let required = self.until(until);
         let node = model.node(step.node);
+        self.finding.examined += usize::from(node.known && required > 0);
         if !node.known || node.at(required) == model.committed_at(required) {
             return;
         }

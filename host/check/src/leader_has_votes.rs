@@ -29,6 +29,7 @@ impl LeaderHasVotes {
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
+        self.finding.examined += 1;
         let has_voted = |id| model.find(id).is_some_and(|voter| voter.voted(term) == Some(leader));
         let received = model.node(leader).received_votes.as_ref();
         let has_arrived = |id| has_voted(id) && (id == leader || received.is_none_or(|all| all.contains(&(term, id))));

@@ -39,6 +39,7 @@ impl LeaseSafety {
     fn elected(&mut self, step: &NodeStep, model: &Model, term: u64) {
         let node = step.node;
         for (holder, lease) in model.leases.by_node.iter() {
+            self.finding.examined += 1;
             let local = model.node(*holder).clock.local(step.at);
             // A leader of an older term that is elected late has no quorum to commit or to read. And a node that leads no more does
             // not use its lease.
@@ -62,6 +63,7 @@ impl LeaseSafety {
 
     fn read(&mut self, step: &NodeStep, model: &Model) {
         let node = step.node;
+        self.finding.examined += 1;
         let local = model.node(node).clock.local(step.at);
         match model.leases.by_node.get(&node).map(|lease| lease.until) {
             Some(until) if local < until => {}

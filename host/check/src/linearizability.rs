@@ -6,7 +6,7 @@
 //! - Inconclusive without: an answer to a client that shows a value
 //! - Servers need: a history from the built-in client or your own
 
-use super::{Breach, BreachKind, Missing, Status};
+use super::{Breach, BreachKind, Missing, Ruling, Status};
 use crate::history::History;
 use crate::history::judgement::{Doubt, missing};
 use crate::history::linearizability::{self, Counterexample, Options, check, explain, in_one_line};
@@ -55,14 +55,23 @@ impl Recorder {
 }
 
 /// The verdict on a history.
-pub(super) fn status(recorder: &Recorder) -> Status {
+pub(super) fn ruling(recorder: &Recorder) -> Ruling {
     let history = recorder.history();
-    match missing(&history, None) {
+    Ruling::new(NAME, status(recorder, &history)).after_examining(answers(&history))
+}
+
+/// Counts the operations that have an answer.
+pub(super) fn answers(history: &History) -> usize {
+    history.operations.iter().filter(|operation| operation.answered.is_some()).count()
+}
+
+fn status(recorder: &Recorder, history: &History) -> Status {
+    match missing(history, None) {
         Some(Doubt::NoAnswer) => return Status::Unobserved(Missing::any("answer to a client")),
         Some(_) => return Status::Unobserved(Missing::any("answer that shows a value")),
         None => {}
     }
-    match check(&history, Options::default()).verdict {
+    match check(history, Options::default()).verdict {
         linearizability::Verdict::Linearizable => Status::Held,
         linearizability::Verdict::Unknown(key) => {
             let why = format!("key {} has too many possible orders of operations", crate::history::shown(&key));
@@ -71,7 +80,7 @@ pub(super) fn status(recorder: &Recorder) -> Status {
         linearizability::Verdict::Not(found) => {
             let event = history.operations[found.culprit].answered.as_ref().map_or(0, |(event, _)| *event);
             let moment = EventRef { event, at: recorder.time(event) };
-            wrong_answer(&history, &found, moment, |place| seconds(recorder.time(place))).into()
+            wrong_answer(history, &found, moment, |place| seconds(recorder.time(place))).into()
         }
     }
 }

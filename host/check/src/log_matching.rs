@@ -18,14 +18,13 @@ pub(super) const CLAIM: &str = "Logs that share an entry are equal up to it";
 #[derive(Clone, Debug, Default)]
 pub(super) struct LogMatching {
     pub(super) finding: Finding,
-    appended: bool,
 }
 
 impl LogMatching {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         let (how, clash) = match step.transition {
             Transition::Appended { clash, .. } => {
-                self.appended = true;
+                self.finding.examined += 1;
                 ("appended", clash)
             }
             Transition::Recovered { clash, .. } => ("recovered a log up to", clash),
@@ -50,7 +49,7 @@ impl LogMatching {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = (!self.appended).then(|| Missing::any("appended entry"));
+        let missing = (self.finding.examined == 0).then(|| Missing::any("appended entry"));
         self.finding.status(missing.or(model.gap.clone()))
     }
 }

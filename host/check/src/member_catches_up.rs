@@ -124,6 +124,7 @@ impl MemberCatchesUp {
         if !members.has(leader) || !members.is_quorum(|node| calm.is_up(node)) {
             return;
         }
+        self.finding.examined += 1;
         let latest = &model.node(leader).configuration;
         let is_member = |node| members.has(node) && (latest.has(node) || *latest == Configuration::default());
         let is_stuck = |node: &NodeId| {

@@ -37,6 +37,7 @@ impl MembersFollowLog {
         }
         let last = tree.last_change(node.end());
         self.counts_appended |= uses_uncommitted(model, own, last);
+        self.finding.examined += usize::from(tree.has_changes());
         let mut entry = last;
         while entry != ROOT {
             let index = tree.index(entry);

@@ -201,6 +201,8 @@ pub(super) struct Model {
     pub(super) applies: bool,
     /// Whether any node that does not lead noted a commit.
     pub(super) followers_commit: bool,
+    /// How often a running node has named a term after an earlier one.
+    pub(super) compared_terms: usize,
 }
 
 /// The result of a note: the change of the model, and the contradiction in the note, if there is one.
@@ -227,6 +229,7 @@ impl Model {
             appends: false,
             applies: false,
             followers_commit: false,
+            compared_terms: 0,
         }
     }
 
@@ -410,6 +413,7 @@ impl Model {
         self.find(id)?;
         let (transition, error) = match sighting {
             Sighting::Term(term) => {
+                self.compared_terms += usize::from(self.node(id).term > 0);
                 let node = self.node_mut(id);
                 let fell = (term < node.term).then_some(NoteError::TermFell {
                     from: node.term,
@@ -530,6 +534,7 @@ impl Model {
 
     #[cold]
     fn role(&mut self, event: u64, id: NodeId, role: Role, term: u64) -> NoteResult {
+        self.compared_terms += usize::from(self.node(id).role.is_some());
         let node = self.node_mut(id);
         let (before, current) = (node.role.replace((role, term)), node.term);
         node.term = current.max(term);

@@ -15,12 +15,12 @@ pub(super) const CLAIM: &str = "Each node's notes are consistent";
 #[derive(Clone, Debug, Default)]
 pub(super) struct Notes {
     pub(super) finding: Finding,
-    has_notes: bool,
 }
 
 impl Notes {
     pub(super) fn observe(&mut self, step: &NodeStep, _model: &Model) {
-        self.has_notes |= !matches!(step.transition, Transition::Booted | Transition::Down | Transition::Trapped);
+        self.finding.examined +=
+            usize::from(!matches!(step.transition, Transition::Booted | Transition::Down | Transition::Trapped));
         let node = step.node;
         match step.error {
             // `term-monotonic` reports a term that falls.
@@ -32,7 +32,7 @@ impl Notes {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = if self.has_notes { model.gap.clone() } else { Some(Missing::any("note")) };
+        let missing = if self.finding.examined > 0 { model.gap.clone() } else { Some(Missing::any("note")) };
         self.finding.status(missing)
     }
 }

@@ -46,6 +46,7 @@ impl OneChangeAtATime {
         if node.leads() != Some(term) || repeats {
             return;
         }
+        self.finding.examined += 1;
         let breach = |why: String, section| {
             let breach = step.breach(NAME, format!("S{id} appended the change {} {why}", tree.name(entry)));
             breach.entry(index).clues(&[Clue::Commit(id, node.commit)]).section(section)

@@ -17,7 +17,6 @@ pub(super) const CLAIM: &str = "A node votes for one candidate in a term";
 #[derive(Clone, Debug, Default)]
 pub(super) struct OneDurableVote {
     pub(super) finding: Finding,
-    voted: bool,
 }
 
 impl OneDurableVote {
@@ -25,7 +24,7 @@ impl OneDurableVote {
         let (Transition::HardState { change } | Transition::Recovered { change, .. }) = step.transition else {
             return;
         };
-        self.voted |= change.now.vote != 0;
+        self.finding.examined += usize::from(change.now.vote != 0);
         if let Some(other) = change.other {
             let (node, now) = (step.node, change.now);
             self.finding.violated(|| {
@@ -42,6 +41,6 @@ impl OneDurableVote {
     }
 
     pub(super) fn status(&self, _model: &Model) -> Status {
-        self.finding.status((!self.voted).then(|| Missing::any("durable vote")))
+        self.finding.status((self.finding.examined == 0).then(|| Missing::any("durable vote")))
     }
 }

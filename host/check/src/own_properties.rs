@@ -17,8 +17,6 @@ pub(super) const CLAIM: &str = "The nodes' own assertions hold";
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnProperties {
-    /// Whether a guest has noted an assertion.
-    claimed: bool,
     pub(super) finding: Finding,
 }
 
@@ -27,7 +25,7 @@ impl OwnProperties {
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         let (Event::Effect(Effect::Note { node, .. }), Some(note)) = (observed.event, observed.note) else { return };
         let Body::Property { kind, value, name } = &note.body else { return };
-        self.claimed = true;
+        self.finding.examined += 1;
         let what = match (kind, value) {
             (PropertyKind::Always, false) => format!("the assertion {name:?} of S{node} does not hold"),
             (PropertyKind::Unreachable, true) => format!("S{node} reached {name:?}, which should be unreachable"),
@@ -38,6 +36,6 @@ impl OwnProperties {
 
     /// `None` without assertions.
     pub(super) fn status(&self) -> Option<Status> {
-        self.claimed.then(|| self.finding.status(None))
+        (self.finding.examined > 0).then(|| self.finding.status(None))
     }
 }

@@ -382,12 +382,12 @@ impl Programs {
         }
         rulings.extend(self.replicas.ruling(&self.disks));
         rulings.extend(self.groups.term_monotonic());
-        for Ruling { property, status } in self.judged_facts().rulings.iter().cloned() {
-            let status = match status {
+        for ruling in self.judged_facts().rulings.iter().cloned() {
+            let status = match ruling.status {
                 Status::Violated(breach) => self.disks.qualify(self.disks.name_loss(*breach)).into(),
                 other => other,
             };
-            add_ruling(&mut rulings, Ruling::new(property, status));
+            add_ruling(&mut rulings, Ruling { status, ..ruling });
         }
         rulings.extend(self.catching_up(&mut self.excuses.clone()));
         let running = self.exits.have_ended_well().then(|| self.running());
@@ -450,7 +450,9 @@ impl Programs {
         let mut judged = Vec::from_iter(self.running().iter().filter(|node| self.members.must_catch_up(*node, calm)));
         loop {
             let status = self.replicas.catching_up(self.last, calm, is_over, &judged)?;
-            let Status::Violated(breach) = status else { return Some(Ruling::new(MEMBER_CATCHES_UP, status)) };
+            let Status::Violated(breach) = status else {
+                return Some(Ruling::new(MEMBER_CATCHES_UP, status).after_examining(judged.len()));
+            };
             // Of two different states, each can be the old one.
             let suspects = breach.culprit.map_or_else(|| breach.others.clone(), |culprit| vec![culprit]);
             let excused = suspects.into_iter().map(Endpoint::program).find(|node| {
@@ -473,7 +475,7 @@ impl Programs {
                 self.exits.all_members_run(&self.members.roster),
             )?,
         };
-        Some(Ruling::new(LIVENESS, status))
+        Some(Ruling::new(LIVENESS, status).after_examining(1))
     }
 
     /// The standstill that would violate liveness if the logs showed that the servers are Raft.

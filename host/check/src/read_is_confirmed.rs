@@ -78,6 +78,7 @@ impl ReadIsConfirmed {
 
     fn read(&mut self, step: &NodeStep, client: ClientId, attempt: Attempt) {
         let Some(asked) = self.asked.get(&client).filter(|asked| asked.attempt == attempt) else { return };
+        self.finding.examined += 1;
         let confirms = |leader: NodeId, voter: NodeId| {
             let of = |counts: &Counts| counts.get(place_of(leader))?.get(place_of(voter)).copied();
             voter == leader || of(&self.arrived) > of(&asked.sent)

@@ -52,6 +52,7 @@ impl ReadSafety {
                 step.breach(NAME, what).with_machine(Endpoint::Client(client))
             });
         };
+        self.finding.examined += 1;
         asked.noted = true;
         let (node, applied, committed) = (step.node, model.applied_to(step.node), asked.committed);
         if model.applies && index > applied {

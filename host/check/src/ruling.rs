@@ -9,12 +9,15 @@ pub struct Ruling {
     pub property: &'static str,
     /// The result.
     pub status: Status,
+    /// The evidence for that result: for each Raft group, the number of steps or answers that the checker has examined.
+    /// The name is empty for the whole cluster, and for its only group if that has no name.
+    pub examined: Vec<(String, u64)>,
 }
 
 /// Whether a property held.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// It held, and the run has the events to show that.
+    /// The checker has seen all that it needs, and no violation. It can have had nothing to [examine](Ruling::examined).
     Held,
     /// It was violated.
     Violated(Box<Breach>),
@@ -45,7 +48,26 @@ impl Ruling {
     /// Creates the ruling on a property.
     #[must_use]
     pub fn new(property: &'static str, status: Status) -> Self {
-        Self { property, status }
+        Self { property, status, examined: Vec::new() }
+    }
+
+    /// Sets the evidence.
+    pub(crate) fn after_examining(self, count: usize) -> Self {
+        Self { examined: vec![(String::new(), count as u64)], ..self }
+    }
+
+    /// Names the Raft group of its evidence.
+    pub(crate) fn in_group(mut self, name: &str) -> Self {
+        for (group, _) in &mut self.examined {
+            name.clone_into(group);
+        }
+        self
+    }
+
+    /// Whether the property was violated, or has held for something that its checker has examined.
+    #[must_use]
+    pub fn is_judged(&self) -> bool {
+        self.is_violated() || self.status == Status::Held && self.examined.iter().any(|(_, count)| *count > 0)
     }
 
     /// Returns the violation, if there is one.
@@ -87,7 +109,11 @@ impl From<Option<Breach>> for Status {
 }
 
 /// Adds the ruling of a further group or source. The earliest violation of a rule counts, and a rule has held if any of them has tested it.
-pub(crate) fn add_ruling(rulings: &mut Vec<Ruling>, ruling: Ruling) {
+pub(crate) fn add_ruling(rulings: &mut Vec<Ruling>, mut ruling: Ruling) {
+    // A checker that has missed a part of its group has no evidence.
+    if ruling.inconclusive().is_some() {
+        ruling.examined.iter_mut().for_each(|(_, count)| *count = 0);
+    }
     let Some(known) = rulings.iter_mut().find(|known| known.property == ruling.property) else {
         return rulings.push(ruling);
     };
@@ -97,6 +123,7 @@ pub(crate) fn add_ruling(rulings: &mut Vec<Ruling>, ruling: Ruling) {
         _ => false,
     };
     if is_stronger {
-        *known = ruling;
+        known.status = ruling.status;
     }
+    known.examined.extend(ruling.examined);
 }

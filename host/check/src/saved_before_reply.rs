@@ -42,6 +42,7 @@ impl SavedBeforeReply {
 
     fn vote(&mut self, step: &NodeStep, model: &Model, candidate: NodeId, term: u64) {
         let (id, node) = (step.node, model.node(step.node));
+        self.finding.examined += 1;
         // A second vote in a term is saved too, and breaks another rule.
         let is_saved = node.voted(term) == Some(candidate) || (node.hard.term, node.hard.vote) == (term, candidate);
         // A node that has saved a later term never votes in this one again.
@@ -61,6 +62,7 @@ impl SavedBeforeReply {
         if index == 0 || node.term > term || index < node.installed {
             return;
         }
+        self.finding.examined += 1;
         if node.hard.term < term {
             self.finding.violated(|| {
                 let what = format!("S{id} acknowledged entries in term {term} before it had saved that term");

@@ -56,6 +56,7 @@ impl SnapshotSafety {
     }
 
     fn compare(&mut self, step: &NodeStep, model: &Model, Image { log, state }: Image) {
+        self.finding.examined += 1;
         let known = self.states.get(&log).copied();
         let (first, by) = known.unwrap_or((state, step.node));
         if known.is_none() {

@@ -33,7 +33,6 @@ pub(super) struct StateMachineSafety {
     pub(super) finding: Finding,
     /// From the first index after the base on.
     applied: Vec<AppliedEntry>,
-    applies: bool,
     commits: bool,
 }
 
@@ -41,7 +40,7 @@ impl StateMachineSafety {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
             Transition::Applied { index, term, command, result, before } => {
-                self.applies = true;
+                self.finding.examined += 1;
                 let applied = AppliedEntry { node: step.node, term, command, result };
                 if index != before + 1 {
                     self.out_of_order(step, index, before);
@@ -142,6 +141,6 @@ impl StateMachineSafety {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status_of_logs(model, &[(self.applies, "applied entry"), (self.commits, "commit")])
+        self.finding.status_of_logs(model, &[(self.finding.examined > 0, "applied entry"), (self.commits, "commit")])
     }
 }

@@ -18,6 +18,7 @@ pub(super) struct TermMonotonic {
 
 impl TermMonotonic {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        self.finding.examined = model.compared_terms;
         let Some(NoteError::TermFell { from, to, since }) = step.error else { return };
         self.finding.violated(|| {
             let node = step.node;

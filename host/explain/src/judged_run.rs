@@ -162,7 +162,7 @@ impl JudgedRun {
             let tone = TONES.iter().find(|(_, other)| other == tone).map_or('p', |(letter, _)| *letter);
             line('s', &[event, at, mark, &tone, text]);
         }
-        for ruling @ Ruling { property, status } in &self.rulings {
+        for ruling @ Ruling { property, status, .. } in &self.rulings {
             match status {
                 Status::Violated(breach) => line('v', &[property, &breach.event, &breach.at, breach]),
                 Status::Held => line('h', &[property]),

@@ -125,7 +125,7 @@ pub fn failures(
     let is_shown = |property: &str| is_only_shown(property, violates);
     // An expected violation can leave other properties undecided. Programs must still decide each one, unless they are expected to fail.
     let needs_all = violates.is_empty() || scenario.has_programs() && !expected(PROGRAMS);
-    let failure = |Ruling { property, status }: &Ruling| match status {
+    let failure = |Ruling { property, status, .. }: &Ruling| match status {
         Status::Violated(breach) if !expected(property) && !is_shown(property) => Some(Breach::clone(breach).into()),
         Status::Held if expected(property) && expectations.is_none() => {
             Some(Failure::new(property, Some(end), "expected a violation, but the property held".into()))

@@ -295,6 +295,8 @@ pub(super) struct Scope {
     steps: Counts,
     /// For each property, the number of seeds in which it was judged.
     judged: Counts,
+    /// For each Raft group and property, the number of steps or answers that its checker examined. The group `""` is the whole cluster.
+    examined: scope::Examined,
     /// For each log rule, the number of seeds in which it matched.
     log_rules: Counts,
     /// The number of tests that ran in all seeds, or `null`.
@@ -326,6 +328,7 @@ impl Scope {
             reached: counts(Topic::Reached),
             steps: counts(Topic::Step),
             judged: counts(Topic::Property),
+            examined: scope.examined.clone(),
             log_rules: counts(Topic::LogRule),
             tests: scope.total(Topic::Test),
             excused: list(

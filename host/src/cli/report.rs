@@ -266,15 +266,16 @@ impl Report<'_> {
     /// Prints the verdict on each property.
     fn properties(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let (passed, others): (Vec<_>, Vec<_>) = self.rulings.iter().partition(|ruling| ruling.status == Status::Held);
+        let (passed, idle): (Vec<&Ruling>, Vec<_>) = passed.into_iter().partition(|ruling| ruling.is_judged());
         let inconclusive = |ruling: &Ruling| format!("inconclusive: {}", ruling.inconclusive().unwrap_or_default());
         writeln!(out)?;
         let lacking = if self.header.plan.scenario.has_programs() { &[] } else { self.summary.notes.lacking() };
-        let needs_notes = |Ruling { property, status }: &&Ruling| {
+        let needs_notes = |Ruling { property, status, .. }: &&Ruling| {
             matches!(status, Status::Unobserved(_)) && lacking.iter().any(|need| need.properties.contains(property))
         };
         let (unjudged, others): (Vec<_>, Vec<_>) = others.into_iter().partition(needs_notes);
         let (others, later) = self.order(others);
-        for ruling @ Ruling { property: name, status } in others {
+        for ruling @ Ruling { property: name, status, .. } in others {
             let (mark, style, sentence): (char, Style, String) = match status {
                 Status::Held => ('✓', GOOD, String::new()),
                 Status::Violated(breach) => {
@@ -299,6 +300,10 @@ impl Report<'_> {
             };
             let names = wrap(&format!("{count}{}", names.join(", ")), 2, environment.width);
             writeln!(out, "{GOOD}✓{GOOD:#} {names}")?;
+        }
+        if !idle.is_empty() {
+            let names = Vec::from_iter(idle.iter().map(|ruling| ruling.property)).join(", ");
+            writeln!(out, "{FAINT}· {}{FAINT:#}", wrap(&format!("nothing to examine: {names}"), 2, environment.width))?;
         }
         if let Some(hint) = next_note(lacking, Some(unjudged.len())).filter(|_| !unjudged.is_empty()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&hint, 2, environment.width))?;

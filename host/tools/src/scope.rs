@@ -10,12 +10,14 @@
 //! |---|---|
 //! | `checks` | properties, rules for logs, operations and excuses |
 //! | `counter` | the counts of the events |
+//! | `evidence` | the steps and answers that each checker has examined |
 //! | `faults`, `steps`, `idle` | random faults, steps, and why they had no effect |
 //! | `rates` | the shares of messages and crashes that a file sets |
 //! | `words` | the text for people |
 
 mod checks;
 mod counter;
+mod evidence;
 mod faults;
 mod idle;
 mod rates;
@@ -23,6 +25,7 @@ mod steps;
 mod words;
 
 pub use counter::{Counter, List, Numbers};
+pub use evidence::Examined;
 
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -38,7 +41,7 @@ pub enum Topic {
     Rate,
     /// A step of the scenario. It counts the runs in which it had an effect.
     Step,
-    /// A property or the expectations. It counts the runs that judged it.
+    /// A property or the expectations. It counts the runs in which its checker examined something.
     Property,
     /// A rule for logs. It counts the runs with a line that matches.
     LogRule,
@@ -223,6 +226,9 @@ pub struct Scope {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     has_scripted_fault: bool,
     items: BTreeMap<Topic, BTreeMap<String, Item>>,
+    /// The evidence behind the judged properties.
+    #[serde(skip_serializing_if = "Examined::is_empty")]
+    pub examined: Examined,
 }
 
 impl Scope {
@@ -244,6 +250,7 @@ impl Scope {
     /// Adds the scope of other runs.
     pub fn merge(&mut self, other: &Self) {
         self.runs += other.runs;
+        self.examined.merge(&other.examined);
         self.has_scripted_fault |= other.has_scripted_fault;
         if other.no_faults > self.no_faults {
             self.no_faults.clone_from(&other.no_faults);
@@ -296,7 +303,9 @@ impl Scope {
         for (topic, name, item) in self.all() {
             // An empty shard has no run, and the seeds in an old ledger have no scope.
             let is_unknown = self.runs == 0 && matches!(topic, Topic::Fault | Topic::Rate);
-            if item.count == 0 && !is_unknown {
+            // A checker that lacked nothing is no gap: for example, a run need not change its members.
+            let was_idle = topic == Topic::Property && self.examined.has(name);
+            if item.count == 0 && !is_unknown && !was_idle {
                 gaps.extend(self.gap(topic, name, item.absence, &item.why));
             }
         }

@@ -13,6 +13,8 @@ use std::collections::BTreeMap;
 /// The steps of nodes that share a judge.
 pub(super) struct FactGroup<'a> {
     pub(super) name: Option<&'a str>,
+    /// Its name in the evidence. Without a name of its own, one of several groups has that of a node.
+    pub(super) label: String,
     pub(super) steps: Vec<FactStep<'a>>,
     /// The number of each ID for the judge.
     pub(super) nodes: BTreeMap<&'a str, NodeId>,
@@ -159,7 +161,13 @@ pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, S
             }
             for mut steps in parts.into_values() {
                 replies::add_departures(&mut steps, &all.machines);
-                groups.push(FactGroup { name, steps, nodes: nodes.clone(), alone });
+                groups.push(FactGroup {
+                    name,
+                    label: name.unwrap_or_default().into(),
+                    steps,
+                    nodes: nodes.clone(),
+                    alone,
+                });
             }
         }
     }

@@ -63,7 +63,8 @@ pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'
     let has_override = |is_for_id| group.steps.iter().any(|step| step.change == Change::Override { is_for_id });
     let (is_overridden, has_large_ids) = (has_override(false), has_override(true));
     let has_members = group.steps.iter().any(|step| matches!(step.change, Change::Append { voters: Some(_), .. }));
-    for (property, needs, status) in judge.statuses() {
+    for (needs, Ruling { property, status, examined }) in judge.rulings_with_needs() {
+        let ruling = |status| Ruling { property, status, examined }.in_group(&group.label);
         if OF_GUESTS.contains(&property) || (property == "members-follow-log" && !has_members) {
             continue;
         }
@@ -93,12 +94,12 @@ pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'
         };
         match (status, needed_to_fail.or(needed_to_hold)) {
             (Status::Violated(breach), _) if needed_to_fail.is_none() => {
-                add_ruling(&mut judged.rulings, Ruling::new(property, named(*breach, all, group).into()));
+                add_ruling(&mut judged.rulings, ruling(named(*breach, all, group).into()));
             }
             _ if IN_PART.contains(&property) => {}
             (_, Some(_)) if judged.off.iter().any(|(known, _)| *known == property) => {}
             (_, Some(needed)) => judged.off.push((property, needed.to_owned())),
-            (status, None) => add_ruling(&mut judged.rulings, Ruling::new(property, status)),
+            (status, None) => add_ruling(&mut judged.rulings, ruling(status)),
         }
     }
 }

@@ -275,7 +275,10 @@ impl Exits {
     /// Returns a ruling for each different failure of each program, in order. Without a failure it returns one.
     pub(super) fn rulings(&self) -> Vec<Ruling> {
         if self.failures.is_empty() {
-            return vec![Ruling::new(PROGRAMS, self.starts.doubt().map_or(Status::Held, Status::Unknown))];
+            return vec![
+                Ruling::new(PROGRAMS, self.starts.doubt().map_or(Status::Held, Status::Unknown))
+                    .after_examining(self.running.len()),
+            ];
         }
         let mut known = BTreeSet::new();
         let different = self.failures.iter().filter(|breach| known.insert(breach.to_string()));

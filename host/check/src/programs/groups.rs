@@ -37,6 +37,10 @@ fn judge() -> RaftJudge {
     RaftJudge::new(SERVERS_MAX, Sight::ROLE, Wording::Logs)
 }
 
+fn examined(judge: &RaftJudge, rule: &str) -> usize {
+    judge.finding(rule).map_or(0, |finding| finding.examined)
+}
+
 impl Groups {
     pub(super) fn new(of_servers: Vec<usize>) -> Self {
         Self { of_servers, ..Self::default() }
@@ -83,9 +87,15 @@ impl Groups {
         Some(Breach { sentence: format!("{}{}, {source}", breach.sentence, of_group(&group.name)), ..breach.clone() })
     }
 
+    /// Returns the ruling on a rule, with the evidence of each group.
+    fn with_evidence(&self, rule: &'static str, status: Status) -> Ruling {
+        let examined = self.judges.iter().map(|(group, judge)| (group.name.clone(), examined(judge, rule) as u64));
+        Ruling { property: rule, status, examined: examined.filter(|(_, count)| *count > 0).collect() }
+    }
+
     /// Returns the ruling on Election Safety, if the logs name leaders with their terms, and their groups do not prevent that.
     pub(super) fn election_safety(&self, logs: &Logs, disks: &Disks) -> Option<Ruling> {
-        let ruling = |status| Some(Ruling::new(election_safety::NAME, status));
+        let ruling = |status| Some(self.with_evidence(election_safety::NAME, status));
         if let Some(breach) = self.breach(election_safety::NAME, "as their logs say") {
             return ruling(disks.qualify(breach).into());
         }
@@ -101,6 +111,10 @@ impl Groups {
                 "{}, but their lines name no common Raft group; add a rule `log.leader` with {{term}}, and with {{group}} if there are several",
                 breach.sentence
             ))),
+            None if is_unsure => {
+                let elections = self.merged.values().map(|judge| examined(judge, election_safety::NAME)).sum();
+                Some(Ruling::new(election_safety::NAME, Status::Held).after_examining(elections))
+            }
             _ => ruling(Status::Held),
         }
     }
@@ -112,6 +126,6 @@ impl Groups {
             None if !self.has_compared_terms => Status::Unobserved(Missing::any("second term of a running server")),
             breach => breach.into(),
         };
-        Some(Ruling::new(term_monotonic::NAME, status))
+        Some(self.with_evidence(term_monotonic::NAME, status))
     }
 }

@@ -6,7 +6,7 @@ use crate::history::entry::EntryType;
 use crate::history::judgement::{Doubt, Judgement};
 use crate::history::linearizability::{Options, Verdict as Found};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
-use crate::linearizability::wrong_answer;
+use crate::linearizability::{answers, wrong_answer};
 use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, printable};
@@ -174,7 +174,12 @@ impl PrintedHistory {
         };
         let (operations, failed) =
             (with_events(all.as_ref().unwrap_or(&history.operations)), with_events(recorded.failed()));
-        Some(JudgedHistory { ruling: Ruling::new(LINEARIZABILITY, status), operations, failed, contradiction })
+        Some(JudgedHistory {
+            ruling: Ruling::new(LINEARIZABILITY, status).after_examining(answers(history)),
+            operations,
+            failed,
+            contradiction,
+        })
     }
 }
 

@@ -72,10 +72,15 @@ impl Members {
         let running = running.filter(|running| now.at >= calm.end || self.is_content(*running));
         let mut rulings = Vec::new();
         if self.pending.is_some() || !self.confirmed.is_empty() {
-            rulings.push(Ruling::new(CHANGE_COMPLETES, self.completion(calm, running, &breach)));
+            rulings.push(
+                Ruling::new(CHANGE_COMPLETES, self.completion(calm, running, &breach))
+                    .after_examining(self.confirmed.len()),
+            );
         }
         if self.operating.has_lists {
-            rulings.push(Ruling::new(MEMBERS_AGREE, self.agreement(calm, running, &breach)));
+            let members =
+                running.unwrap_or_default().iter().filter(|node| self.roster.server(*node).is_member()).count();
+            rulings.push(Ruling::new(MEMBERS_AGREE, self.agreement(calm, running, &breach)).after_examining(members));
         }
         rulings
     }

@@ -41,12 +41,13 @@ impl OwnAssertions {
         let is_judged = |((kind, _), [reports, _]): (&(String, String), &[u64; 2])| {
             *reports > 0 || kind == PropertyKind::Unreachable.word()
         };
+        let judged = self.counts.iter().filter(|assertion| is_judged(*assertion)).count();
         let status = match (&self.first, &self.unreadable) {
             (Some(breach), _) => breach.clone().into(),
             (None, Some(why)) => Status::Unknown(why.clone()),
-            _ if self.counts.iter().any(is_judged) => Status::Held,
+            _ if judged > 0 => Status::Held,
             _ => return None,
         };
-        Some(Ruling::new(OWN_PROPERTIES, status))
+        Some(Ruling::new(OWN_PROPERTIES, status).after_examining(judged))
     }
 }

@@ -40,7 +40,7 @@ pub(super) struct Replicas {
     goal: Option<Goal>,
     /// The first two different hashes at one index.
     divergence: Option<Breach>,
-    has_compared_hashes: bool,
+    compared_hashes: usize,
 }
 
 /// Returns the words that name a Raft group after its term or index.
@@ -106,7 +106,7 @@ impl Replicas {
             let advice = "print the hash as one word, or add the character after it to `log.applied`";
             self.cut_hash = Some(printable(&format!("{both}, but the hash ends after {hash}; {advice}")).into());
         }
-        self.has_compared_hashes |= *first != node || self.boots.get(&node).is_some_and(|boot| *boot > *event);
+        self.compared_hashes += usize::from(*first != node || self.boots.get(&node).is_some_and(|boot| *boot > *event));
         if known == hash && *first != node {
             for (server, event) in [(*first, *event), (node, now.event)] {
                 self.confirmed.entry(server).and_modify(|last| *last = event.max(*last)).or_insert(event);
@@ -134,9 +134,10 @@ impl Replicas {
         let hashes = match all.len() > 1 && all.iter().all(|hash| *hash == all[0]) {
             _ if let (None, Some(why)) = (&divergence, &self.cut_hash) => Status::Unknown(why.clone()),
             true => status(divergence, false, &format!("other hash than {:?}", all[0])),
-            false => status(divergence, self.has_compared_hashes, "index with hashes of two servers"),
+            false => status(divergence, self.compared_hashes > 0, "index with hashes of two servers"),
         };
-        (!self.hashes.is_empty()).then(|| Ruling::new(STATE_MACHINE_SAFETY, hashes))
+        (!self.hashes.is_empty())
+            .then(|| Ruling::new(STATE_MACHINE_SAFETY, hashes).after_examining(self.compared_hashes))
     }
 
     /// Whether each `judged` server has caught up, if any has reported its progress. A run waits for the replicas, but idle

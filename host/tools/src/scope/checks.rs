@@ -46,10 +46,16 @@ impl Scope {
         rulings.retain(|ruling| ![LOG_RULES, REPLIES].contains(&ruling.property));
         for ruling @ Ruling { property, .. } in rulings {
             let remedy = "check the client and the rules for logs, or use a longer `for`";
-            let item = ruling.inconclusive().map_or(Item::counted(1), |why| {
-                let why = format_args!("{property} was never judged: {why}; {remedy}");
-                Item::counted(0).or_else(absence(scenario, property), why)
-            });
+            let mut item = Item::counted(ruling.is_judged().into());
+            match ruling.inconclusive() {
+                Some(why) => {
+                    item = item.or_else(
+                        absence(scenario, property),
+                        format_args!("{property} was never judged: {why}; {remedy}"),
+                    )
+                }
+                None => scope.examined.add_ruling(ruling),
+            }
             scope.add(Topic::Property, property, item);
         }
         for excuse in excuses {

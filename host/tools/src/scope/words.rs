@@ -61,7 +61,13 @@ impl Scope {
             Some(seed) => format!("known: {name} in {count} of {} seeds, first in seed {seed}: {why}", self.runs),
         });
         let build = self.of(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
-        build.chain(known).chain(excused).chain(left_out).chain(self.off_line()).collect()
+        build
+            .chain(known)
+            .chain(excused)
+            .chain(left_out)
+            .chain(self.off_line())
+            .chain(self.examined.unjudged_groups())
+            .collect()
     }
 
     /// Returns the overview, the exceptions and the gaps.
