@@ -86,6 +86,8 @@ pub enum Caveat {
     Names(String),
     /// A key of the cluster file accepts a server that does not sync.
     NoSync,
+    /// A user can have written the state that a node starts with.
+    Override,
 }
 
 impl Breach {
@@ -218,6 +220,7 @@ impl fmt::Display for Caveat {
             Self::InSetup => f.write_str(" (it runs [setup])"),
             Self::TrapReason(reason) => write!(f, ": {reason}"),
             Self::Names(names) => write!(f, "; {names}"),
+            Self::Override => f.write_str("; if a tool has replaced its state, print the fact `override`"),
             Self::NoSync => f.write_str("; `syncs = false` accepts a server that does not sync"),
         }
     }

@@ -6,6 +6,7 @@
 
 use super::finding::Finding;
 use super::model::{HardState, Model, NodeStep, Transition};
+use super::tree::Id;
 use super::{Missing, Status};
 use crate::Clue;
 
@@ -36,6 +37,7 @@ impl DurableStateMonotonic {
                 let (now, before) = (describe(now), describe(before));
                 let what = format!("S{node} {verb} {now}, but {before} was durable");
                 step.breach(NAME, what)
+                    .wrong_step(changed && matches!(step.transition, Transition::HardState { .. }))
                     .with(candidates)
                     .term(change.now.term)
                     .clues(&[Clue::Vote(node)])
@@ -53,6 +55,19 @@ impl DurableStateMonotonic {
                     .section("figure 2")
             });
         }
+    }
+
+    /// Reports a node that starts with a `log` which does not continue its `snapshot`.
+    pub(super) fn report_returned(&mut self, step: &NodeStep, model: &Model, log: Id, snapshot: Id) {
+        self.finding.violated(|| {
+            let what = format!(
+                "S{} recovered {}, but it had removed those entries: they conflict with its snapshot up to {}",
+                step.node,
+                model.tree.log_name(log),
+                model.tree.name(snapshot)
+            );
+            step.breach(NAME, what).wrong_step(true).entry(model.tree.index(log)).section("figure 13, step 7")
+        });
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {

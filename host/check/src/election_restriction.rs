@@ -22,6 +22,8 @@ pub(super) struct ElectionRestriction {
     pub(super) finding: Finding,
     /// The term and the index of the last entry of each candidate, by term. After a crash, a node can campaign in a term again.
     candidates: Map<(u64, NodeId), (u64, u64)>,
+    /// The last index of the logs from before the run, if they differ in their terms. The real end of such a log is unknown.
+    pub(super) uncertain_end: Option<u64>,
 }
 
 impl ElectionRestriction {
@@ -55,8 +57,10 @@ impl ElectionRestriction {
     }
 
     fn check_vote(&mut self, step: &NodeStep, model: &Model, term: u64, candidate: NodeId) {
-        if let Some(&(of, index)) = self.candidates.get(&(term, candidate)) {
-            let own = model.tree.end(model.node(step.node).end());
+        if let Some(&(of, index)) = self.candidates.get(&(term, candidate))
+            && let own = model.tree.end(model.node(step.node).end())
+            && self.uncertain_end != Some(index.min(own.0))
+        {
             self.compare(step, model, Ballot { term, candidate, theirs: (index, of), own });
         }
     }

@@ -7,6 +7,8 @@
 //! | `machines` | the syncs and the packets of each machine |
 //! | `step` | a fact, with the life of its node |
 //! | `groups` | sorts the facts into Raft groups, and numbers their nodes |
+//! | `past` | finds the logs from before the run, and rescues |
+//! | `twins` | handles nodes of different groups with one ID |
 //! | `replies` | finds the event in which a reply has left its node |
 //! | `source` | turns the facts of a group into notes for its [`RaftJudge`](crate::RaftJudge) |
 //! | `saved` | the data of a node that a sync can have saved |
@@ -16,6 +18,7 @@
 mod clues;
 mod groups;
 mod machines;
+mod past;
 mod replies;
 mod rulings;
 mod saved;
@@ -23,6 +26,7 @@ mod source;
 mod step;
 #[cfg(test)]
 mod tests;
+mod twins;
 
 use crate::{Ruling, Status};
 use machines::Machines;
@@ -70,6 +74,8 @@ pub struct JudgedFacts {
     pub rulings: Vec<Ruling>,
     /// The rules that were off, each with the thing that switches it on.
     pub off: Vec<(&'static str, String)>,
+    /// The length of the longest log from before the run. No rule has judged an index up to there.
+    pub old_entries: u64,
 }
 
 impl RaftFacts {

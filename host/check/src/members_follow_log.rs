@@ -23,6 +23,8 @@ pub(super) struct MembersFollowLog {
     initial: Vec<Configuration>,
     /// Whether changes count when they are appended.
     pub(super) counts_appended: bool,
+    /// Whether the logs from before the run can have changes that only some nodes know.
+    pub(super) has_old_changes: bool,
 }
 
 impl MembersFollowLog {
@@ -52,10 +54,22 @@ impl MembersFollowLog {
         }
         // If no entry has the kind `Config`, the guest may store its changes as ordinary commands, so its members are not judged.
         if tree.has_changes()
+            && !self.has_old_changes
             && !self.initial.contains(own)
             && let Some(first) = self.initial.first().cloned()
         {
             self.report(step, model, ROOT, &first);
+        }
+    }
+
+    /// Judges the members that a node names after its start. Unlike at other times, an empty list does not mean that they are unknown.
+    pub(super) fn check_start(&mut self, step: &NodeStep, model: &Model) {
+        let node = model.node(step.node);
+        let last = model.tree.last_change(node.end());
+        if let Some(members) = model.configuration_of(last)
+            && *members != node.configuration
+        {
+            self.report(step, model, last, members);
         }
     }
 
@@ -67,7 +81,12 @@ impl MembersFollowLog {
                 ROOT => String::new(),
                 _ => format!(", from {}", model.tree.name(entry)),
             };
-            let what = format!("S{id} uses the members {used}, but its log or snapshot has {in_log}{source}");
+            let used = if model.node(id).configuration.is_known() {
+                format!("the members {used}")
+            } else {
+                "no members".into()
+            };
+            let what = format!("S{id} uses {used}, but its log or snapshot has {in_log}{source}");
             let breach = step.breach(NAME, what).with(model.node(id).configuration.voters()).with(right.nodes());
             breach.entry((entry != ROOT).then_some(index)).clues(&[Clue::Members(id)]).section("thesis, 4.1")
         });

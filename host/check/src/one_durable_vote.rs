@@ -9,6 +9,7 @@ use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
 use super::{Missing, Status};
 use crate::Clue;
+use raftbox_event::NodeId;
 
 pub(super) const NAME: &str = "one-durable-vote";
 pub(super) const CLAIM: &str = "A node votes for one candidate in a term";
@@ -38,6 +39,16 @@ impl OneDurableVote {
                     .section("one vote per term; 5.2")
             });
         }
+    }
+
+    /// Reports a node that saves its term again, without the vote that it has given in it.
+    pub(super) fn report_cleared(&mut self, step: &NodeStep, term: u64, candidate: NodeId) {
+        self.finding.violated(|| {
+            let what =
+                format!("S{} cleared its vote for S{candidate} within term {term}, so it can vote again", step.node);
+            let breach = step.breach(NAME, what).wrong_step(true).with([candidate]).term(term);
+            breach.clues(&[Clue::Vote(step.node)]).section("one vote per term; 5.2")
+        });
     }
 
     pub(super) fn status(&self, _model: &Model) -> Status {

@@ -411,7 +411,7 @@ impl Programs {
             LIVENESS if self.leaders.has_roles => (property, "a client".into()),
             _ => (property, keys.to_owned()),
         };
-        let JudgedFacts { rulings: of_facts, off } = self.judged_facts();
+        let JudgedFacts { rulings: of_facts, off, .. } = self.judged_facts();
         let is_listed = |property: &str| off.iter().any(|(listed, _)| *listed == property);
         let switches = SWITCHES.into_iter().filter(|(property, _)| is_off(property) && !is_listed(property)).map(keys);
         let is_blind = self.leaders.has_roles && of_facts.is_empty() && off.is_empty();

@@ -44,6 +44,8 @@ pub struct Start<'a> {
     pub snapshot: u64,
     /// The voters in its only entry, if the program has written that before the node started.
     pub voters: Option<&'a str>,
+    /// Whether its last entry is a change of members that it takes for committed. Only taps report this.
+    pub ends_with_committed_change: bool,
     /// Whether the program sends the replies of the node later.
     pub queues_replies: bool,
     /// Whether it is a tap, which reports all kinds of facts.
@@ -61,7 +63,7 @@ pub enum Change<'a> {
     /// `replies=queued`, print `vote` and `ack` when the node queues a reply, and `heard` for both.
     Start(Start<'a>),
     /// `term term= [vote=]`: before the node saves a term or a vote. An empty vote is none.
-    Term { term: u64, vote: &'a str },
+    Term { term: u64, vote: Option<&'a str> },
     /// `ROLE term= [leader=] [alias=]`: when the role or the term changes. `ROLE` is `follower`, `pre-candidate`, `candidate`, `leader` or
     /// `learner`. If votes name a candidate by its address, give that as `alias`.
     Role { role: Role, term: u64, leader: Option<&'a str>, alias: Option<&'a str> },
@@ -86,7 +88,7 @@ pub enum Change<'a> {
     Commit { index: u64 },
     /// `apply index= [hash=]`: when the node passes an entry to its state machine.
     Apply { index: u64, hash: Option<u64> },
-    /// `override`: before a user replaces the node's state, against the rules of Raft.
+    /// `override`: before a user replaces the node's state, against the rules of Raft. It needs no `start`, and a tapped server can print it too.
     ///
     /// The tap of openraft adds `cause=ids` if the node's ID does not fit into its terms.
     Override { is_for_id: bool },
@@ -135,6 +137,7 @@ impl<'a> Fields<'a> {
             last: (self.number("index")?, self.number("log-term")?),
             snapshot: self.optional("snapshot")?.unwrap_or(0),
             voters: self.text("voters"),
+            ends_with_committed_change: self.choice("committed-change", &["false", "true"])? == 1,
             queues_replies: self.choice("replies", &["sent", "queued"])? == 1,
             is_tap: self.text("tap").is_some(),
         })
@@ -143,7 +146,7 @@ impl<'a> Fields<'a> {
     fn change(&mut self, kind: &str) -> Result<Change<'a>, String> {
         Ok(match kind {
             "start" => Change::Start(self.start()?),
-            "term" => Change::Term { term: self.number("term")?, vote: self.text("vote").unwrap_or_default() },
+            "term" => Change::Term { term: self.number("term")?, vote: self.text("vote") },
             _ if let Some(role) = ROLES.into_iter().find(|role| role.word() == kind) => Change::Role {
                 role,
                 term: self.number("term")?,

@@ -42,6 +42,19 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> V
     };
     let own = steps.last().filter(|step| step.moment.event == breach.event);
     let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.event) == own.and_then(|own| own.decided)));
+    if let Some(step @ FactStep { change: Change::Start(start), .. }) = own
+        && breach.is_wrong_step
+        && breach.clues.is_empty()
+    {
+        // Removed entries have returned. Show their arrival, their removal, and the snapshot.
+        let node = number(step);
+        found.extend(last(
+            node,
+            &|change| matches!(*change, Change::Append { index, term, .. } if (index, term) == start.last),
+        ));
+        found.extend(last(node, &|change| matches!(change, Change::Truncate { .. })));
+        found.extend(last(node, &|change| matches!(change, Change::Snapshot { .. } | Change::Install { .. })));
+    }
     for clue in &breach.clues {
         match *clue {
             // A start that lacks a promised entry can have another one at its index.

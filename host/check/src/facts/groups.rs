@@ -3,9 +3,9 @@
 //! A fact can name its group. Otherwise the cluster file does, unless a process has several nodes. Then the nodes that name each other are one
 //! group. If two nodes with the same ID can be different ones, raftbox does not guess: it judges each node of that group alone.
 
-use super::step::{FactStep, Life};
-use super::{FactLine, RaftFacts, replies};
-use raftbox_event::{NodeId, place_of};
+use super::step::{FactStep, Life, lives};
+use super::{FactLine, RaftFacts, past, replies, twins};
+use raftbox_event::{NodeId, SERVERS_MAX, place_of};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, ids};
 use std::collections::BTreeMap;
@@ -18,8 +18,44 @@ pub(super) struct FactGroup<'a> {
     pub(super) steps: Vec<FactStep<'a>>,
     /// The number of each ID for the judge.
     pub(super) nodes: BTreeMap<&'a str, NodeId>,
-    /// Set if this is one node of a larger group, and is judged alone. It says what raftbox needs to judge them together.
+    /// Set if each node is judged alone. It says what raftbox needs to judge them together.
     pub(super) alone: Option<&'static str>,
+    /// The events, in order, in which a user has replaced the state of a node. After that, the rules of Raft need not hold.
+    pub(super) overrides: Vec<EventRef>,
+}
+
+/// The thing that raftbox needs to judge a group after an override.
+pub(super) const NO_OVERRIDE: &str = "a run in which no user replaces the state of a node";
+
+impl<'a> FactGroup<'a> {
+    /// Returns its steps before the first override.
+    pub(super) fn regular_steps(&self) -> &[FactStep<'a>] {
+        let end = self.steps.partition_point(|step| self.overrides.first().is_none_or(|first| step.moment < *first));
+        &self.steps[..end]
+    }
+
+    /// Returns a group for each life that is judged alone. That includes each life that begins after an override.
+    pub(super) fn single_lives(&self, has_machines: bool) -> impl Iterator<Item = Self> {
+        let mut by_life: BTreeMap<EventRef, Vec<FactStep<'a>>> = BTreeMap::new();
+        for step in &self.steps {
+            if self.alone.is_some() || self.overrides.first().is_some_and(|first| step.life.began >= *first) {
+                by_life.entry(step.life.began).or_default().push(*step);
+            }
+        }
+        by_life.into_iter().map(move |(began, steps)| Self {
+            name: self.name,
+            label: self.label.clone(),
+            // A judge has room for each number. In a large group, that would take quadratic time.
+            nodes: if self.nodes.len() > SERVERS_MAX as usize {
+                numbers(&steps, has_machines)
+            } else {
+                self.nodes.clone()
+            },
+            steps,
+            alone: self.alone.or(Some(NO_OVERRIDE)),
+            overrides: Vec::from_iter(self.overrides.iter().copied().find(|moment| *moment > began)),
+        })
+    }
 }
 
 /// The number of a group of servers in the cluster file, and the name of a group in their facts.
@@ -44,7 +80,7 @@ impl<'a> SpaceFacts<'a> {
                 life.term = *term;
                 self.aliases.extend(alias.map(|alias| (alias, life.id)));
             }
-            Change::Term { vote: name, .. } | Change::Vote { candidate: name, .. } => {
+            Change::Term { vote: Some(name), .. } | Change::Vote { candidate: name, .. } => {
                 *name = self.aliases.get(name).copied().unwrap_or(name);
             }
             _ => {}
@@ -99,21 +135,6 @@ fn named<'a>(change: &Change<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
     lists.into_iter().flat_map(ids)
 }
 
-fn lives<'a>(steps: &[FactStep<'a>]) -> impl Iterator<Item = Life<'a>> {
-    steps.iter().filter(|step| matches!(step.change, Change::Start(_))).map(|step| step.life)
-}
-
-/// Whether two lives with one ID can belong to different nodes: they overlap, or one process starts the second with less than the first had.
-fn has_twins(steps: &[FactStep<'_>]) -> bool {
-    let mut last = BTreeMap::new();
-    lives(steps).any(|life| {
-        last.insert(life.id, life).is_some_and(|before| {
-            let is_same_process = (before.machine, before.boot) == (life.machine, life.boot);
-            before.last > life.began.event || is_same_process && life.start.term < before.term
-        })
-    })
-}
-
 /// Numbers the nodes for the judge. For example, the nodes on machine 2 get 2, 12, 22 and so on. In a test, the nodes count from 1.
 fn numbers<'a>(steps: &[FactStep<'a>], has_machines: bool) -> BTreeMap<&'a str, NodeId> {
     let started = lives(steps).map(|life| (life.id, has_machines.then_some(life.machine)));
@@ -133,10 +154,17 @@ fn numbers<'a>(steps: &[FactStep<'a>], has_machines: bool) -> BTreeMap<&'a str, 
 /// Returns the groups of a run, or its first wrong line with the reason.
 pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, String)> {
     let (mut spaces, mut running) = (BTreeMap::<Space<'_>, SpaceFacts<'_>>::new(), BTreeMap::new());
+    let mut overrides = Vec::new();
     for line @ &FactLine { moment, machine, boot, .. } in &all.lines {
         let fact = RaftFact::read(&line.text).map_err(|why| (line, why))?;
         let servers = all.servers.as_ref().and_then(|servers| servers.groups.get(place_of(machine)));
-        let facts = spaces.entry((servers.copied().unwrap_or(0), fact.group_name())).or_default();
+        let space = (servers.copied().unwrap_or(0), fact.group_name());
+        // The tool that replaces a state runs no node.
+        if let Change::Override { is_for_id: false } = fact.change {
+            overrides.push((space, fact.node, moment));
+            continue;
+        }
+        let facts = spaces.entry(space).or_default();
         let key = (machine, boot, fact.group, fact.node);
         if let Change::Start(start) = fact.change {
             running.insert(key, facts.lives.len());
@@ -145,31 +173,44 @@ pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, S
         let life = running.get(&key).ok_or_else(|| (line, "the node has not printed `start` since its boot".into()))?;
         facts.add(moment, *life, fact.change);
     }
+
     let mut groups = Vec::new();
-    for ((_, name), facts) in spaces {
+    for ((servers, name), facts) in spaces {
         for steps in facts.groups(name.is_some()) {
-            let nodes = numbers(&steps, all.servers.is_some());
-            let alone = match &all.servers {
-                _ if has_twins(&steps) => Some("an ID of its own to each node: raftbox cannot tell their groups apart"),
-                Some(servers) if servers.are_mixed && replies::lack_a_node(&steps) => Some("facts from each member"),
-                _ => None,
-            };
-            let mut parts: BTreeMap<_, Vec<FactStep<'_>>> = BTreeMap::new();
-            for step in steps {
-                let life = if alone.is_some() { Some(step.life.began) } else { None };
-                parts.entry(life).or_default().push(step);
+            let mut group = group_of(all, name, steps);
+            for &((their_servers, their_name), node, moment) in &overrides {
+                let names_differ = name.zip(their_name).is_some_and(|(one, other)| one != other);
+                if servers == their_servers && !names_differ && group.nodes.contains_key(node) {
+                    group.overrides.push(moment);
+                }
             }
-            for mut steps in parts.into_values() {
-                replies::add_departures(&mut steps, &all.machines);
-                groups.push(FactGroup {
-                    name,
-                    label: name.unwrap_or_default().into(),
-                    steps,
-                    nodes: nodes.clone(),
-                    alone,
-                });
-            }
+            group.overrides.sort_unstable();
+            groups.push(group);
+        }
+    }
+
+    if groups.len() > 1 {
+        for group in groups.iter_mut().filter(|group| group.name.is_none()) {
+            group.label = format!("of node {}", group.nodes.keys().next().unwrap_or(&""));
         }
     }
     Ok(groups)
+}
+
+fn group_of<'a>(all: &RaftFacts, name: Option<&'a str>, mut steps: Vec<FactStep<'a>>) -> FactGroup<'a> {
+    let has_twins = twins::exist(&steps);
+    let alone = match &all.servers {
+        _ if has_twins => Some("an ID of its own to each node: raftbox cannot tell their groups apart"),
+        Some(servers) if servers.are_mixed && replies::lack_a_node(&steps) => Some("facts from each member"),
+        _ => None,
+    };
+    replies::add_departures(&mut steps, &all.machines, has_twins);
+    FactGroup {
+        name,
+        label: name.unwrap_or_default().into(),
+        nodes: numbers(&steps, all.servers.is_some()),
+        alone,
+        overrides: past::rescues(&steps),
+        steps,
+    }
 }

@@ -11,7 +11,7 @@ use raftbox_observe::facts::Change;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A reply, as both its sender and its receiver report it.
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Promise<'a> {
     Vote { from: &'a str, term: u64, candidate: &'a str },
     Ack { from: &'a str, term: u64, index: u64 },
@@ -48,7 +48,11 @@ pub(super) fn lack_a_node(steps: &[FactStep<'_>]) -> bool {
 }
 
 /// Adds a step for each reply that has left.
-pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines) {
+///
+/// [Twins](super::twins) can give equal replies. If one of those is heard, it is unknown which has left, so none counts.
+pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines, has_twins: bool) {
+    // The only life that has given each reply.
+    let mut givers = BTreeMap::new();
     let (mut queued, mut departures) = (BTreeMap::new(), Vec::new());
     let mut starts: BTreeMap<&str, Vec<EventRef>> = BTreeMap::new();
     for step in steps.iter() {
@@ -56,10 +60,14 @@ pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines)
             starts.entry(step.life.id).or_default().push(step.moment);
         } else if let Some(reply) = given(step) {
             let departure = FactStep { decided: Some(step.moment.event), ..*step };
-            if step.life.start.queues_replies {
-                queued.insert(reply, departure);
-            } else {
+            let giver = givers.entry(reply).or_insert(Some(step.life.began));
+            giver.take_if(|began| *began != step.life.began);
+            if !step.life.start.queues_replies {
                 departures.push(departure);
+            } else if has_twins && giver.is_none() {
+                queued.remove(&reply);
+            } else {
+                queued.insert(reply, departure);
             }
         } else if let Some(reply) = heard(step).and_then(|reply| queued.remove(&reply)) {
             let just_before = |moment: EventRef| EventRef { event: moment.event - 1, ..moment };
@@ -69,7 +77,7 @@ pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines)
                 _ => just_before(step.moment),
             };
             // It has also left before the next start of its sender.
-            let restart = starts[reply.life.id].iter().find(|start| **start > reply.moment);
+            let restart = starts[reply.life.id].iter().find(|start| **start > reply.moment && !has_twins);
             let moment = left.min(just_before(*restart.unwrap_or(&step.moment)));
             departures.push(FactStep { moment, ..reply });
         }

@@ -1,9 +1,10 @@
 //! Chooses the rules that the facts of a group can show, and names its nodes in their violations.
 
-use super::groups::FactGroup;
-use super::{JudgedFacts, RaftFacts, clues, source};
+use super::groups::{FactGroup, NO_OVERRIDE};
+use super::step::FactStep;
+use super::{JudgedFacts, RaftFacts, clues, source, twins};
 use crate::ruling::add_ruling;
-use crate::{Breach, Caveat, Ruling, Sight, Status};
+use crate::{Breach, Caveat, Ruling, Sight, Status, durable_state_monotonic, notes};
 use raftbox_event::{Endpoint, printable};
 use raftbox_observe::facts::Change;
 use std::collections::BTreeSet;
@@ -56,12 +57,26 @@ fn sight(group: &FactGroup<'_>) -> Sight {
 
 /// Adds the result of a group.
 pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'_>) {
+    if group.alone.is_none() {
+        add_judge(judged, all, group);
+    } else if let Some(breach) = twins::forgotten_term(all, group.regular_steps()) {
+        add_ruling(&mut judged.rulings, Ruling::new(durable_state_monotonic::NAME, breach.into()));
+    }
+    for life in group.single_lives(all.servers.is_some()) {
+        add_judge(judged, all, &life);
+    }
+}
+
+/// Adds the result of nodes that share a judge.
+fn add_judge(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'_>) {
     let sight = sight(group);
     let judge = source::judge(all, group, sight);
+    if group.alone.is_none() {
+        judged.old_entries = judged.old_entries.max(judge.model.tree.base());
+    }
     let mut starts = group.steps.iter().filter(|step| matches!(step.change, Change::Start(_)));
     let without_disk = starts.find_map(|step| all.without_durability(step.life.machine));
-    let has_override = |is_for_id| group.steps.iter().any(|step| step.change == Change::Override { is_for_id });
-    let (is_overridden, has_large_ids) = (has_override(false), has_override(true));
+    let has_large_ids = group.steps.iter().any(|step| step.change == Change::Override { is_for_id: true });
     let has_members = group.steps.iter().any(|step| matches!(step.change, Change::Append { voters: Some(_), .. }));
     for (needs, Ruling { property, status, examined }) in judge.rulings_with_needs() {
         let ruling = |status| Ruling { property, status, examined }.in_group(&group.label);
@@ -87,8 +102,11 @@ pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'
             lacking
         } else if without_disk.is_some() && OF_DISKS.contains(&property) {
             without_disk.as_deref()
-        } else if is_overridden {
-            Some("a run in which no user replaces the state of a node")
+        } else if !group.overrides.is_empty() {
+            Some(NO_OVERRIDE)
+        } else if matches!(status, Status::Unobserved(_)) {
+            // For example, a single node can install a snapshot of entries that its judge has never seen.
+            group.alone
         } else {
             None
         };
@@ -134,6 +152,10 @@ fn named(mut breach: Breach, all: &RaftFacts, group: &FactGroup<'_>) -> Breach {
     let mut breach = breach.with(others.into_iter().filter_map(machine_of));
     if !names.is_empty() {
         breach.caveats.push(Caveat::Names(names.join(", ")));
+    }
+    let is_start = |step: &FactStep<'_>| step.moment.event == event && matches!(step.change, Change::Start(_));
+    if breach.property == notes::NAME && group.steps.iter().any(is_start) {
+        breach.caveats.push(Caveat::Override);
     }
     if breach.property == "saved-before-reply" {
         breach.caveats.push(Caveat::NoSync);

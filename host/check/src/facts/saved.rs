@@ -29,6 +29,11 @@ impl SavedTimes {
         self.terms.push(TimedTerm { since, term, vote: Some(vote) });
     }
 
+    /// Returns the vote that the node has now, if it is in this term.
+    pub(super) fn vote_in(&self, term: u64) -> Option<NodeId> {
+        self.terms.last().filter(|last| last.term == term)?.vote.filter(|vote| *vote != 0)
+    }
+
     /// Removes the entries after an index.
     pub(super) fn cut(&mut self, last: u64) {
         let place = self.log.partition_point(|(_, index)| *index < last);

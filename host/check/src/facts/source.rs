@@ -5,11 +5,12 @@
 
 use super::RaftFacts;
 use super::groups::FactGroup;
+use super::past::OldLogs;
 use super::saved::SavedTimes;
 use super::step::{FactStep, Life};
 use crate::model::{HardState, NodeStep, Transition};
 use crate::quorum::Configuration;
-use crate::tree::ROOT;
+use crate::tree::{Id, ROOT};
 use crate::{RaftJudge, Sight, Sighting, Wording, commit_rule};
 use raftbox_abi::note::{Body, EntryKind, Note, Role};
 use raftbox_event::{Cause, Effect, Event, NodeId};
@@ -28,6 +29,8 @@ struct FactNodeState {
     earlier_members: Vec<(u64, Configuration)>,
     /// Whether its facts are ignored until its next start, because they have no lasting effect.
     is_ignored: bool,
+    /// Whether it has reported only members and roles since its start.
+    is_starting: bool,
 }
 
 pub(super) struct FactSource<'a> {
@@ -48,11 +51,18 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, sight: Sight) -> Raf
     let mut judge = RaftJudge::new(count, sight, Wording::Facts);
     judge.model.has_turns = false;
     judge.rules.members_follow_log.counts_appended = true;
+
+    let steps = group.regular_steps();
+    let old_logs = OldLogs::of(steps);
+    judge.model.begin_at(old_logs.end);
+    judge.rules.members_follow_log.has_old_changes = old_logs.end.0 > 0;
+    judge.rules.election_restriction.uncertain_end = old_logs.diverge.then_some(old_logs.end.0);
+
     let states = vec![FactNodeState::default(); count as usize + 1];
     let mut source = FactSource { all, group, judge, states, now: EventRef::default(), node: 0, synced: 0 };
-    // After a user has replaced the state of a node, the rules of Raft need not hold.
-    let steps = group.steps.iter().take_while(|step| !matches!(step.change, Change::Override { .. }));
-    steps.enumerate().for_each(|(place, step)| source.step(step, &group.steps[place..]));
+    for (position, step) in steps.iter().enumerate() {
+        source.step(step, &steps[position..]);
+    }
     source.judge
 }
 
@@ -103,13 +113,11 @@ impl FactSource<'_> {
         (self.now, self.node) = (moment, self.number(life.id));
         let is_judged = self.all.without_durability(life.machine).is_none();
         self.synced = if is_judged { self.all.machines.of(life.machine).synced_from(moment.event) } else { u64::MAX };
+        self.state().is_starting &= matches!(change, Change::Members { .. } | Change::Role { .. });
         match change {
             Change::Start(start) => self.start(life, start, is_judged),
             _ if self.state().is_ignored => {}
-            Change::Term { term, vote } => {
-                let vote = self.number(vote);
-                self.state().saved.add_term(moment.event, term, vote);
-            }
+            Change::Term { term, vote } => self.save_term(life, term, vote),
             Change::Role { role: Role::Leader, term, .. } => self.lead(life, term, rest),
             Change::Role { role, term, .. } => {
                 self.note(Body::Role { role, term, leader: 0 });
@@ -120,6 +128,8 @@ impl FactSource<'_> {
             Change::Append { index, term, kind, hash, voters } => self.append(index, term, kind, hash, voters),
             Change::Truncate { from } => {
                 self.state().saved.cut(from.saturating_sub(1));
+                let base = self.judge.model.tree.base();
+                let from = if base > 0 { from.max(base + 1) } else { from };
                 if from <= self.judge.model.node(self.node).last() {
                     self.note(Body::Truncate { from });
                 }
@@ -130,6 +140,7 @@ impl FactSource<'_> {
                 let (members, node) = (self.configuration(voters, outgoing), self.judge.model.node_mut(self.node));
                 let earlier = (node.last(), std::mem::replace(&mut node.configuration, members));
                 self.state().earlier_members.push(earlier);
+                self.check_first_members(life, &rest[1..]);
             }
             Change::Vote { term, candidate } => self.vote(term, self.number(candidate), decided.is_some()),
             Change::Ack { term, index } => self.acknowledge(term, index, decided.is_some()),
@@ -158,6 +169,7 @@ impl FactSource<'_> {
         *self.state() = FactNodeState {
             began: self.now.event,
             saved: SavedTimes::new(term, vote, last.0),
+            is_starting: true,
             ..FactNodeState::default()
         };
         self.observe(&Event::Cause(Cause::Crash { node }), None);
@@ -166,19 +178,69 @@ impl FactSource<'_> {
         let first = if last.0 == 1 { voters.map(|voters| self.configuration(voters, "")) } else { None };
         let may_forget = !is_judged || self.all.machines.of(life.machine).is_damaged(began..self.now.event);
         let model = &mut self.judge.model;
+        let last = if last.0 <= model.tree.base() { model.tree.end(ROOT) } else { last };
         let log = model.find_recovered(last, first);
+        if !may_forget && log.is_some_and(|log| self.brings_back_entries(log, snapshot)) {
+            // No log of the model has this mixture of entries. Further messages about it would be false.
+            return self.judge.model.lose_recovered(node);
+        }
+
+        let model = &mut self.judge.model;
         let (promised, durable) = model.limit_promises(node, log, may_forget);
         let snapshot = log.map_or((0, 0), |log| model.tree.end(model.tree.up_to(log, snapshot)));
         let prefix = log.filter(|log| *log != ROOT).map_or(0, |log| model.tree.entry(log).prefix);
         let vote = vote.unwrap_or(if promised.term == term { promised.vote } else { 0 });
         let has_promised = model.node(node).voted(term).is_some();
-        // At the node's first start, an unknown log comes from before the run. That is no violation.
+        // At the node's first start, an unknown log is a copy of one that the judge has lost. That is no violation.
         if log.is_none() && began == 0 {
             model.lose_recovered(node);
         } else {
             self.note(Body::Recovered { term, vote, snapshot, last, prefix });
         }
         self.judge.model.keep_promises(node, promised, durable, (!has_promised).then_some(term));
+    }
+
+    /// Reports a start whose log has other entries than the snapshot, although the node had replaced those.
+    fn brings_back_entries(&mut self, log: Id, snapshot: u64) -> bool {
+        let step = self.end_of_step();
+        let RaftJudge { model, rules, .. } = &mut self.judge;
+        let Some(committed) = model.committed_at(snapshot) else { return false };
+        let had_replaced = model.node(self.node).at(snapshot) == Some(committed);
+
+        let is_wrong = had_replaced && model.tree.index(log) > snapshot && !model.tree.holds(log, committed);
+        if is_wrong {
+            rules.durable_state_monotonic.report_returned(&step, model, log, committed);
+        }
+        is_wrong
+    }
+
+    /// Judges the members that a node has after its start. It can report several in a row, while it reads its log.
+    fn check_first_members(&mut self, life: Life<'_>, later: &[FactStep<'_>]) {
+        if !self.state().is_starting {
+            return;
+        }
+        let next =
+            later.iter().take_while(|step| step.moment.event <= life.last).find(|step| step.life.began == life.began);
+        if next.is_some_and(|step| !matches!(step.change, Change::Members { .. })) {
+            self.state().is_starting = false;
+            let step = self.end_of_step();
+            self.judge.rules.members_follow_log.check_start(&step, &self.judge.model);
+        }
+    }
+
+    fn save_term(&mut self, life: Life<'_>, term: u64, vote: Option<&str>) {
+        // hashicorp/raft saves a term without touching its vote. Its tap, which does not know the vote at a start, reports an empty one then.
+        let saves_apart = life.start.is_tap && life.start.vote.is_none();
+        if vote == Some("")
+            && !saves_apart
+            && let Some(candidate) = self.state().saved.vote_in(term)
+        {
+            let step = self.end_of_step();
+            self.judge.rules.one_durable_vote.report_cleared(&step, term, candidate);
+        }
+
+        let vote = self.number(vote.unwrap_or_default());
+        self.states[self.node as usize].saved.add_term(self.now.event, term, vote);
     }
 
     /// Tells the judge that a term is durable with a vote, if a sync can have saved them.
@@ -255,7 +317,7 @@ impl FactSource<'_> {
     /// Whether the log of the node has an entry.
     fn has(&self, index: u64, term: u64) -> bool {
         let model = &self.judge.model;
-        index < model.tree.base() || model.node(self.node).at(index).is_some_and(|id| model.tree.end(id).1 == term)
+        index <= model.tree.base() || model.node(self.node).at(index).is_some_and(|id| model.tree.end(id).1 == term)
     }
 
     /// A snapshot has only committed entries.

@@ -26,3 +26,8 @@ pub(super) struct FactStep<'a> {
     /// For a departure, the event of the fact in which the node decided on that reply.
     pub(super) decided: Option<u64>,
 }
+
+/// Returns the lives that begin in some steps.
+pub(super) fn lives<'a>(steps: &[FactStep<'a>]) -> impl Iterator<Item = Life<'a>> {
+    steps.iter().filter(|step| matches!(step.change, Change::Start(_))).map(|step| step.life)
+}

@@ -178,6 +178,94 @@ fn a_start_without_a_promised_entry_leads_to_that_promise() {
     assert_eq!(lost.unwrap().clues, [start, append, ack]);
 }
 
+/// The nodes start with logs of these lengths from term 1, and S2 wins term 2 with the vote of S3.
+fn led_after(lengths: [u64; 3]) -> String {
+    let start = |(id, length): (u32, u64)| {
+        format!(
+            "{id} start tap=a term=1 index={length} log-term={}; {id} members voters=1,2,3; {id} sync;",
+            length.min(1)
+        )
+    };
+    String::from_iter((1..).zip(lengths).map(start))
+        + "2 term term=2 vote=2; 2 candidate term=2; 2 sync; 3 term term=2 vote=2; 3 sync; 3 vote term=2 for=2; 2 leader term=2;"
+}
+
+#[test]
+fn nodes_may_have_a_past_and_are_judged_beyond_it() {
+    let unequal = led_after([4, 3, 3])
+        + "2 append index=4 term=2; 1 boot; 1 start tap=a term=1 index=4 log-term=1; 1 truncate from=4; 1 append index=4 term=2;";
+    let backup = led_after([0, 4, 0]) + "1 term term=2; 1 install index=4 term=1; 1 sync; 1 ack term=2 index=4;";
+    for past in [unequal, backup] {
+        let appended = past + "2 append index=5 term=2; 1 term term=2; 1 sync; 1 append index=5 term=2;";
+        assert_eq!(first(&format!("{appended} 1 sync; 1 ack term=2 index=5")), "");
+        assert!(first(&format!("{appended} 1 ack term=2 index=5")).starts_with("saved-before-reply"));
+        assert_eq!(judged(&appended, &[]).old_entries, 4);
+    }
+}
+
+#[test]
+fn a_rescue_is_no_violation_and_the_rescued_node_is_still_judged_alone() {
+    let start = "2 start tap=a term=2 vote=1 index=3 log-term=2";
+    assert!(first(&format!("{} 2 boot; {start}", led())).contains("print the fact `override`"));
+    for rescue in [format!("2 override; {start}"), format!("{start} committed-change=true")] {
+        let rescued = format!("{} 2 boot; {rescue}; 2 leader term=3;", led());
+        assert_eq!(first(&rescued), "");
+        assert!(judged(&rescued, &[]).off.iter().any(|(_, needs)| needs == groups::NO_OVERRIDE));
+        assert!(first(&format!("{rescued} 2 follower term=2")).starts_with("term-monotonic"));
+    }
+}
+
+#[test]
+fn a_cleared_vote_forgotten_members_and_returned_entries_are_wrong_steps() {
+    let voted = started("vote=") + "2 term term=2 vote=1; 2 term ";
+    let changed = format!(
+        "{} {COPIED} 1 commit index=1; 1 append index=2 term=2 voters=1,2; 1 boot; 1 start tap=a term=2 index=2 log-term=2; 1 members voters=",
+        led()
+    );
+    let replaced = format!(
+        "{} 3 append index=1 term=1; 3 append index=2 term=1; {COPIED} 1 commit index=1; 3 truncate from=1; 3 append index=1 term=2;
+         3 snapshot index=1 term=2; 3 boot; 3 start tap=a term=2 snapshot=1 ",
+        led()
+    );
+    for (before, wrong, right, words) in [
+        (&voted, "term=2 vote=", "term=3 vote=", "S2 cleared its vote for S1 within term 2"),
+        (&voted, "term=2 vote=", "term=2", "cleared its vote"),
+        (&changed, "; 1 follower term=2", "; 1 members voters=1,2; 1 follower term=2", "S1 uses no members"),
+        (&replaced, "index=2 log-term=1", "index=1 log-term=2", "it had removed those entries"),
+    ] {
+        let rulings = judged(&format!("{before}{wrong}"), &[]).rulings;
+        let breaches = Vec::from_iter(rulings.iter().filter_map(Ruling::breach));
+        assert!(
+            matches!(breaches[..], [breach] if breach.is_wrong_step && breach.sentence.contains(words)),
+            "{words}: {breaches:?}"
+        );
+        assert_eq!(first(&format!("{before}{right}")), "");
+    }
+}
+
+#[test]
+fn twins_are_accused_only_if_each_of_them_would_be_wrong() {
+    let start = "start tap=a term=0 index=0 log-term=0 replies=queued";
+    let twins = format!("1 {start}; 2 ?1 2 {start}; 2 ?2 2 {start}; 2 sync;");
+    let acknowledges =
+        |twin| format!("2 ?{twin} 2 term term=2; 2 ?{twin} 2 append index=1 term=2; 2 ?{twin} 2 ack term=2 index=1;");
+    let heard = "2 packet; 1 heard from=2 term=2 index=1;";
+    assert!(first(&format!("{twins} {} {heard}", acknowledges(1))).starts_with("saved-before-reply"));
+
+    let unclear = format!("{twins} {} 2 sync; {} {heard}", acknowledges(1), acknowledges(2));
+    assert!(
+        judged(&unclear, &[])
+            .rulings
+            .iter()
+            .all(|ruling| ruling.property != "saved-before-reply" || !ruling.is_judged())
+    );
+
+    let restarted = format!("{twins} {} 2 sync; {heard} 2 boot; 2 ?2 2 start tap=a", acknowledges(1));
+    assert!(first(&format!("{restarted} term=0 index=1 log-term=2")).starts_with("durable-state-monotonic"));
+    assert_eq!(first(&format!("{restarted} term=2 index=1 log-term=2")), "");
+    assert_eq!(first(&format!("{restarted} term=0 index=0 log-term=0")), "", "this can be the other twin");
+}
+
 #[test]
 fn votes_are_judged_without_facts_about_roles_or_entries() {
     let voter = "2 start term=0 index=0 log-term=0; 2 members voters=1,2; 2 sync; 2 term term=1 vote=1;";
@@ -197,7 +285,7 @@ fn a_rule_that_is_off_is_named_and_does_not_hold() {
         ("1 start term=0 index=0 log-term=0; 1 override cause=ids", &[], "log-matching", "IDs below 1000"),
         (twins, &[], "election-safety", "cannot tell their groups apart"),
     ] {
-        let JudgedFacts { rulings, off } = judged(script, unsynced);
+        let JudgedFacts { rulings, off, .. } = judged(script, unsynced);
         assert!(off.iter().any(|(name, why)| *name == rule && why.contains(needs)), "{script}: {off:?}");
         assert!(rulings.iter().all(|ruling| ruling.property != rule && !ruling.is_violated()), "{script}: {rulings:?}");
     }

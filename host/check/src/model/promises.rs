@@ -21,8 +21,16 @@ impl Model {
         Transition::HardState { change: HardChange { before: now, ..change } }
     }
 
+    /// Gives all nodes the log from before the run that ends with this entry.
+    pub(crate) fn begin_at(&mut self, last: (u64, u64)) {
+        if last.0 > 0 && self.tree.begin_at(last, 0) {
+            for node in &mut self.nodes {
+                node.base = last.0;
+            }
+        }
+    }
+
     /// Finds the log that a node has recovered, by its `last` entry. `first` has the members in that entry, if it is the only one.
-    /// Otherwise, while the tree is empty, the log becomes its base.
     pub(crate) fn find_recovered(&mut self, last: (u64, u64), first: Option<Configuration>) -> Option<Id> {
         if self.tree.base() == 0
             && let Some(members) = first
@@ -31,14 +39,11 @@ impl Model {
             self.name_members(entry, members);
             return Some(entry);
         }
-        if last.0 > 0 && self.tree.begin_at(last, 0) {
-            self.nodes.iter_mut().for_each(|node| node.base = last.0);
-        }
         self.tree.find(last.0, last.1, 0)
     }
 
     pub(crate) fn lose_recovered(&mut self, id: NodeId) {
-        self.lose(id, || Missing::The(format!("log that S{id} had before the run")));
+        self.lose(id, || Missing::The(format!("log that S{id} recovered")));
     }
 
     /// Before a node reports the log that it has recovered, drops the promises that need not hold any more. Returns the others.
@@ -62,7 +67,7 @@ impl Model {
     /// After that report, only these promises count as durable. `unsent` is the term of a recovered vote that has never left.
     pub(crate) fn keep_promises(&mut self, id: NodeId, hard: HardState, durable: u64, unsent: Option<u64>) {
         let node = self.node_mut(id);
-        (node.hard, node.durable) = (hard, durable.min(node.last()));
+        (node.hard, node.durable) = (hard, durable.clamp(node.base, node.last()));
         node.votes.retain(|(term, _)| Some(*term) != unsent);
     }
 }

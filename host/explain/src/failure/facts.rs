@@ -14,15 +14,16 @@ use raftbox_observe::facts::{Change, RaftFact, ids};
 
 /// Describes a fact, to follow the name of its machine. `name` names a node by its ID.
 fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
-    let list = |list| names(ids(list).map(name));
+    let list = |list| if ids(list).next().is_some() { names(ids(list).map(name)) } else { "(none)".into() };
     match change {
         Change::Start(start) => {
             let (index, term) = start.last;
             let log = if index == 0 { "an empty log".into() } else { format!("a log up to {index}@{term}") };
             format!("starts in term {}, with {log}", start.term)
         }
-        Change::Term { term, vote: "" } => format!("begins to save term {term}"),
-        Change::Term { term, vote } => format!("begins to save its vote for {} in term {term}", name(vote)),
+        Change::Term { term, vote: None } => format!("begins to save term {term}"),
+        Change::Term { term, vote: Some("") } => format!("begins to save term {term} without a vote"),
+        Change::Term { term, vote: Some(vote) } => format!("begins to save its vote for {} in term {term}", name(vote)),
         Change::Role { role, term, .. } => becomes(role, term),
         Change::Append { index, term, voters: Some(voters), .. } => {
             format!("{}, with the voters {}", appends(index, term), list(voters))
@@ -70,7 +71,7 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
     chain.add(others.iter().map(|(_, line)| line.clone()));
     // The span of an entry follows from the events, but they do not say when a vote is on disk.
     let is_vote = |fact: RaftFact<'_>| match fact.change {
-        Change::Term { term, vote } => Some(term) == breach.term && !vote.is_empty(),
+        Change::Term { term, vote } => Some(term) == breach.term && vote.is_some_and(|vote| !vote.is_empty()),
         _ => false,
     };
     let saved = chain.evidence.facts.iter().rfind(|fact| RaftFact::read(&fact.text).is_ok_and(is_vote));

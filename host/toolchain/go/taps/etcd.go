@@ -2,6 +2,8 @@
 
 package raft
 
+import "reflect"
+
 type raftboxTap struct {
 	raftboxNode
 	// The library learns these before it has its term.
@@ -14,10 +16,32 @@ func (r *raft) raftboxStart(logTerm uint64) uint64 {
 	n := &r.raftLog.raftbox
 	line := n.start("", raftboxID(r.id), "etcd", r.Term, r.raftLog.unstable.offset-1, logTerm, n.snapshot)
 	n.vote = raftboxID(r.Vote)
+	if r.raftLog.raftboxEndsWithCommittedChange() {
+		line = line.text("committed-change", "true")
+	}
 	line.text("vote", n.vote).text("replies", "queued").report()
 	n.uses(n.voters, n.outgoing)
 	r.raftboxState()
 	return logTerm
+}
+
+// raftboxEndsWithCommittedChange lets the host recognise a rescue: etcd's --force-new-cluster writes such entries before the start.
+func (l *raftLog) raftboxEndsWithCommittedChange() bool {
+	last := l.unstable.offset - 1
+	if l.committed != last || last <= l.raftbox.snapshot {
+		return false
+	}
+
+	raftboxReads(true)
+	entries, err := l.storage.Entries(last, last+1, noLimit)
+	raftboxReads(false)
+	return err == nil && len(entries) == 1 && raftboxIsChange(entries[0].Type)
+}
+
+// raftboxIsChange takes the type of an entry, which is a pointer in 3.7 and a number before. A command has the type 0.
+func raftboxIsChange(entryType interface{}) bool {
+	value := reflect.Indirect(reflect.ValueOf(entryType))
+	return value.IsValid() && value.Int() != 0
 }
 
 func (r *raft) raftboxState() {

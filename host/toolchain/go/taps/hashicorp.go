@@ -205,9 +205,8 @@ func (r *Raft) setCommitIndex(index uint64) {
 	r.raftbox.commits(index)
 }
 
-// raftboxRecovers reports RecoverCluster, which runs without a node.
+// raftboxRecovers reports RecoverCluster, which runs without a node. So it reports no start.
 func raftboxRecovers(id ServerID) {
-	var n raftboxNode
-	n.start("", raftboxWord(string(id)), "hashicorp", 0, 0, 0, 0)
+	n := raftboxNode{prefix: "? " + raftboxWord(string(id)) + " "}
 	n.fact("override").report()
 }

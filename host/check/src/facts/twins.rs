@@ -1,0 +1,63 @@
+//! Handles *twins*: nodes of different Raft groups with the same ID, whose facts name no group.
+//!
+//! raftbox cannot tell which life continues which after a restart. So it reports only what is wrong for each possible choice.
+
+use super::RaftFacts;
+use super::step::{FactStep, lives};
+use crate::{Breach, Clue, durable_state_monotonic};
+use raftbox_observe::facts::Change;
+use std::collections::BTreeMap;
+
+/// Whether two lives with one ID can belong to different nodes: they overlap, or one process starts the second with less than the first had.
+pub(super) fn exist(steps: &[FactStep<'_>]) -> bool {
+    let mut last = BTreeMap::new();
+    lives(steps).any(|life| {
+        last.insert(life.id, life).is_some_and(|before| {
+            let is_same_process = (before.machine, before.boot) == (life.machine, life.boot);
+            before.last > life.began.event || is_same_process && life.start.term < before.term
+        })
+    })
+}
+
+/// Finds a node that restarts with an entry, but without a term in which it has replied.
+///
+/// The entry shows that the node is no new one. Each earlier life that has appended that entry must have sent such a reply.
+pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<Breach> {
+    let mut appenders = BTreeMap::<_, Vec<_>>::new();
+    // The term and the event of the last reply of each life.
+    let mut last_replies = BTreeMap::new();
+    for &FactStep { moment, life, change, decided } in steps {
+        match (change, decided) {
+            (Change::Append { index, term, .. }, _) => {
+                appenders.entry((life.machine, life.id, (index, term))).or_default().push(life.began)
+            }
+            (Change::Vote { term, .. } | Change::Ack { term, .. }, Some(event)) => {
+                drop(last_replies.insert(life.began, (term, event)))
+            }
+            (Change::Start(start), _) if start.term < start.last.1 => {
+                let machine = life.machine;
+                let may_forget =
+                    all.without_durability(machine).is_some() || all.machines.of(machine).is_damaged(0..moment.event);
+                let earlier_lives = appenders.get(&(machine, life.id, start.last)).into_iter().flatten();
+                let lowest = earlier_lives.map(|began| last_replies.get(began)).min().flatten();
+
+                if let Some(&(promised, reply)) = lowest
+                    && promised > start.term
+                    && !may_forget
+                {
+                    let what =
+                        format!("S{machine} recovered term {}, but it had replied in term {promised}", start.term);
+                    let clues = [Clue::Fact(machine, moment.event), Clue::Fact(machine, reply)];
+                    return Some(
+                        Breach::new(durable_state_monotonic::NAME, moment, what)
+                            .by(machine)
+                            .clues(&clues)
+                            .section("figure 2"),
+                    );
+                }
+            }
+            _ => {}
+        }
+    }
+    None
+}
