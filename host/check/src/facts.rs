@@ -13,10 +13,12 @@
 //! | `source` | turns the facts of a group into notes for its [`RaftJudge`](crate::RaftJudge) |
 //! | `saved` | the data of a node that a sync can have saved |
 //! | `rulings` | chooses the rules that these facts can show |
+//! | `leaders` | demands a leader in each group while nothing is broken |
 //! | `clues` | finds the facts behind a violation |
 
 mod clues;
 mod groups;
+mod leaders;
 mod machines;
 mod past;
 mod replies;
@@ -29,6 +31,7 @@ mod tests;
 mod twins;
 
 use crate::{Ruling, Status};
+pub(crate) use leaders::QuietTime;
 use machines::Machines;
 use raftbox_event::{NodeId, SERVERS_MAX, printable};
 use raftbox_observe::{EventRef, Observed, facts};
@@ -76,6 +79,8 @@ pub struct JudgedFacts {
     pub off: Vec<(&'static str, String)>,
     /// The length of the longest log from before the run. No rule has judged an index up to there.
     pub old_entries: u64,
+    /// The rulings on the leaders of the groups in quiet times.
+    pub(crate) leaders: Vec<Ruling>,
 }
 
 impl RaftFacts {
@@ -106,9 +111,23 @@ impl RaftFacts {
     /// Judges the facts so far.
     #[must_use]
     pub fn judge(&self) -> JudgedFacts {
+        self.judge_with(&[])
+    }
+
+    /// Does the same, and demands leaders in some times.
+    pub(crate) fn judge_with(&self, quiet_times: &[QuietTime]) -> JudgedFacts {
         let mut judged = JudgedFacts::default();
         match groups::split(self) {
-            Ok(groups) => groups.iter().for_each(|group| rulings::add(&mut judged, self, group)),
+            Ok(groups) => {
+                for group in &groups {
+                    rulings::add(&mut judged, self, group);
+                    if group.alone.is_none() {
+                        judged
+                            .leaders
+                            .extend(quiet_times.iter().filter_map(|quiet| leaders::judge(self, group, quiet)));
+                    }
+                }
+            }
             Err((FactLine { machine, text, .. }, why)) => {
                 let text = printable(&text[..text.floor_char_boundary(120)]);
                 let why = format!("S{machine} prints an unreadable fact, because {}: @raft {text}", printable(&why));

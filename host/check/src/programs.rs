@@ -7,6 +7,9 @@
 //! | `groups` | the Raft groups in the logs, each with its judge of leaders and terms |
 //! | `../facts` | the facts of taps, by the rules of Raft |
 //! | `majority` | the progress of a connected majority during the faults |
+//! | `recovery` | a success of the user's own client after the faults |
+//! | `liveness` | joins the evidence of recovery into one ruling |
+//! | `calls` | the system calls that the machine lacks |
 //! | `members` | the voters and learners: the operator's changes complete, and all members know them |
 //! | `replicas` | the applied entries in the logs |
 //! | `own_assertions` | the programs' own assertions |
@@ -16,6 +19,7 @@
 //! | `lines` | long lines, and lines in a wrong form |
 //! | `reached` | the counts of what the programs have printed |
 
+mod calls;
 mod client_checks;
 mod disks;
 #[cfg(test)]
@@ -25,10 +29,12 @@ mod groups;
 mod history;
 mod leaders;
 mod lines;
+mod liveness;
 mod majority;
 mod members;
 mod own_assertions;
 mod reached;
+mod recovery;
 mod released;
 mod replicas;
 mod starts;
@@ -39,6 +45,7 @@ mod tests;
 pub use exits::KILLED;
 pub use history::{JudgedHistory, entry_in, is_entry};
 pub use members::Operating;
+pub use recovery::Clients;
 pub use released::{Failure, Judged};
 pub use starts::{STABLE, Starts};
 
@@ -47,9 +54,9 @@ use crate::excuse::{Excuses, Ground};
 use crate::facts::{self, JudgedFacts, RaftFacts, Servers};
 use crate::history::entry::EntryType;
 use crate::{
-    Breach, Excuse, Missing, Ruling, Status, add_ruling, election_safety, liveness, state_machine_safety,
-    term_monotonic,
+    Breach, Excuse, Missing, Ruling, Status, add_ruling, election_safety, state_machine_safety, term_monotonic,
 };
+use calls::UnsupportedCalls;
 use client_checks::ClientChecks;
 use disks::Disks;
 use exits::Exits;
@@ -68,6 +75,7 @@ use raftbox_observe::logs::{Logs, has_unreadable_value};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::{EventRef, Observed};
 use reached::Reached;
+use recovery::Recovery;
 use replicas::Replicas;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -81,7 +89,7 @@ pub const PROGRAMS: &str = "programs-end-well";
 /// The property that a term has at most one leader.
 pub const ELECTION_SAFETY: &str = election_safety::NAME;
 /// The property that a server leads after the faults have ended.
-pub const LIVENESS: &str = liveness::NAME;
+pub const LIVENESS: &str = crate::liveness::NAME;
 /// The property that each replica gets all entries.
 #[doc(hidden)]
 pub const MEMBER_CATCHES_UP: &str = crate::member_catches_up::NAME;
@@ -145,6 +153,9 @@ pub struct Programs {
     /// The result for the facts, until the next event.
     judged_facts: OnceLock<JudgedFacts>,
     majority: Option<Majority>,
+    clients: Clients,
+    recovery: Recovery,
+    calls: UnsupportedCalls,
     members: Members,
     replicas: Replicas,
     assertions: OwnAssertions,
@@ -187,6 +198,13 @@ impl Programs {
     pub fn with_servers(self, unsynced: Vec<NodeId>, are_mixed: bool) -> Self {
         let facts = RaftFacts::of_cluster(Servers { groups: self.groups.of_servers.clone(), unsynced, are_mixed });
         Self { facts, ..self }
+    }
+
+    /// Describes the clients.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_clients(self, clients: Clients) -> Self {
+        Self { clients, ..self }
     }
 
     /// Describes the operator.
@@ -256,7 +274,7 @@ impl Programs {
     fn judge(&mut self, observed: &Observed<'_>) {
         let calm = self.calm.as_ref();
         if let Some(majority) = &mut self.majority
-            && calm.is_some_and(|calm| observed.at < calm.start)
+            && observed.at < self.clients.faults_end
         {
             majority.observe(observed, &self.members.roster);
         }
@@ -279,7 +297,10 @@ impl Programs {
                 }
                 self.printed(node, &line);
             }
-            Event::Effect(Effect::Exited { .. }) if self.exits.was_last_client(node) => self.replicas.fix_goal(),
+            Event::Effect(Effect::Exited { .. }) if self.exits.was_last_client(node) => {
+                self.replicas.fix_goal();
+                self.recovery.clients_left = Some(observed.at);
+            }
             _ => {}
         }
     }
@@ -298,9 +319,10 @@ impl Programs {
 
     /// Passes a line to the checkers that read its kind.
     fn printed(&mut self, node: NodeId, line: &str) {
-        if let Some(HostLine::Loop(place)) = HostLine::parse(line) {
-            self.loops.insert(place.to_owned());
-            return;
+        match HostLine::parse(line) {
+            Some(HostLine::Loop(place)) => return drop(self.loops.insert(place.to_owned())),
+            Some(HostLine::Unsupported(call)) => self.calls.add(self.last.event, node, call),
+            _ => {}
         }
         self.assertions.printed(self.last, node, line, &self.disks, &mut self.excuses);
         let line = &line[..assertions::start(line).unwrap_or(line.len())];
@@ -311,6 +333,7 @@ impl Programs {
             // The log of a server can have `client`, `op` and the type `info`. It is no history without a request.
             if is_entry(&entry) || node > SERVERS_MAX || self.invokers.contains(&node) {
                 self.reached.operation(&entry);
+                self.recovery.add_entry(self.last.at, entry_type(&entry));
                 return self.history.add(self.last, &entry);
             }
         }
@@ -365,7 +388,7 @@ impl Programs {
     #[doc(hidden)]
     #[must_use]
     pub fn judge_history(&self) -> Option<JudgedHistory> {
-        self.history.judge(&self.disks)
+        self.history.judge(&self.disks, self.lagging_server().is_some())
     }
 
     /// The ruling on each property, with that on the `history` last. Each different failure of a program has its own.
@@ -394,11 +417,12 @@ impl Programs {
         rulings.extend(self.calm.iter().flat_map(|calm| self.members.rulings(self.last, calm, running)));
         rulings.extend(self.log_rules_ruling());
         rulings.extend(history.map(|history| history.ruling.clone()));
+        rulings.iter_mut().for_each(|ruling| self.calls.qualify(ruling));
         rulings
     }
 
     fn judged_facts(&self) -> &JudgedFacts {
-        self.judged_facts.get_or_init(|| self.facts.judge())
+        self.judged_facts.get_or_init(|| self.facts.judge_with(&self.quiet_times()))
     }
 
     /// The properties that a cluster of several servers lacks among its `rulings`, each with the keys that switch it on.
@@ -408,6 +432,9 @@ impl Programs {
         };
         let keys = |(property, keys): (&'static str, &str)| match property {
             ELECTION_SAFETY if self.leaders.logs.has_several_groups() => (property, format!("{keys} and {{group}}")),
+            LIVENESS if self.leaders.has_roles && self.calm.is_some() => {
+                (property, "a client that goes on after the faults".into())
+            }
             LIVENESS if self.leaders.has_roles => (property, "a client".into()),
             _ => (property, keys.to_owned()),
         };
@@ -465,24 +492,48 @@ impl Programs {
         }
     }
 
-    /// Only a cluster whose logs name roles is known to be Raft, and must make progress with a majority.
-    fn liveness_ruling(&self) -> Option<Ruling> {
-        let status = match self.majority.as_ref().and_then(Majority::breach) {
-            Some(stall) if self.leaders.has_roles => stall.clone().into(),
-            _ => self.leaders.recovery(
-                self.last,
-                self.calm.as_ref()?,
-                self.exits.all_members_run(&self.members.roster),
-            )?,
-        };
-        Some(Ruling::new(LIVENESS, status).after_examining(1))
+    /// Returns a running server that need not be current after the faults: it has an excuse, or may be no member.
+    fn lagging_server(&self) -> Option<NodeId> {
+        let calm = self.calm.as_ref()?;
+        let has_excuse = |node| !self.excuses.are_off && self.disks.excuse(node).is_some();
+        self.running().iter().find(|node| has_excuse(*node) || !self.members.must_catch_up(*node, calm))
+    }
+
+    /// Returns the parts of the run that no checker has judged, each with its number and the reason.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn left_out(&self) -> Vec<(&'static str, u64, String)> {
+        let mut parts = Vec::new();
+        if self.clients.meet_faults && !self.clients.has_built_in && self.exits.have_ended_well() {
+            parts.extend(self.recovery.untested(self.clients.faults_end).map(|why| ("recovery", 1, why)));
+        }
+        if let (Some(_), Some(node)) = (self.history.pause, self.lagging_server()) {
+            parts.push((
+                "stale servers at the end",
+                1,
+                format!("S{node} had a disk fault or was no member, so one current server sufficed"),
+            ));
+        }
+        // A single entry only founds the cluster.
+        if let count @ 2.. = self.judged_facts().old_entries {
+            parts.push((
+                "old entries",
+                count,
+                "a server started with them, so the rules of Raft apply only to later ones".into(),
+            ));
+        }
+        if !self.calls.names.is_empty() {
+            let why = format!("raftbox does not support {}", raftbox_event::names(&self.calls.names));
+            parts.push(("system calls", self.calls.names.len() as u64, why));
+        }
+        parts
     }
 
     /// The standstill that would violate liveness if the logs showed that the servers are Raft.
     #[doc(hidden)]
     #[must_use]
     pub fn unjudged_standstill(&self) -> Option<&Breach> {
-        self.majority.as_ref()?.breach().filter(|_| !self.leaders.has_roles)
+        self.majority.as_ref()?.breach().filter(|_| !self.leaders.has_roles && self.clients.tries_all_servers)
     }
 
     /// The places of the loops that raftbox has paused, because they never wait.

@@ -222,6 +222,13 @@ impl Logs {
         (1..).zip(&self.servers).filter_map(move |(node, log)| leads(log).then_some(node))
     }
 
+    /// Returns the groups in which a running server has a role.
+    #[doc(hidden)]
+    pub fn groups_with(&self, role: Role) -> impl Iterator<Item = &str> {
+        let groups = self.servers.iter().flat_map(|log| log.groups.iter());
+        groups.filter(move |(_, server)| server.role == Some(role)).map(|(group, _)| group.as_str())
+    }
+
     /// Returns the rules of the cluster file.
     #[doc(hidden)]
     pub fn own_rules(&self) -> impl Iterator<Item = &str> {

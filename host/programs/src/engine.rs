@@ -23,6 +23,7 @@ use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_scenario::ProgramBoot;
+use raftbox_scenario::placeholder::FAULTS_LEFT;
 use raftbox_sim::engine::wasmtime::Witness;
 use raftbox_sim::engine::{Abort, Call, Ended, Engine, Host as _, Node, Stop};
 use raftbox_sim::simulation::Simulation;
@@ -121,12 +122,14 @@ impl ProgramNode {
     /// Starts the program. It takes the turn out of the exchange, unless it cannot start.
     fn boot(&mut self, argument: &[u8]) -> Result<(), Abort> {
         let Boot { node, voters, settings, .. } = Boot::decode(argument).expect("the world encodes boots");
-        let boot = ProgramBoot::decode(settings).ok_or_else(|| Abort("the scenario has no [program]".into()))?;
+        let mut boot = ProgramBoot::decode(settings).ok_or_else(|| Abort("the scenario has no [program]".into()))?;
         let Kind { program, settings } =
             self.kinds.get(self.kind).ok_or_else(|| Abort("a node without a program boots".into()))?;
         let mut exchange = self.exchange.lock();
         let turn = exchange.turn.as_mut().expect("the turn has begun");
         let (roster, seed) = (*turn.roster(), turn.random());
+        let millis_left = boot.healed.saturating_sub(turn.steady()).div_ceil(1_000);
+        boot.placeholders.push((FAULTS_LEFT.into(), format!("{millis_left}ms")));
         let mut settings = arguments::fill(settings, node, turn.boot(), &boot, &roster);
         let command = (boot.operator == Some(node)).then(|| Vec::from_iter(turn.command().map(str::to_owned)));
         settings.args.extend(command.iter().flatten().cloned());

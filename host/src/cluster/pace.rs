@@ -8,6 +8,7 @@ use raftbox_abi::note::Role;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::{Span, seconds};
 use raftbox_event::{Cause, Event, Micros};
+use raftbox_observe::facts;
 use raftbox_programs::{Disk, Questions};
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Step, Target, When};
@@ -49,7 +50,10 @@ enum Succession {
     /// The logs show no leader, or the run ends too early.
     Unseen,
     /// No other server led within [`PATIENCE`].
-    Missing,
+    Missing {
+        /// Whether facts show that. A log rule could just have missed the line.
+        by_facts: bool,
+    },
 }
 
 /// Measures one succession.
@@ -59,11 +63,13 @@ fn elections(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
     let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
     let (mut run, mut logs) = (Simulation::start(engine, &header, Keep::Nothing)?, scenario.logs());
     let (mut first, mut crash, mut second) = (None, None, None);
+    let mut by_facts = false;
     while second.is_none()
         && run.record().trace.at() < crash.or(first).unwrap_or_default() + PATIENCE
         && run.step(|seen| {
             let leads =
                 logs.observe(seen.event).is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader));
+            by_facts |= leads && facts::text(seen.event).is_some();
             crash = crash.or(matches!(seen.event, Event::Cause(Cause::Crash { .. })).then_some(seen.at));
             first = first.or(leads.then_some(seen.at));
             second = second.or(crash.filter(|_| leads).map(|crash| seen.at - crash));
@@ -73,7 +79,7 @@ fn elections(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
         (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }),
         // Without clients, a run can end early because no event is left. Then no leader would have appeared later either.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
-            Succession::Missing
+            Succession::Missing { by_facts }
         }
         _ => Succession::Unseen,
     })
@@ -95,7 +101,7 @@ fn successions(built: &Built, needs_successor: bool, environment: &Environment) 
     let (disk, mut all) = (servers.disk.recorder(), Vec::new());
     for seed in 0..RUNS {
         all.push(match elections(built, &disk, REIGN, seed)? {
-            Succession::Missing if needs_successor => elections(built, &disk, LONG_REIGN, seed)?,
+            Succession::Missing { .. } if needs_successor => elections(built, &disk, LONG_REIGN, seed)?,
             found => found,
         });
         if !matches!(all.last(), Some(Succession::Measured(_))) {
@@ -122,7 +128,7 @@ pub(super) fn fit(
     for found in successions(built, needs_successor, environment)? {
         match found {
             Succession::Measured(pace) => all.push(pace),
-            Succession::Missing if needs_successor => {
+            Succession::Missing { by_facts } if needs_successor => {
                 let why = format!(
                     "raftbox crashed the leader, and no log showed a new one for {}. Repair the elections or `log.leader`, \
                      or set `faults.leader = false` if these servers need not replace their leader",
@@ -130,8 +136,17 @@ pub(super) fn fit(
                 );
                 let item = Item::counted(0).or_else(Absence::Certain, why);
                 built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
+                if by_facts {
+                    // As a scenario of its own, this crash violates `liveness`, and gets an account and a command.
+                    let duration = Span(2 * PATIENCE + built.scenario.settle.0);
+                    built.scenario = Scenario { duration, ..probe(&built.scenario, LONG_REIGN)? };
+                    return Ok(writeln!(
+                        notes,
+                        "chaos: the servers do not replace a crashed leader, so each seed has only that fault"
+                    )?);
+                }
             }
-            Succession::Missing | Succession::Unseen => {}
+            Succession::Missing { .. } | Succession::Unseen => {}
         }
     }
     let median = |time: fn(&Pace) -> Micros| {

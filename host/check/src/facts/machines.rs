@@ -15,7 +15,8 @@ pub(super) struct FinishedSync {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct MachineHistory {
-    boots: usize,
+    /// The event of each boot.
+    boots: Vec<u64>,
     pub(super) writes_files: bool,
     /// The syncs that have begun, by their numbers.
     pending: BTreeMap<u64, EventRef>,
@@ -29,7 +30,12 @@ pub(super) struct MachineHistory {
 
 impl MachineHistory {
     pub(super) fn boots(&self) -> usize {
-        self.boots
+        self.boots.len()
+    }
+
+    /// Counts the boots up to an event.
+    pub(super) fn boots_until(&self, event: u64) -> usize {
+        self.boots.partition_point(|boot| *boot <= event)
     }
 
     /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable. Without a sync it
@@ -97,7 +103,7 @@ impl Machines {
         let Some(machine) = observed.event.node().and_then(|node| self.all.get_mut(place_of(node))) else { return };
         match *observed.event {
             Event::Cause(Cause::Boot { .. }) => {
-                machine.boots += 1;
+                machine.boots.push(observed.index);
                 machine.pending.clear();
             }
             Event::Effect(Effect::Write { file, .. }) => machine.writes_files |= file != raftbox_event::NAMES_FILE,
@@ -109,7 +115,7 @@ impl Machines {
                     && status >= 0
                     && machine.syncs.last().is_none_or(|last| last.began < began)
                 {
-                    machine.syncs.push(FinishedSync { began, ended: observed.index, boot: machine.boots });
+                    machine.syncs.push(FinishedSync { began, ended: observed.index, boot: machine.boots.len() });
                 }
             }
             _ if let Some((_, Operation::Installs { .. })) = Operation::of(observed.event) => {

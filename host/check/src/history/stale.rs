@@ -1,14 +1,16 @@
 //! Removes the reads that `stale_reads = true` allows from a history. The usual check then judges the other operations.
 //!
-//! A read may return no value, or any value whose write began before the read ended. But one of the final reads of each key must be
-//! current.
+//! A read may return no value, or any value whose write began before the read ended. But the final reads, which ask each
+//! server for each key, must be current.
 
 use super::{Answer, Call, Operation, by_key};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// Returns the operations without the allowed reads. The final reads begin after the place `pause`.
-pub(crate) fn without_allowed_reads(all: &[Operation], pause: u64) -> Vec<Operation> {
-    let of_key = |(_, places): (_, Vec<usize>)| allowed(places.iter().map(|place| &all[*place]), pause);
+///
+/// If `some_may_lag`, one current read of each key suffices, because a history does not name the server of a read.
+pub(crate) fn without_allowed_reads(all: &[Operation], pause: u64, some_may_lag: bool) -> Vec<Operation> {
+    let of_key = |(_, places): (_, Vec<usize>)| allowed(places.iter().map(|place| &all[*place]), pause, some_may_lag);
     let allowed = BTreeSet::from_iter(by_key(all).into_iter().flat_map(of_key));
     all.iter().filter(|one| !allowed.contains(&one.asked)).cloned().collect()
 }
@@ -20,7 +22,7 @@ struct WriteSpan {
 }
 
 /// Returns the starts of the allowed reads among the operations on one key.
-fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64) -> Vec<u64> {
+fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64, some_may_lag: bool) -> Vec<u64> {
     // A key has no value at first.
     let mut written = BTreeMap::from([(None, WriteSpan { first_start: 0, last_end: 0 })]);
     // `last_write` is the start of the last write that has ended before the pause.
@@ -48,9 +50,9 @@ fn allowed<'a>(operations: impl Iterator<Item = &'a Operation>, pause: u64) -> V
     // A value from after the pause says nothing about the writes before it.
     let is_final =
         |(asked, _, value): &(u64, u64, Option<&'a Vec<u8>>)| *asked > pause && written[value].first_start <= pause;
-    let one_is_current =
-        reads.iter().filter(|read| is_final(read)).any(|(.., value)| written[value].last_end >= last_write);
-    reads.iter().filter(|read| one_is_current || !is_final(read)).map(|(asked, ..)| *asked).collect()
+    let is_current = |(.., value): &(u64, u64, Option<&'a Vec<u8>>)| written[value].last_end >= last_write;
+    let accepts_all = some_may_lag && reads.iter().any(|read| is_final(read) && is_current(read));
+    reads.iter().filter(|read| accepts_all || !is_final(read) || is_current(read)).map(|(asked, ..)| *asked).collect()
 }
 
 #[cfg(test)]
@@ -60,7 +62,7 @@ mod tests {
     use super::*;
 
     /// Judges words such as `w1` and `r1`. `r` finds no value, `d` deletes, `c1` swaps 1 for 9, and `|` is the pause.
-    fn passes(words: &str) -> bool {
+    fn passes(words: &str, some_may_lag: bool) -> bool {
         let call = |word: &str| match word.split_at(1) {
             ("w", value) => (Call::Put(value.into()), Answer::Done),
             ("c", old) => (Call::CompareAndSet(Some(old.into()), "9".into()), Answer::Swapped(true)),
@@ -70,17 +72,25 @@ mod tests {
         let words = Vec::from_iter(["r"].into_iter().chain(words.split(' ')));
         let mut history = register(&Vec::from_iter(words.iter().copied().map(call)));
         let pause = 2 * words.iter().position(|word| *word == "|").unwrap() as u64;
-        history.operations = without_allowed_reads(&history.operations, pause);
+        history.operations = without_allowed_reads(&history.operations, pause, some_may_lag);
         check(&history, Options::default()).verdict == Verdict::Linearizable
+    }
+
+    #[test]
+    fn each_server_must_become_current_unless_one_may_lag() {
+        assert!(passes("w1 w2 r1 | r2 r2 w3 r2", false));
+        for words in ["w1 w2 | r2 r1", "w1 | r r1"] {
+            assert!(passes(words, true) && !passes(words, false), "{words}");
+        }
     }
 
     #[test]
     fn a_read_may_be_old_but_no_value_is_invented_or_lost() {
         for words in ["w1 w2 r1 r | r2", "w1 w2 | r1 r2 r w3 r2", "w1 d r1 | r", "| r"] {
-            assert!(passes(words), "{words}");
+            assert!(passes(words, true), "{words}");
         }
         for words in ["w1 r7 | r1", "r1 w1 | r1", "w1 w2 r2 | r1 w3 r3", "w1 | r", "w1 d | r1", "w1 w2 c1 | r9"] {
-            assert!(!passes(words), "{words}");
+            assert!(!passes(words, true) && !passes(words, false), "{words}");
         }
     }
 }

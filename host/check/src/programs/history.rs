@@ -120,7 +120,7 @@ impl PrintedHistory {
     }
 
     /// Returns `None` if the programs have printed no history.
-    pub(super) fn judge(&self, disks: &Disks) -> Option<JudgedHistory> {
+    pub(super) fn judge(&self, disks: &Disks, some_may_lag: bool) -> Option<JudgedHistory> {
         let unread = |ruling| JudgedHistory { ruling, operations: Vec::new(), failed: Vec::new(), contradiction: None };
         if let Some(why) = &self.mistake {
             return Some(unread(Ruling::new(LINEARIZABILITY, Status::Unknown(why.clone()))));
@@ -137,7 +137,7 @@ impl PrintedHistory {
         let all = self.pause.map(|pause| {
             let (all, pause) =
                 (&mut recorded.history.operations, self.entries.partition_point(|entry| entry.moment.at < pause));
-            let judged = stale::without_allowed_reads(all, pause as u64);
+            let judged = stale::without_allowed_reads(all, pause as u64, some_may_lag);
             std::mem::replace(all, judged)
         });
         let has_read = all.iter().flatten().any(|one| matches!(one.answered, Some((_, Answer::Value(Some(_))))));

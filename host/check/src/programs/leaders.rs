@@ -3,11 +3,12 @@
 use super::LIVENESS;
 use super::groups::Groups;
 use crate::{Breach, BreachKind, Missing, Status};
-use raftbox_event::Micros;
+use raftbox_abi::note::Role;
 use raftbox_event::units::seconds;
+use raftbox_event::{Micros, printable};
 use raftbox_observe::logs::{Logs, Reported};
 use raftbox_observe::{EventRef, Observed};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 #[derive(Clone, Debug, Default)]
@@ -19,6 +20,8 @@ pub(super) struct Leaders {
     pub(super) has_terms: bool,
     /// For each group of the cluster file that has roles, whether a server has led it after the faults.
     recovered: BTreeMap<Option<usize>, bool>,
+    /// The groups, by their names in the logs, that have had a leader after the faults.
+    led_groups: Option<BTreeSet<String>>,
 }
 
 impl Leaders {
@@ -44,8 +47,22 @@ impl Leaders {
         }
         if calm.is_some_and(|calm| observed.at > calm.start) {
             self.recovered.extend(self.logs.leaders().map(|node| (groups.of(node), true)));
+            let led_groups =
+                self.led_groups.get_or_insert_with(|| self.logs.groups_with(Role::Leader).map(str::to_owned).collect());
+            if let Some(Reported { node, server, .. }) = reported
+                && server.role == Some(Role::Leader)
+            {
+                led_groups.insert(self.logs.group(node).to_owned());
+            }
         }
         reported
+    }
+
+    /// Returns a group that campaigns in vain. Only the user's own rules name groups for certain: a logger's name can be that of its node.
+    fn leaderless_group(&self) -> Option<&str> {
+        let names_groups = self.logs.matches().any(|(key, rule, _)| key == "leader" && rule.contains("{group}"));
+        let led_groups = self.led_groups.as_ref().filter(|_| names_groups)?;
+        self.logs.groups_with(Role::Candidate).find(|group| !group.is_empty() && !led_groups.contains(*group))
     }
 
     /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.
@@ -54,7 +71,8 @@ impl Leaders {
             let why = "no line of a server matches `log.leader`";
             return self.logs.has_leader_rule().then(|| Status::Unknown(why.into()));
         }
-        if self.recovered.values().all(|has_led| *has_led) {
+        let leaderless = self.leaderless_group();
+        if self.recovered.values().all(|has_led| *has_led) && leaderless.is_none() {
             return Some(Status::Held);
         }
         if !all_servers_run {
@@ -62,7 +80,11 @@ impl Leaders {
         }
         (now.at >= calm.end).then(|| {
             let time = seconds(now.at - calm.start);
-            let group = if self.recovered.len() > 1 { " one of the groups" } else { "" };
+            let group = match leaderless {
+                Some(name) => format!(" the group {}", printable(name)),
+                None if self.recovered.len() > 1 => " one of the groups".into(),
+                None => String::new(),
+            };
             let what = format!("no server has led{group} in the {time} after the faults, as their logs say");
             Breach::new(LIVENESS, now, what).kind(BreachKind::Standstill).into()
         })

@@ -2,12 +2,13 @@
 
 use super::history::word;
 use super::{LIVENESS, is_entry};
+use crate::facts::QuietTime;
 use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, SERVERS_MAX, names};
-use raftbox_observe::Observed;
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
+use raftbox_observe::{EventRef, Observed};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An operation that succeeds this long after a change of the members has brought that change to a majority.
@@ -28,6 +29,9 @@ pub(super) struct Majority {
     rosters: Vec<(Roster, Option<Micros>)>,
     /// The time of the last change or success, once an operation has succeeded.
     since: Option<Micros>,
+    /// The time of the last change, and the last event.
+    changed: Micros,
+    last: EventRef,
     breach: Option<Breach>,
 }
 
@@ -40,7 +44,24 @@ impl Majority {
         self.breach.as_ref()
     }
 
+    /// Returns the time since the last change, if a majority was connected for so long that it must have a leader.
+    pub(super) fn quiet_time(&self) -> Option<QuietTime> {
+        let majority = self.connected().filter(|_| self.last.at - self.changed > self.patience)?;
+        // A server that reaches only a part of this majority can lead too.
+        let is_cut_off = |node: NodeId| {
+            majority.iter().all(|other| self.cuts.contains(&(Endpoint::Node(node), Endpoint::Node(*other))))
+        };
+        let working = self.servers.iter().filter(|(_, works)| **works).map(|(node, _)| *node);
+        Some(QuietTime {
+            since: self.changed,
+            end: self.last,
+            servers: working.filter(|node| !is_cut_off(*node)).collect(),
+            is_long: true,
+        })
+    }
+
     pub(super) fn observe(&mut self, observed: &Observed<'_>, roster: &Roster) {
+        self.last = observed.moment();
         let node = observed.event.node().unwrap_or_default();
         match *observed.event {
             Event::Effect(Effect::Printed { line, .. }) => {
@@ -74,6 +95,7 @@ impl Majority {
             },
             _ => return,
         }
+        self.changed = observed.at;
         if self.since.is_some() {
             self.since = Some(observed.at);
         }

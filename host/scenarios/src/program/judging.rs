@@ -4,7 +4,7 @@ use super::{BUILT_IN, Program};
 use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
-use raftbox_check::programs::{Operating, Programs, Starts};
+use raftbox_check::programs::{Clients, Operating, Programs, Starts};
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::logs::progress::{self, Progress};
 use raftbox_observe::logs::{self, Logs};
@@ -17,9 +17,9 @@ impl Plan {
         let groups = scenario.groups();
         let first = groups.iter().map(|own| groups.iter().take_while(|group| *group != own).count()).collect();
         let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
+        let patience = (scenario.shows_all_faults() && interventions.is_empty()).then_some(calm.end - calm.start);
         // Recovery is not judged without a client, since no fault is healed then, or with manual steps, which can break the cluster again.
         let calm = (scenario.client_programs() > 0 && interventions.is_empty()).then_some(calm);
-        let patience = calm.as_ref().filter(|_| scenario.shows_all_faults()).map(|calm| calm.end - calm.start);
         let programs = Programs::new(first, scenario.logs(), calm).with_starts(scenario.start_checks());
         let operator = Operating {
             machine: scenario.operator_machine(),
@@ -31,6 +31,7 @@ impl Plan {
         let are_mixed = scenario.program.as_ref().is_some_and(|program| !program.other.is_empty());
         programs
             .with_servers((1..=scenario.nodes).filter(never_syncs).collect(), are_mixed)
+            .with_clients(scenario.client_checks())
             .with_operator(operator)
             .with_stale_reads(scenario.has_stale_reads().then_some(scenario.duration.0 + scenario.settle.0 / 4))
             .with_replicas(scenario.progress(), patience)
@@ -97,11 +98,20 @@ impl Scenario {
             .with_groups(self.groups())
     }
 
-    /// Whether the client tries all servers, and events show each fault. No event shows that a message or a sync waits.
+    fn client_checks(&self) -> Clients {
+        let has_workload = self.client.as_ref().is_some_and(|client| client.workload != Some(Workload::None));
+        Clients {
+            faults_end: self.duration.0,
+            meet_faults: !self.step.is_empty() || FaultKind::ALL.iter().any(|kind| self.faults.has(*kind)),
+            has_built_in: has_workload && self.built_in_clients().next().is_some(),
+            tries_all_servers: self.built_in_clients().any(|client| client.servers.is_empty()),
+        }
+    }
+
+    /// Whether events show each fault. No event shows that a message or a sync waits.
     fn shows_all_faults(&self) -> bool {
         let is_hidden = |act: &Act| matches!(act, Act::Hold(_) | Act::Delay(..) | Act::Stall(_) | Act::Disk(..));
-        self.built_in_clients().any(|client| client.servers.is_empty())
-            && !FaultKind::with(FaultTrait::Delay).chain([FaultKind::Stall]).any(|kind| self.faults.has(kind))
+        !FaultKind::with(FaultTrait::Delay).chain([FaultKind::Stall]).any(|kind| self.faults.has(kind))
             && !self.step.iter().any(|step| is_hidden(&step.act))
     }
 

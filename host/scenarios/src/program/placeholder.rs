@@ -8,6 +8,8 @@ use crate::mistake::{Checked, wrong};
 pub const IDS: [&str; 2] = ["{client}", "{id}"];
 /// The placeholders for the number of a machine, from 1 and from 0.
 pub(super) const NODES: [&str; 2] = ["{node}", "{node0}"];
+/// The placeholder for the time from the start of a program to the end of the faults.
+pub const FAULTS_LEFT: &str = "{faults_left}";
 /// The placeholder for the number of the server that gets a request of the operator.
 pub const PEER: &str = "{peer}";
 /// The placeholder for a list of servers.
@@ -86,7 +88,8 @@ impl Program {
     pub(super) fn check_placeholders(&self, scenario: &Scenario) -> Checked {
         let settings =
             Vec::from_iter(scenario.node.keys().chain(scenario.draw.keys()).map(|name| format!("{{{name}}}")));
-        let of_machine = Vec::from_iter(NODES.into_iter().chain(settings.iter().map(String::as_str)));
+        let of_machine =
+            Vec::from_iter(NODES.into_iter().chain([FAULTS_LEFT]).chain(settings.iter().map(String::as_str)));
         let args = self.args.iter().enumerate().map(|(place, text)| (format!("args.{place}"), text));
         let env = self.env.values().map(|text| ("env".to_owned(), text));
         for (key, text) in args.chain(env).chain(self.files.values().map(|text| ("files".to_owned(), text))) {
