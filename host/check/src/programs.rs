@@ -320,7 +320,10 @@ impl Programs {
     /// Passes a line to the checkers that read its kind.
     fn printed(&mut self, node: NodeId, line: &str) {
         match HostLine::parse(line) {
-            Some(HostLine::Loop(place)) => return drop(self.loops.insert(place.to_owned())),
+            Some(HostLine::Loop(place)) => {
+                self.loops.insert(place.to_owned());
+                return;
+            }
             Some(HostLine::Unsupported(call)) => self.calls.add(self.last.event, node, call),
             _ => {}
         }

@@ -48,7 +48,7 @@ const YIELD: u64 = 20_000;
 
 pub(crate) struct Kernel {
     pub(crate) clock: Clock,
-    schedule: Schedule,
+    pub(crate) schedule: Schedule,
     pub(crate) unusual: Unusual,
     pub(crate) interrupter: Interrupter,
     /// The time of the next draw of each failpoint.

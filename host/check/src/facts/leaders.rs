@@ -42,7 +42,7 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -
     for step in group.steps.iter().take_while(|step| step.moment <= quiet.end) {
         match (step.change, nodes.get_mut(step.life.id)) {
             (Change::Start(_), _) => {
-                drop(nodes.insert(step.life.id, RunningNode { start: step, role: None, members: [""; 2] }))
+                nodes.insert(step.life.id, RunningNode { start: step, role: None, members: [""; 2] });
             }
             (Change::Members { voters, outgoing }, Some(node)) => node.members = [voters, outgoing],
             (Change::Role { role, .. }, Some(node)) => {

@@ -29,10 +29,10 @@ pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<
     for &FactStep { moment, life, change, decided } in steps {
         match (change, decided) {
             (Change::Append { index, term, .. }, _) => {
-                appenders.entry((life.machine, life.id, (index, term))).or_default().push(life.began)
+                appenders.entry((life.machine, life.id, (index, term))).or_default().push(life.began);
             }
             (Change::Vote { term, .. } | Change::Ack { term, .. }, Some(event)) => {
-                drop(last_replies.insert(life.began, (term, event)))
+                last_replies.insert(life.began, (term, event));
             }
             (Change::Start(start), _) if start.term < start.last.1 => {
                 let machine = life.machine;

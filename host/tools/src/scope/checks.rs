@@ -52,7 +52,7 @@ impl Scope {
                     item = item.or_else(
                         absence(scenario, property),
                         format_args!("{property} was never judged: {why}; {remedy}"),
-                    )
+                    );
                 }
                 None => scope.examined.add_ruling(ruling),
             }
