@@ -74,3 +74,9 @@ func (r *raft) raftboxReceives(m *pb.Message) {
 		r.log.raftbox.hearsVote(raftboxID(m.From), m.Term)
 	}
 }
+
+// RaftboxImports reports tools.ImportSnapshot, which replaces the state of a stopped replica.
+func RaftboxImports(shardID, replicaID uint64) {
+	node := raftboxNode{prefix: raftboxNumber(shardID) + " " + raftboxID(replicaID) + " "}
+	node.fact("override").report()
+}

@@ -35,10 +35,13 @@ impl Tap {
             }
             self.last = entry.index;
             let (kind, data) = match entry.get_entry_type() {
-                EntryType::EntryNormal => ("command", Some(&entry.data[..])),
+                EntryType::EntryNormal => ("command", Some(unseen(|| [&entry.data[..], &entry.context[..]].concat()))),
                 _ => ("members", None),
             };
-            self.report(format_args!("append index={} term={} kind={}", entry.index, entry.term, kind), data);
+            self.report(
+                format_args!("append index={} term={} kind={}", entry.index, entry.term, kind),
+                data.as_deref(),
+            );
         }
     }
 
