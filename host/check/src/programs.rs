@@ -286,7 +286,7 @@ impl Programs {
             (_, Some(Report::Term { group, term })) => self.groups.enters(observed.moment(), node, group, *term),
             _ => {}
         }
-        self.reached.observe(observed.event, role.as_ref(), progress.as_ref());
+        self.reached.observe(observed.event, role.as_ref(), progress.as_ref(), &self.leaders.logs);
         self.disks.observe(observed, node);
         self.exits.observe(observed, node, &self.disks, &self.members, &mut self.excuses);
         match observed.event {
@@ -557,6 +557,13 @@ impl Programs {
     #[must_use]
     pub fn knows_roles_and_terms(&self) -> [bool; 2] {
         [self.leaders.has_roles, self.leaders.has_terms]
+    }
+
+    /// Whether a fact has given the commit index of a server.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn has_commit_facts(&self) -> bool {
+        self.reached.has_commit_facts
     }
 
     fn log_rules_ruling(&self) -> Option<Ruling> {

@@ -198,7 +198,7 @@ pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, S
 }
 
 fn group_of<'a>(all: &RaftFacts, name: Option<&'a str>, mut steps: Vec<FactStep<'a>>) -> FactGroup<'a> {
-    let has_twins = twins::exist(&steps);
+    let has_twins = twins::exist(&steps, name.is_some() && all.servers.is_some());
     let alone = match &all.servers {
         _ if has_twins => Some("an ID of its own to each node: raftbox cannot tell their groups apart"),
         Some(servers) if servers.are_mixed && replies::lack_a_node(&steps) => Some("facts from each member"),

@@ -1,7 +1,7 @@
 //! Finds the parts of the nodes' logs that Raft has not written during the run: old data, and the entries of a rescue.
 
 use super::step::FactStep;
-use raftbox_abi::note::EntryKind;
+use raftbox_abi::note::{EntryKind, Role};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::Change;
 use std::collections::BTreeSet;
@@ -23,9 +23,15 @@ impl OldLogs {
         let mut started = BTreeSet::new();
         let mut entries = BTreeSet::new();
         let mut end = (0, 0);
+        let mut has_had_leader = false;
         for step in steps {
             match step.change {
                 Change::Append { index, term, .. } => drop(entries.insert((index, term))),
+                Change::Role { role: Role::Leader, .. } => has_had_leader = true,
+                // Nobody can have sent this snapshot, so the program imports a backup.
+                Change::Install { index, term, .. } if !has_had_leader && entries.insert((index, term)) => {
+                    end = end.max((index, term))
+                }
                 Change::Start(start) if started.insert(step.life.id) => {
                     // The start of a founder describes its only entry. And a backup from this run ends with a known one.
                     let is_founding = start.last.0 == 1 && start.voters.is_some();

@@ -9,12 +9,14 @@ use raftbox_observe::facts::Change;
 use std::collections::BTreeMap;
 
 /// Whether two lives with one ID can belong to different nodes: they overlap, or one process starts the second with less than the first had.
-pub(super) fn exist(steps: &[FactStep<'_>]) -> bool {
+///
+/// The latter is no sign if the servers of a cluster name their group. A test can use that name for one cluster after the other.
+pub(super) fn exist(steps: &[FactStep<'_>], is_one_group: bool) -> bool {
     let mut last = BTreeMap::new();
     lives(steps).any(|life| {
         last.insert(life.id, life).is_some_and(|before| {
             let is_same_process = (before.machine, before.boot) == (life.machine, life.boot);
-            before.last > life.began.event || is_same_process && life.start.term < before.term
+            before.last > life.began.event || !is_one_group && is_same_process && life.start.term < before.term
         })
     })
 }

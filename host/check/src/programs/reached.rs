@@ -4,8 +4,8 @@ use super::history::word;
 use raftbox_abi::note::Role;
 use raftbox_event::{Event, Input, NodeId, Operation, printable};
 use raftbox_observe::facts::{self, RaftFact};
-use raftbox_observe::logs::Reported;
 use raftbox_observe::logs::progress::Report;
+use raftbox_observe::logs::{Logs, Meaning, Reported};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The most names. A broken history could have a new one in each line.
@@ -14,9 +14,12 @@ const NAMES_MAX: usize = 32;
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reached {
     counts: BTreeMap<String, u64>,
-    /// The servers that lead.
-    leaders: BTreeSet<NodeId>,
-    last_elected: Option<NodeId>,
+    /// The servers that lead, each with its group.
+    leaders: BTreeSet<(NodeId, String)>,
+    /// The groups that have had a leader.
+    led_groups: BTreeSet<String>,
+    /// Whether a fact has given the commit index of a server.
+    pub(super) has_commit_facts: bool,
     changes: u64,
     /// Whether the client's default request to delete has succeeded, if the client has tried it.
     pub(super) can_delete: Option<bool>,
@@ -34,22 +37,31 @@ impl Reached {
     }
 
     /// Processes the next event, with its meaning in the log.
-    pub(super) fn observe(&mut self, event: &Event<'_>, reported: Option<&Reported>, report: Option<&Report>) {
+    pub(super) fn observe(
+        &mut self,
+        event: &Event<'_>,
+        reported: Option<&Reported>,
+        report: Option<&Report>,
+        logs: &Logs,
+    ) {
         self.snapshots += u64::from(report == Some(&Report::Snapshot));
         self.install_facts += u64::from(
             RaftFact::of(event).is_some_and(|(_, fact)| matches!(fact.change, facts::Change::Install { .. })),
         );
-        if let Some(Reported { node, server, .. }) = reported {
+        if let Some(Reported { node, server, meaning, .. }) = reported {
+            self.has_commit_facts |= *meaning == Meaning::Commit && facts::text(event).is_some();
+            // With one group, a name in the log can be that of the server.
+            let group = if logs.has_several_groups() { logs.group(*node) } else { "" };
             if server.role != Some(Role::Leader) {
-                self.leaders.remove(node);
-            } else if self.leaders.insert(*node) {
-                self.changes += u64::from(self.last_elected.replace(*node).is_some());
+                self.leaders.remove(&(*node, group.into()));
+            } else if self.leaders.insert((*node, group.into())) {
+                self.changes += u64::from(!self.led_groups.insert(group.into()));
             }
         }
         if let Some(Input::Boot { node, .. } | Input::Operate { node, operation: Operation::Installs { .. } }) =
             event.input()
         {
-            self.leaders.remove(&node);
+            self.leaders.retain(|(server, _)| *server != node);
         }
     }
 

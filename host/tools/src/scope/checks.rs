@@ -181,7 +181,9 @@ impl Scope {
         for fact in expected.chain(scenario.step.iter().flat_map(Step::facts)).chain(&scenario.faults.once) {
             for quantity in fact.quantities() {
                 let (name, is_known, rule) = match quantity {
-                    Quantity::Node(OfNode::Commit, _) => ("commits", has("commit"), "`log.commit`"),
+                    Quantity::Node(OfNode::Commit, _) => {
+                        ("commits", has("commit") || programs.has_commit_facts(), "`log.commit`")
+                    }
                     Quantity::Node(OfNode::Term, _) if has("term") => continue,
                     Quantity::Node(OfNode::Term, _) | Quantity::Winner(_) => {
                         ("terms", has_terms, "`log.leader` with {term}")
