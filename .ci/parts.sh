@@ -108,8 +108,8 @@ format_and_licences() {
   cargo fmt --all --check
   rustfmt --check --edition 2024 host/toolchain/rust/{libc,roots,unix}.rs host/toolchain/rust/*/*.rs host/servers/*/src/main.rs \
     tests/programs/{newest,tokio}/{src,tests}/*.rs tests/programs/{c,rust-assertions,races}/src/lib.rs tests/programs/c/build.rs \
-    tests/programs/engines/rust/src/main.rs tests/programs/openraft-tls/*.rs benches/bare/src/*.rs
-  gofmt -l host/toolchain/go host/servers tests/programs tests/released | (! grep .)
+    tests/programs/engines/rust/src/main.rs tests/programs/openraft-tls/*.rs tests/programs/taps/*/src/*.rs benches/bare/src/*.rs
+  gofmt -l host/toolchain/go host/servers tests/findings tests/programs tests/released | (! grep .)
   cargo deny --config .deny.toml check bans licenses sources
 }
 
@@ -153,7 +153,7 @@ program_lints() {
     cargo clippy "${lints[@]}" --manifest-path "tests/programs/$name/Cargo.toml" --all-targets -- -D warnings
   done
   cargo clippy "${lints[@]}" --manifest-path benches/bare/Cargo.toml -- -D warnings
-  for name in reported stores replicas ready looking assertions failpoints standard course linux; do
+  for name in reported stores replicas ready evidence looking assertions failpoints standard course linux; do
     go vet -C "tests/programs/$name" ./...
   done
   go vet -C tests/programs/modules -tags purego ./...
@@ -162,6 +162,22 @@ program_lints() {
   go vet -C host/servers/hashicorp-raft ./...
   go vet -C tests/released/0.1.2/programs ./...
 }
+
+# These builds write the same files, so they run in turn.
+taps() {
+  local script name
+  for script in tap-cases go-hooks rust-hooks; do
+    RAFTBOX=$results/raftbox sharing bash ".ci/$script"
+  done
+  for name in tests/programs/taps/*/go.mod; do
+    go vet -C "${name%/*}" ./...
+  done
+  for name in tests/programs/taps/*/Cargo.toml; do
+    cargo clippy --locked --target-dir target/tmp/plain/lints --manifest-path "$name" -- -D warnings
+  done
+}
+
+native_findings() { bash .ci/findings --native; }
 
 features() { bash .ci/features; }
 

@@ -40,7 +40,7 @@ jobs:
             parts: costly_tests
           - job: hunts
             tier: release
-            parts: hunts suites examples benchmarks
+            parts: hunts suites taps native_findings examples benchmarks
     runs-on: ubuntu-24.04
     timeout-minutes: 60
     steps:

@@ -5,6 +5,7 @@ mod children;
 mod clusters;
 pub(crate) mod course;
 mod edits;
+mod evidence;
 mod failpoints;
 mod gob;
 mod linux;

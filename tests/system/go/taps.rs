@@ -77,13 +77,18 @@ fn a_tap_changes_no_other_event() {
 #[test]
 fn a_fork_that_the_tap_does_not_fit_is_built_without_it() {
     needs_go();
-    // The first fork lacks the place of a hook. The second has each place, but not the fields that the tap reads.
+    // The first fork lacks the place of a hook. The others have each place, but not the fields that the tap reads.
     let edits = fs::read_to_string(in_checkout("host/toolchain/go/taps/dragonboat.edits")).unwrap();
     let places = String::from_iter(edits.lines().filter_map(|line| Some(format!("//{}\n", line.strip_prefix('-')?))));
-    for (text, why) in [("", "logentry.go has changed"), (&*places, "undefined")] {
+    let original = "github.com/lni/dragonboat/v4";
+    for (module, text, why) in [
+        (original, "", "logentry.go has changed"),
+        (original, &*places, "undefined"),
+        ("example.org/renamed", &*places, "undefined"),
+    ] {
         let folder = folder_with(&[
-            ("go.mod", "module github.com/lni/dragonboat/v4\ngo 1.25"),
-            ("main.go", "package main\nimport _ \"github.com/lni/dragonboat/v4/internal/raft\"\nfunc main() {}"),
+            ("go.mod", &format!("module {module}\ngo 1.25")),
+            ("main.go", &format!("package main\nimport _ \"{module}/internal/raft\"\nfunc main() {{}}")),
             ("raftpb/raftpb.go", "package raftpb"),
             ("internal/raft/raft.go", &format!("package raft\n{text}")),
             ("internal/raft/logentry.go", &format!("package raft\n{text}")),

@@ -1,0 +1,95 @@
+// Plays a script. Each argument is a verb, followed by its text.
+package main
+
+import (
+	"fmt"
+	"io"
+	"log"
+	"log/slog"
+	"net"
+	"os"
+	"strconv"
+	"strings"
+	"syscall"
+	"time"
+)
+
+func main() {
+	for _, line := range os.Args[1:] {
+		verb, text, _ := strings.Cut(line, " ")
+		play(verb, text)
+	}
+	time.Sleep(time.Hour)
+}
+
+func play(verb, text string) {
+	switch verb {
+	case "say":
+		fmt.Println(text)
+	case "slog":
+		slog.New(slog.NewTextHandler(os.Stderr, nil)).Info(text, "node", 1)
+	case "sleep":
+		time.Sleep(must(time.ParseDuration(text)))
+	case "exit":
+		os.Exit(0)
+	case "operation":
+		operation(text)
+	case "save":
+		file := must(os.OpenFile("/tmp/data", os.O_CREATE|os.O_RDWR, 0o600))
+		must(file.WriteString(text))
+		fmt.Println("sync:", file.Sync())
+	case "sync-all":
+		syscall.Sync()
+	case "refuse-data":
+		if data, _ := os.ReadFile("/tmp/data"); len(data) > 0 {
+			panic("cannot load " + string(data))
+		}
+	case "send":
+		send(must(strconv.Atoi(text)))
+	case "read-once":
+		receive(must(strconv.Atoi(text)), io.Reader.Read)
+	case "read-full":
+		receive(must(strconv.Atoi(text)), io.ReadFull)
+	case "stay-in-hour":
+		before := time.Now().Hour()
+		time.Sleep(time.Minute)
+		if time.Now().Hour() != before {
+			log.Fatal("another hour")
+		}
+	default:
+		log.Fatal("unknown verb ", verb)
+	}
+}
+
+func must[T any](value T, err error) T {
+	if err != nil {
+		log.Fatal(err)
+	}
+	return value
+}
+
+// operation logs both entries of an operation such as "write 7 ok", with the other names of their fields.
+func operation(text string) {
+	words := strings.Fields(text)
+	for _, kind := range []string{"invoke", words[2]} {
+		play("slog", fmt.Sprintf(`{"client":0,"type":%q,"op":%q,"value":%s}`, kind, words[0], words[1]))
+	}
+}
+
+func send(size int) {
+	connection := must(net.Dial("tcp", "s1:7000"))
+	for range 200 {
+		must(connection.Write(make([]byte, size)))
+		must(connection.Read(make([]byte, 1)))
+	}
+}
+
+func receive(size int, read func(io.Reader, []byte) (int, error)) {
+	connection := must(must(net.Listen("tcp", ":7000")).Accept())
+	for {
+		if must(read(connection, make([]byte, size))) < size {
+			log.Fatal("a short frame")
+		}
+		must(connection.Write([]byte{1}))
+	}
+}
