@@ -278,3 +278,25 @@ fn the_commonest_violation_comes_first() {
     let summary = Summary::of(About::default(), 6, seeds);
     assert_eq!(Vec::from_iter(summary.by_cause().iter().map(|cause| cause.seed)), [2, 0, 3]);
 }
+
+#[test]
+fn a_report_replaces_no_notes_and_no_other_output() {
+    let folder = folder(ONE_CRASH);
+    let report = |flags| folder.command(format!("cluster @c.toml --report @bug.md {flags}").trim());
+    for _ in 0..2 {
+        assert_eq!(report("").1, 1);
+    }
+    for flags in ["--junit @./bug.md", "--out @bug.svg", "--html @bug.2.svg"] {
+        let (said, code) = report(flags);
+        assert!(code == 2 && said.contains("would both write"), "{said}");
+    }
+
+    let with_notes = folder.read("bug.md") + "My notes.";
+    for file in ["bug.md", "bug.2.svg"] {
+        folder.write(file, &with_notes);
+        let (said, code) = report("");
+        assert!(code == 2 && said.contains(file) && !said.contains("FAIL"), "{said}");
+        assert_eq!(folder.read(file), with_notes);
+        std::fs::remove_file(folder.path(file)).unwrap();
+    }
+}

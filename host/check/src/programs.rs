@@ -287,6 +287,7 @@ impl Programs {
             _ => {}
         }
         self.reached.observe(observed.event, role.as_ref(), progress.as_ref(), &self.leaders.logs);
+        self.calls.observe(observed);
         self.disks.observe(observed, node);
         self.exits.observe(observed, node, &self.disks, &self.members, &mut self.excuses);
         match observed.event {
@@ -330,7 +331,7 @@ impl Programs {
         self.assertions.printed(self.last, node, line, &self.disks, &mut self.excuses);
         let line = &line[..assertions::start(line).unwrap_or(line.len())];
         if let Some(entry) = entry_in(line) {
-            if entry_type(&entry) == Some(EntryType::Invoke) {
+            if entry_type(&entry) == Some(EntryType::Invoke) && !self.clients.has_built_in {
                 self.invokers.insert(node);
             }
             // The log of a server can have `client`, `op` and the type `info`. It is no history without a request.
@@ -356,7 +357,7 @@ impl Programs {
                 // `Replicas` has already taken a `State` line as the state of that server.
                 ClientLine::State { .. } | ClientLine::Sends { .. } => {}
             }
-        } else if resembles_entry(line) {
+        } else if resembles_entry(line, node > SERVERS_MAX) {
             let advice = "print one JSON object with \"process\", \"type\" and \"f\" on a line of its own";
             let program = Endpoint::of_node(node);
             self.history
@@ -391,7 +392,9 @@ impl Programs {
     #[doc(hidden)]
     #[must_use]
     pub fn judge_history(&self) -> Option<JudgedHistory> {
-        self.history.judge(&self.disks, self.lagging_server().is_some())
+        // A replica with a wrong state has its own violation. Its old answers are no second one.
+        let has_diverged = self.replicas.ruling(&self.disks).is_some_and(|ruling| ruling.is_violated());
+        self.history.judge(&self.disks, has_diverged || self.lagging_server().is_some())
     }
 
     /// The ruling on each property, with that on the `history` last. Each different failure of a program has its own.

@@ -104,7 +104,7 @@ fn split_token<'a>(text: &'a str, ends: &str) -> (&'a str, &'a str) {
     let mut is_in_list = text.starts_with('[');
     let end = text.find(|letter: char| {
         is_in_list &= !"]{".contains(letter);
-        letter.is_whitespace() || !is_in_list && ends.contains(letter)
+        !is_in_list && (letter.is_whitespace() || ends.contains(letter))
     });
     text.split_at(end.unwrap_or(text.len()))
 }

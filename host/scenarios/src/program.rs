@@ -129,7 +129,7 @@ pub struct Program {
     /// would. `servers`, `protocol` and `port` change that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// For the built-in client: The request to delete, such as `"DELETE /{key}"`. Each reply without an error is a success. If an absent key gets `false`, list that text in `missing`. With `""`, the
+    /// For the built-in client: The request to delete, such as `"DELETE /{key}"`. Each reply without an error is a success. If deleting an absent key returns `false`, list that text in `missing`. With `""`, the
     /// client never deletes. Default: none for HTTP; `"DEL {key}"` for Redis; built in for etcd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,

@@ -17,7 +17,7 @@ const SUMMARY: &str = "GITHUB_STEP_SUMMARY";
 
 #[derive(clap::Args, Clone, Debug, Default)]
 pub(super) struct BugReport {
-    /// Write the account of each cause as Markdown, and its picture as an SVG file beside that
+    /// Write the account of each cause as Markdown, and its picture as an SVG file beside that; raftbox replaces no file that you have changed
     #[arg(long, value_name = "MD", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(super) report: Option<PathBuf>,
     /// Width of the pictures of the report; in a narrow one, time runs downward

@@ -24,12 +24,15 @@ pub(crate) struct QuietTime {
     pub(crate) servers: NodeSet,
     /// Whether it has lasted as long as the cluster may need to recover.
     pub(crate) is_long: bool,
+    /// Whether it follows the faults. Before their end, a group may take any time for its first election.
+    pub(crate) is_final: bool,
 }
 
 /// A node that runs at the end of a quiet time.
 struct RunningNode<'a> {
     start: &'a FactStep<'a>,
     role: Option<Role>,
+    term: u64,
     /// Its voters, and the outgoing ones of a joint configuration.
     members: [&'a str; 2],
 }
@@ -42,10 +45,11 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -
     for step in group.steps.iter().take_while(|step| step.moment <= quiet.end) {
         match (step.change, nodes.get_mut(step.life.id)) {
             (Change::Start(_), _) => {
-                nodes.insert(step.life.id, RunningNode { start: step, role: None, members: [""; 2] });
+                nodes.insert(step.life.id, RunningNode { start: step, role: None, term: 0, members: [""; 2] });
             }
             (Change::Members { voters, outgoing }, Some(node)) => node.members = [voters, outgoing],
-            (Change::Role { role, .. }, Some(node)) => {
+            (Change::Role { role, term, .. }, Some(node)) => {
+                node.term = term;
                 node.role = Some(role);
                 if role == Role::Leader {
                     last_election = Some(step.moment);
@@ -61,7 +65,10 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -
     });
 
     let ruling = |status| Some(Ruling::new(LIVENESS, status).after_examining(1).in_group(&group.label));
-    if has_led || nodes.values().any(|node| node.role == Some(Role::Leader)) {
+    // A leader that hangs keeps its role, while the others go on to later terms.
+    let is_deposed =
+        |node: &RunningNode<'_>| 2 * nodes.values().filter(|other| other.term > node.term).count() > nodes.len();
+    if has_led || nodes.values().any(|node| node.role == Some(Role::Leader) && !is_deposed(node)) {
         return ruling(Status::Held);
     }
 
@@ -71,7 +78,7 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -
         ["", _] => 2 * nodes.len() > group.nodes.len() && !node.start.life.start.is_tap,
         lists => lists.into_iter().all(|list| has_majority(list, &nodes)),
     };
-    if !(campaigns || is_new) || !nodes.values().any(can_win) {
+    if !(campaigns || is_new) || !nodes.values().any(can_win) || last_election.is_none() && !quiet.is_final {
         return None;
     }
 

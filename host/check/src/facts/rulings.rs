@@ -6,7 +6,7 @@ use super::{JudgedFacts, RaftFacts, clues, source, twins};
 use crate::ruling::add_ruling;
 use crate::{Breach, Caveat, Ruling, Sight, Status, durable_state_monotonic, notes};
 use raftbox_event::{Endpoint, printable};
-use raftbox_observe::facts::Change;
+use raftbox_observe::facts::{Change, Start};
 use std::collections::BTreeSet;
 
 /// The rules that need the clients or the disks of guests.
@@ -77,7 +77,9 @@ fn add_judge(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'_>) {
     let mut starts = group.steps.iter().filter(|step| matches!(step.change, Change::Start(_)));
     let without_disk = starts.find_map(|step| all.without_durability(step.life.machine));
     let has_large_ids = group.steps.iter().any(|step| step.change == Change::Override { is_for_id: true });
-    let has_members = group.steps.iter().any(|step| matches!(step.change, Change::Append { voters: Some(_), .. }));
+    let has_members = group.steps.iter().any(|step| {
+        matches!(step.change, Change::Append { voters: Some(_), .. } | Change::Start(Start { voters: Some(_), .. }))
+    });
     for (needs, Ruling { property, status, examined }) in judge.rulings_with_needs() {
         let ruling = |status| Ruling { property, status, examined }.in_group(&group.label);
         if OF_GUESTS.contains(&property) || (property == "members-follow-log" && !has_members) {

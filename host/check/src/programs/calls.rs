@@ -1,7 +1,8 @@
 //! Follows the system calls of programs that the simulated machine lacks.
 
 use crate::{Ruling, Status};
-use raftbox_event::{Endpoint, NodeId};
+use raftbox_event::{Cause, Decision, Endpoint, Event, NodeId};
+use raftbox_observe::Observed;
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Default)]
@@ -9,6 +10,8 @@ pub(super) struct UnsupportedCalls {
     pub(super) names: BTreeSet<String>,
     /// The event and the machine of the first `sync`. On Linux that call cannot fail, so a program cannot notice that it did nothing.
     first_sync: Option<(u64, NodeId)>,
+    /// The event of the first crash after that call.
+    first_loss: Option<u64>,
 }
 
 impl UnsupportedCalls {
@@ -21,10 +24,21 @@ impl UnsupportedCalls {
         self.names.insert(name.to_owned());
     }
 
-    /// Takes back a violation that raftbox itself can have caused.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>) {
+        let is_crash = matches!(
+            observed.event,
+            Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
+        );
+        if is_crash && self.first_sync.is_some() {
+            self.first_loss.get_or_insert(observed.index);
+        }
+    }
+
+    /// Takes back a violation that raftbox itself can have caused. The rules on facts miss the sync at once, and all others after a crash.
     pub(super) fn qualify(&self, ruling: &mut Ruling) {
         if let Some((event, node)) = self.first_sync
             && let Some(breach) = ruling.breach().filter(|breach| breach.event > event)
+            && (breach.is_of_facts() || self.first_loss.is_some_and(|crash| crash < breach.event))
         {
             let why = format!(
                 "{} calls sync, which saves nothing in raftbox; use fsync. Without it, {}",

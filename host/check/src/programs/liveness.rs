@@ -11,7 +11,13 @@ impl Programs {
         let mut times = Vec::from_iter(self.majority.as_ref().and_then(Majority::quiet_time));
         if let Some(calm) = self.calm.as_ref().filter(|calm| self.last.at > calm.start) {
             let is_long = self.last.at >= calm.end && self.exits.all_members_run(&self.members.roster);
-            times.push(QuietTime { since: calm.start, end: self.last, servers: self.running(), is_long });
+            times.push(QuietTime {
+                since: calm.start,
+                end: self.last,
+                servers: self.running(),
+                is_long,
+                is_final: true,
+            });
         }
         times
     }

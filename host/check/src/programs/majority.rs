@@ -57,6 +57,7 @@ impl Majority {
             end: self.last,
             servers: working.filter(|node| !is_cut_off(*node)).collect(),
             is_long: true,
+            is_final: false,
         })
     }
 

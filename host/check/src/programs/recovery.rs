@@ -25,18 +25,23 @@ pub struct Clients {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recovery {
     last_request: Option<Micros>,
+    /// The latest time at which the last successful operation can have begun. A late reply to an old request shows no recovery.
     last_success: Option<Micros>,
-    last_entry: Micros,
+    /// The time of the last entry, unless that is a success.
+    last_attempt: Option<Micros>,
+    /// Whether the last entry is a request, so that the client has waited to the end.
+    is_waiting: bool,
     /// The time at which the last client has ended.
     pub(super) clients_left: Option<Micros>,
 }
 
 impl Recovery {
     pub(super) fn add_entry(&mut self, at: Micros, kind: Option<EntryType>) {
-        self.last_entry = at;
+        self.last_attempt = (kind != Some(EntryType::Ok)).then_some(at);
+        self.is_waiting = kind == Some(EntryType::Invoke);
         match kind {
             Some(EntryType::Invoke) => self.last_request = Some(at),
-            Some(EntryType::Ok) => self.last_success = Some(at),
+            Some(EntryType::Ok) => self.last_success = self.last_request,
             _ => {}
         }
     }
@@ -45,18 +50,19 @@ impl Recovery {
     pub(super) fn failure(&self, now: EventRef, calm: &Range<Micros>, all_members_run: bool) -> Option<Status> {
         // Without any success, the history itself has no result.
         let last_success = self.last_success?;
-        if self.last_request? < calm.start || last_success >= calm.start {
+        let tried_until = if self.is_waiting { self.clients_left.unwrap_or(now.at) } else { self.last_attempt? };
+        if tried_until < calm.start || last_success >= calm.start {
             return None;
         }
 
-        let tried = seconds(self.last_entry - calm.start);
+        let tried = seconds(tried_until - calm.start);
         let what = format!(
-            "no operation has succeeded in the {tried} after the faults; the last success was at {}",
+            "no operation has succeeded in the {tried} after the faults; the last success began by {}",
             seconds(last_success)
         );
         Some(if !all_members_run {
             Status::Unobserved(Missing::any("successful operation after the faults"))
-        } else if self.last_entry >= calm.end {
+        } else if tried_until >= calm.end && self.last_request >= Some(calm.start) {
             Breach::new(LIVENESS, now, what).kind(BreachKind::Standstill).into()
         } else {
             Status::Unknown(format!("{what}. Let the client try until one succeeds, or until `settle` is nearly over"))
@@ -67,7 +73,7 @@ impl Recovery {
     pub(super) fn untested(&self, faults_end: Micros) -> Option<String> {
         let (action, at) = match (self.clients_left, self.last_request) {
             (Some(at), _) if at < faults_end => ("ended the run", at),
-            (_, Some(at)) if self.last_success.max(Some(at)) < Some(faults_end) => ("sent its last operation", at),
+            (_, Some(at)) if at < faults_end => ("sent its last operation", at),
             _ => return None,
         };
         Some(format!(

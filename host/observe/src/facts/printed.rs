@@ -27,13 +27,14 @@ pub fn in_line_of_0_1_5(line: &[u8]) -> Option<String> {
     (before.is_empty() || before.ends_with(char::is_whitespace)).then(|| fact.trim().to_owned())
 }
 
-/// Returns the text after the mark, unless that is a part of a name, as in `admin@raft` or `@raft-0`.
+/// Returns the text after the mark, unless that is a part of a name, as in `admin@raft`, `@raft-0` or `@raft:7000`.
 fn after_mark(text: &str) -> Option<&str> {
     text.match_indices(MARK).find_map(|(start, _)| {
         let fact = &text[start + MARK.len()..];
         let begins_name = fact.starts_with(|letter: char| letter.is_alphanumeric() || "-_./".contains(letter));
+        let has_port = fact.strip_prefix(':').is_some_and(|port| port.starts_with(char::is_numeric));
         let ends_name = text[..start].ends_with(char::is_alphanumeric) && RaftFact::read(fact).is_err();
-        (!begins_name && !ends_name).then(|| fact.trim())
+        (!begins_name && !has_port && !ends_name).then(|| fact.trim())
     })
 }
 
@@ -47,7 +48,8 @@ fn with_fields(message: &str, fields: &[Field<'_>]) -> String {
     let mut fact = message.to_owned();
     for Field { name, value, .. } in fields {
         if unused.0.iter().all(|(other, _)| other != name) {
-            fact.extend([" ", name, "=", value]);
+            // Loggers put spaces between the items of a list.
+            fact.extend([" ", name, "=", &value.replace(", ", ",").replace(' ', ",")]);
         }
     }
     fact
@@ -65,9 +67,9 @@ mod tests {
             "INFO@raft a 1 members voters=1,2 outgoing=\"\"",
             "\x1b[32m@raft a 1 members voters=1,2\x1b[0m",
             r#"user=admin@raft msg="@raft a 1 members voters=1,2" term=7"#,
-            r#"level=INFO msg="@raft a 1 members" voters=1,2 node=1"#,
+            r#"level=INFO msg="@raft a 1 members" voters="[1 2]" node=1"#,
             r#"{"msg":"store: @raft\ta 1 members voters=1,2\n","node":1}"#,
-            r#"{"voters":[1,2],"fields":{"message":"@raft a 1 members"},"term":7}"#,
+            r#"{"voters":[1, 2],"fields":{"message":"@raft a 1 members"},"term":7}"#,
         ] {
             assert_eq!(RaftFact::read(&in_line(line).unwrap()), RaftFact::read("a 1 members voters=1,2"), "{line}");
         }
@@ -79,7 +81,9 @@ mod tests {
         {
             assert!(RaftFact::read(&in_line(line).unwrap()).is_err(), "{line}");
         }
-        for line in ["mail@raft a 1", "@rafts", "dialling @raft-0:7000", r#"{"user":"admin@raft"}"#] {
+        for line in
+            ["mail@raft a 1", "@rafts", "db://me:***@raft:5432", "dialling @raft-0:7000", r#"{"user":"admin@raft"}"#]
+        {
             assert_eq!(in_line(line), None, "{line}");
         }
     }

@@ -63,10 +63,10 @@ impl Tap {
         }
         let mut tapped = edits::try_apply(sources, self.edits)?;
         // The tap of dragonboat imports another package of its module, which has another path in a fork.
-        if let Some(original) = self.package.strip_suffix("/internal/raft")
-            && let Some(text) = tapped.texts.get_mut("internal/raft/raftbox_tap.go")
-        {
-            *text = text.replace(original, &package.module.path);
+        if let Some(original) = self.package.strip_suffix("/internal/raft") {
+            for (_, text) in tapped.texts.iter_mut().filter(|(name, _)| name.ends_with("raftbox_tap.go")) {
+                *text = text.replace(original, &package.module.path);
+            }
         }
         tapped.texts.retain(|name, text| plain.texts.contains_key(name) || plain.read(name).as_ref() != Some(text));
         Ok(tapped)
