@@ -32,10 +32,11 @@ impl Runner for Accounts {
         let digest = args.pop().ok_or("expected a digest")?;
         let (out, err, code) = match (command.name.as_str(), args.as_slice()) {
             ("scenario", [name]) => raftbox(&["run", "--link", &self.link(name)]),
-            ("cluster", [file, seed]) => {
-                raftbox(&["run", self.0.file("programs").join(file).to_str().unwrap(), "--seed", seed])
+            ("cluster", [file, seed, flags @ ..]) => {
+                let file = self.0.file("programs").join(file);
+                raftbox(&[&["run", file.to_str().unwrap(), "--seed", seed], flags].concat())
             }
-            _ => return Err("expected `scenario NAME DIGEST` or `cluster FILE SEED DIGEST`".into()),
+            _ => return Err("expected `scenario NAME DIGEST` or `cluster FILE SEED [FLAG...] DIGEST`".into()),
         };
         assert!(code == 1 && out.contains(&format!("digest      {digest}")), "{args:?}: {out}{err}");
         Ok(out.split("\n\n").find(|part| part.starts_with("Account of")).ok_or("the run has no account")?.into())
