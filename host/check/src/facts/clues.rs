@@ -42,18 +42,8 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> V
     };
     let own = steps.last().filter(|step| step.moment.event == breach.event);
     let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.event) == own.and_then(|own| own.decided)));
-    if let Some(step @ FactStep { change: Change::Start(start), .. }) = own
-        && breach.is_wrong_step
-        && breach.clues.is_empty()
-    {
-        // Removed entries have returned. Show their arrival, their removal, and the snapshot.
-        let node = number(step);
-        found.extend(last(
-            node,
-            &|change| matches!(*change, Change::Append { index, term, .. } if (index, term) == start.last),
-        ));
-        found.extend(last(node, &|change| matches!(change, Change::Truncate { .. })));
-        found.extend(last(node, &|change| matches!(change, Change::Snapshot { .. } | Change::Install { .. })));
+    if breach.is_wrong_step && breach.clues.is_empty() {
+        found.extend(returned_entries(steps));
     }
     for clue in &breach.clues {
         match *clue {
@@ -95,6 +85,22 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> V
             _ => {}
         }
     }
+    to_clues(breach, all, own, &found)
+}
+
+/// If the last step is a start that brings back removed entries, this returns their arrival, their removal and the snapshot.
+fn returned_entries<'s, 'a>(steps: &'s [FactStep<'a>]) -> Vec<&'s FactStep<'a>> {
+    let Some(FactStep { change: Change::Start(start), life, .. }) = steps.last() else { return Vec::new() };
+    let own = || steps.iter().filter(|step| step.life.id == life.id);
+    let arrival =
+        own().rfind(|step| matches!(step.change, Change::Append { index, term, .. } if (index, term) == start.last));
+    let removal = own().rfind(|step| matches!(step.change, Change::Truncate { .. }));
+    let snapshot = own().rfind(|step| matches!(step.change, Change::Snapshot { .. } | Change::Install { .. }));
+    [arrival, removal, snapshot].into_iter().flatten().collect()
+}
+
+/// Returns the clues for the `own` step of a violation, and for the facts behind it.
+fn to_clues(breach: &Breach, all: &RaftFacts, own: Option<&FactStep<'_>>, found: &[&FactStep<'_>]) -> Vec<Clue> {
     let mut clues = Vec::from_iter(found.iter().map(|step| Clue::Fact(step.life.machine, step.moment.event)));
     if let Some(FactStep { life, .. }) = own {
         clues.insert(0, Clue::Fact(life.machine, breach.event));

@@ -208,7 +208,7 @@ fn a_rescue_is_no_violation_and_the_rescued_node_is_still_judged_alone() {
     let start = "2 start tap=a term=2 vote=1 index=3 log-term=2";
     assert!(first(&format!("{} 2 boot; {start}", led())).contains("print the fact `override`"));
     for rescue in [format!("2 override; {start}"), format!("{start} committed-change=true")] {
-        let rescued = format!("{} 2 boot; {rescue}; 2 leader term=3;", led());
+        let rescued = format!("{} 2 boot; {rescue}; 2 term term=3 vote=2; 2 sync; 2 leader term=3;", led());
         assert_eq!(first(&rescued), "");
         assert!(judged(&rescued, &[]).off.iter().any(|(_, needs)| needs == groups::NO_OVERRIDE));
         assert!(first(&format!("{rescued} 2 follower term=2")).starts_with("term-monotonic"));

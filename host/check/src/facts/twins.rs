@@ -5,6 +5,7 @@
 use super::RaftFacts;
 use super::step::{FactStep, lives};
 use crate::{Breach, Clue, durable_state_monotonic};
+use raftbox_abi::note::Role;
 use raftbox_observe::facts::Change;
 use std::collections::BTreeMap;
 
@@ -21,35 +22,41 @@ pub(super) fn exist(steps: &[FactStep<'_>], is_one_group: bool) -> bool {
     })
 }
 
-/// Finds a node that restarts with an entry, but without a term in which it has replied.
+/// Finds a node that restarts with an entry, but without a term in which it has replied, or has committed as the leader.
 ///
-/// The entry shows that the node is no new one. Each earlier life that has appended that entry must have sent such a reply.
+/// The entry shows that the node is no new one. Each earlier life that has appended that entry must have made such a promise.
 pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<Breach> {
     let mut appenders = BTreeMap::<_, Vec<_>>::new();
-    // The term and the event of the last reply of each life.
-    let mut last_replies = BTreeMap::new();
+    // The term and the event of the last promise of each life.
+    let mut last_promises = BTreeMap::new();
+    let mut led_terms = BTreeMap::new();
     for &FactStep { moment, life, change, decided } in steps {
         match (change, decided) {
             (Change::Append { index, term, .. }, _) => {
                 appenders.entry((life.machine, life.id, (index, term))).or_default().push(life.began);
             }
             (Change::Vote { term, .. } | Change::Ack { term, .. }, Some(event)) => {
-                last_replies.insert(life.began, (term, event));
+                last_promises.insert(life.began, (term, event));
+            }
+            (Change::Role { role, term, .. }, _) => {
+                led_terms.insert(life.began, (role == Role::Leader).then_some(term));
+            }
+            (Change::Commit { .. }, _) if let Some(&Some(term)) = led_terms.get(&life.began) => {
+                last_promises.insert(life.began, (term, moment.event));
             }
             (Change::Start(start), _) if start.term < start.last.1 => {
                 let machine = life.machine;
                 let may_forget =
                     all.without_durability(machine).is_some() || all.machines.of(machine).is_damaged(0..moment.event);
                 let earlier_lives = appenders.get(&(machine, life.id, start.last)).into_iter().flatten();
-                let lowest = earlier_lives.map(|began| last_replies.get(began)).min().flatten();
+                let lowest = earlier_lives.map(|began| last_promises.get(began)).min().flatten();
 
-                if let Some(&(promised, reply)) = lowest
+                if let Some(&(promised, event)) = lowest
                     && promised > start.term
                     && !may_forget
                 {
-                    let what =
-                        format!("S{machine} recovered term {}, but it had replied in term {promised}", start.term);
-                    let clues = [Clue::Fact(machine, moment.event), Clue::Fact(machine, reply)];
+                    let what = format!("S{machine} recovered term {}, but it had acted in term {promised}", start.term);
+                    let clues = [Clue::Fact(machine, moment.event), Clue::Fact(machine, event)];
                     return Some(
                         Breach::new(durable_state_monotonic::NAME, moment, what)
                             .by(machine)
