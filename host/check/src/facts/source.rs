@@ -266,10 +266,10 @@ impl FactSource<'_> {
         if node.leads() == Some(term) {
             return;
         }
-        // A single voter can lead at once. That has no effect until it saves its term or commits an entry.
-        if node.configuration.is_quorum(|voter| voter == id)
-            && !self.states[id as usize].saved.has_term(self.synced, term, None)
-        {
+        // A single voter can lead at once. That has no effect until it saves its term or commits an entry. Without the fact `term`, that is unknown.
+        let saved = &self.states[id as usize].saved;
+        let is_saving = saved.has_term(u64::MAX, term, None) && !saved.has_term(self.synced, term, None);
+        if node.configuration.is_quorum(|voter| voter == id) && is_saving {
             let sync = self.all.machines.of(life.machine).sync_after(self.now.event);
             let commits =
                 |step: &FactStep<'_>| step.life.began == life.began && matches!(step.change, Change::Commit { .. });
