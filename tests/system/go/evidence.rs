@@ -54,6 +54,7 @@ fn an_own_client_must_succeed_after_the_faults() {
         ("sleep {faults_left}", 0, "left out: recovery (1): the client sent its last operation at 0."),
         ("sleep 2s", 0, "left out: recovery (1): the client ended the run at 2."),
         (r#"say {"client":0,"type":"invoke","op":"read"}; sleep 24s"#, 3, "no operation has succeeded"),
+        (r#"say {"client":0,"type":"invoke","op":"read"}; sleep 6s"#, 0, "left out: recovery"),
         ("say client=0 type=invoke op=read", 3, "unreadable entry"),
     ] {
         let client = playing(&format!("operation write 7 ok; operation read 7 ok; {ending}; exit"));

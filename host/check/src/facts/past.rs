@@ -30,7 +30,7 @@ impl OldLogs {
                 Change::Role { role: Role::Leader, .. } => has_had_leader = true,
                 // Nobody can have sent this snapshot, so the program imports a backup.
                 Change::Install { index, term, .. } if !has_had_leader && entries.insert((index, term)) => {
-                    end = end.max((index, term))
+                    end = end.max((index, term));
                 }
                 Change::Start(start) if started.insert(step.life.id) => {
                     // The start of a founder describes its only entry. And a backup from this run ends with a known one.

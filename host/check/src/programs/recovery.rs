@@ -51,7 +51,10 @@ impl Recovery {
         // Without any success, the history itself has no result.
         let last_success = self.last_success?;
         let tried_until = if self.is_waiting { self.clients_left.unwrap_or(now.at) } else { self.last_attempt? };
-        if tried_until < calm.start || last_success >= calm.start {
+        // A client that stops at `for` can still have a request under way, which a fault has hit. That is no attempt.
+        let has_asked = self.last_request >= Some(calm.start);
+        let has_waited = tried_until >= calm.end;
+        if !(has_asked || has_waited) || last_success >= calm.start {
             return None;
         }
 
@@ -62,7 +65,7 @@ impl Recovery {
         );
         Some(if !all_members_run {
             Status::Unobserved(Missing::any("successful operation after the faults"))
-        } else if tried_until >= calm.end && self.last_request >= Some(calm.start) {
+        } else if has_asked && has_waited {
             Breach::new(LIVENESS, now, what).kind(BreachKind::Standstill).into()
         } else {
             Status::Unknown(format!("{what}. Let the client try until one succeeds, or until `settle` is nearly over"))
