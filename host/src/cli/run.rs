@@ -53,8 +53,8 @@ pub(super) fn run(
     let conclusion = report.compared(opened.as_ref().is_none_or(Opened::is_well));
     let compare = |written| compared_with_link(written, &report.record, nodes, environment);
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
-    let (inquirer, is_wanted) =
-        (&mut Inquirer { nodes, threads: cores(), environment, err }, args.bug_report.report.is_some());
+    let inquirer = &mut Inquirer { nodes, threads: cores(), environment, err };
+    let is_wanted = args.bug_report.report.is_some() || args.paths.html.is_some();
     let accounts = &explain(&report, &args.show, is_wanted, &args.questions, inquirer, out)?;
     let drawn = &args.bug_report.complete(accounts, &built, &|seed| Some(reproduce(args, seed)));
     let (private, written) =
@@ -140,12 +140,12 @@ pub(super) fn show_seed(
 fn explain(
     report: &Report<'_>,
     show: &Show,
-    has_bug_report: bool,
+    is_for_file: bool,
     questions: &account::Questions,
     inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
 ) -> Result<Vec<Explained>, Error> {
-    let is_wanted = show.has_account() || has_bug_report || questions.likelihood;
+    let is_wanted = show.has_account() || is_for_file || questions.likelihood;
     let failures = if is_wanted { report.failures() } else { Vec::new() };
     if !show.format.is_text() {
         return inquirer.explain(report.header, &failures, questions, &mut std::io::sink());
