@@ -286,6 +286,12 @@ fn a_report_replaces_no_notes_and_no_other_output() {
     for _ in 0..2 {
         assert_eq!(report("").1, 1);
     }
+    for file in ["bug.md", "bug.svg"] {
+        let converted = folder.read(file).replace('\n', "\r\n");
+        folder.write(file, &converted);
+    }
+    assert_eq!(report("").1, 1, "other line ends are no notes");
+
     for flags in ["--junit @./bug.md", "--out @bug.svg", "--html @bug.2.svg"] {
         let (said, code) = report(flags);
         assert!(code == 2 && said.contains("would both write"), "{said}");

@@ -48,8 +48,13 @@ pub(super) fn pictures(report: &Path) -> impl Iterator<Item = PathBuf> {
     (1..=RESERVED_PICTURES).map(|number| picture(report, number))
 }
 
+/// Git and editors convert line ends, which is no change of a report.
+fn with_unix_line_ends(text: &str) -> String {
+    Vec::from_iter(text.lines().map(|line| line.trim_end_matches('\r'))).join("\n")
+}
+
 fn sealed(text: &str) -> String {
-    let text = text.trim_end();
+    let text = with_unix_line_ends(text.trim_end());
     format!("{text}\n\n{SEAL}{} -->\n", short_hash(text.as_bytes()))
 }
 
@@ -60,8 +65,8 @@ fn check_unchanged(file: &Path, mark: &str) -> Result<(), Error> {
         return Ok(());
     }
 
-    let text = files::read_text(file, "report")?;
-    if text.rsplit_once(SEAL).is_some_and(|(body, _)| sealed(body) == text) {
+    let text = with_unix_line_ends(&files::read_text(file, "report")?);
+    if text.rsplit_once(SEAL).is_some_and(|(body, _)| sealed(body).trim_end() == text) {
         return Ok(());
     }
     let why = "this file was changed, or comes from an earlier release; remove it, or use another name";
