@@ -201,8 +201,9 @@ impl Node {
     /// Applies the committed entries, and answers the clients that wait for them.
     fn apply<I: Imports>(&mut self, imports: &mut I) {
         if self.applied < self.raft.commit {
-            note(imports, Body::Commit { index: self.raft.commit });
+            note(imports, Body::Commit { index: self.raft.commit }); // A follower has learned of a commit.
         }
+        self.raft.advance_commit(imports);
         while self.applied < self.raft.commit {
             self.applied += 1;
             let (index, Entry { term, command }) = (self.applied, &self.raft.log[self.applied as usize - 1]);

@@ -2,10 +2,12 @@
 //!
 //! This file knows no network, disk or clock. Set `now` and `random`, and call `timeout` (at the time `alarm`), `receive`,
 //! `propose` or `saved`. Then save the term, the vote, and the log from `unsaved` on. When that is durable, send the
-//! `outbox`. Apply the log up to `commit`. "Paper" and "thesis" are those of Diego Ongaro: https://raft.github.io
+//! `outbox`. Call `advance_commit`, and apply the log up to `commit`.
+//! "Paper" and "thesis" are those of Diego Ongaro: https://raft.github.io
 
 use crate::message::{Entry, Kind, Message};
-use raftbox_abi::note::Role;
+use raftbox_abi::Imports;
+use raftbox_abi::note::{Body, Role, note};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// What a leader knows about another node.
@@ -90,7 +92,6 @@ impl Raft {
         if (term, vote) == (self.term, self.id) {
             self.count_vote(vote);
         }
-        self.advance_commit();
     }
 
     pub fn receive(&mut self, from: u32, Message { kind, term, previous, last, entries }: Message) {
@@ -125,7 +126,6 @@ impl Raft {
                 if peer.next <= self.log.len() as u64 {
                     self.send_entries(from);
                 }
-                self.advance_commit();
             }
         }
     }
@@ -193,7 +193,7 @@ impl Raft {
     }
 
     /// Commits what a quorum has, if that ends with an entry of this term (paper, 5.4.2).
-    fn advance_commit(&mut self) {
+    pub fn advance_commit<I: Imports>(&mut self, imports: &mut I) {
         if self.role != Role::Leader {
             return;
         }
@@ -202,6 +202,7 @@ impl Raft {
         let index = accepted[accepted.len() - self.quorum()];
         if index > self.commit && self.term_at(index) == self.term {
             self.commit = index;
+            note(imports, Body::Commit { index }); // A failure names the line of its note.
         }
     }
 
