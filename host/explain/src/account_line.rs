@@ -39,8 +39,8 @@ pub struct Line {
     /// The lines of the user's source around it. Only the accounts inside a saved page have it, and it can change in any release.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) excerpt: Option<Excerpt>,
-    /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`, and the
-    /// `stack` with each `function`, `file` and `line`.
+    /// The places of its actions in the source, if they are known. Each has `action`, `earlier` (for "after"), `text`, the
+    /// `stack` with each `function`, `file` and `line`, and `deciding`, the index of the call that decided.
     #[doc(hidden)]
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub source: Vec<Source>,
@@ -103,12 +103,9 @@ impl Line {
         }
     }
 
-    /// Returns the one call that the picture names: one in the user's own source, or else the innermost one.
+    /// Returns the one call that the picture names.
     pub(crate) fn frame(&self) -> Option<&Frame> {
-        match &self.excerpt {
-            Some(excerpt) => Some(&excerpt.frame),
-            None => self.source.first()?.stack.first(),
-        }
+        self.source.first()?.deciding_frame()
     }
 
     /// Asks for the stack of its own event, which is this kind of action.
@@ -180,6 +177,12 @@ pub struct Source {
     pub stack: Vec<Frame>,
     /// All this in words.
     pub text: String,
+    /// The index of the call that has decided the action.
+    #[serde(default)]
+    pub(crate) deciding: usize,
+    /// The code around each call, if it is the user's. Only the accounts inside a saved page have it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) excerpts: Vec<Option<Excerpt>>,
 }
 
 /// The numbered lines of the user's source around a call.
@@ -190,11 +193,27 @@ pub(crate) struct Excerpt {
 }
 
 impl Source {
-    pub(crate) fn new(action: ActionKind, Stack { frames, is_earlier }: Stack) -> Self {
-        let verb = format!("{action:?}").to_lowercase();
-        let text = format!("{verb} {} {}", if is_earlier { "after" } else { "in" }, calls(&frames));
-        Self { action, earlier: is_earlier, stack: frames, text: printable(&text).into_owned() }
+    pub(crate) fn new(action: ActionKind, Stack { frames, is_earlier }: Stack, deciding: usize) -> Self {
+        let text = describe(action, is_earlier, &frames);
+        Self { action, earlier: is_earlier, stack: frames, text, deciding, excerpts: Vec::new() }
     }
+
+    fn deciding_frame(&self) -> Option<&Frame> {
+        self.stack.get(self.deciding)
+    }
+
+    /// Returns the action with only its deciding call, such as `step in main.commitTo (main.go:210)`.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn brief(&self) -> String {
+        describe(self.action, self.earlier, self.deciding_frame().cloned().as_slice())
+    }
+}
+
+/// Returns an action and its calls in words.
+fn describe(action: ActionKind, is_earlier: bool, frames: &[Frame]) -> String {
+    let verb = format!("{action:?}").to_lowercase();
+    printable(&format!("{verb} {} {}", if is_earlier { "after" } else { "in" }, calls(frames))).into_owned()
 }
 
 /// Returns a stack as one line, the innermost call first.

@@ -41,6 +41,7 @@ pub use account::{FailureAccount, LabHints};
 pub use {
     crate::account_line::{Lane, Source, WRONG},
     picture::{PICTURE_MARK, PICTURE_WIDTH},
+    source::WantedStacks,
     text::REPORT_MARK,
 };
 

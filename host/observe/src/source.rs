@@ -13,6 +13,9 @@ pub struct Frame {
     pub file: String,
     /// Its line, from 1.
     pub line: u32,
+    /// Whether it is outside the user's own code.
+    #[serde(skip)]
+    pub in_dependency: bool,
 }
 
 impl fmt::Display for Frame {

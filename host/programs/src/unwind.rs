@@ -17,9 +17,6 @@ use std::sync::{Arc, OnceLock};
 use wasmparser::{KnownCustom, Parser, Payload};
 use wasmtime::WasmBacktrace;
 
-/// The most calls of a stack.
-const FRAMES_MAX: usize = 4;
-
 /// A call outside the standard library, with the name of the dependency that contains it, or `None` in the user's own code.
 type Found = (Option<String>, Frame);
 
@@ -30,7 +27,7 @@ fn choose(all: &[Found]) -> Vec<Frame> {
         Some(_) if place + 1 < runs.len() => &run[..1],
         _ => run,
     });
-    kept.map(|(_, frame)| frame.clone()).take(FRAMES_MAX).collect()
+    kept.map(|(_, frame)| frame.clone()).collect()
 }
 
 /// Whether raftbox has added a source file to a library, as it does with a tap.
@@ -56,7 +53,7 @@ pub(crate) fn of_program(places: Option<Arc<Places>>) -> Unwinder {
 
 /// Returns the calls of a thread in a Rust program.
 pub(crate) fn of_thread(places: &Places, stack: &WasmBacktrace) -> Vec<Frame> {
-    places.frames(stack).filter(|frame| !is_added(&frame.file)).take(FRAMES_MAX).collect()
+    places.frames(stack).filter(|frame| !is_added(&frame.file)).collect()
 }
 
 /// Returns the goroutines that wait. It finds none in the memory of another program.
@@ -102,7 +99,8 @@ mod tests {
     fn a_stack_keeps_own_calls_and_the_entry_into_each_dependency() {
         let chosen = |names: &str| {
             let found = |name: &str| {
-                let frame = Frame { function: name.into(), file: String::new(), line: 1 };
+                let frame =
+                    Frame { function: name.into(), file: String::new(), line: 1, in_dependency: name.contains('.') };
                 (name.split_once('.').map(|(package, _)| package.into()), frame)
             };
             let all = Vec::from_iter(names.split(' ').map(found));
@@ -111,7 +109,7 @@ mod tests {
         assert_eq!(chosen("db.sync db.commit save serve"), "db.sync save serve");
         assert_eq!(
             chosen("db.sync db.commit raft.append raft.lead raft.run raft.go"),
-            "db.sync raft.append raft.lead raft.run"
+            "db.sync raft.append raft.lead raft.run raft.go"
         );
     }
 }

@@ -53,11 +53,15 @@ impl Nodes {
         events: &'a dyn Fn() -> Events<'a>,
         environment: &Environment,
     ) -> Result<(), Abort> {
-        let wanted = &Wanted { header, events, numbers: account.wanted_stacks() };
+        if self.guests().is_some_and(|guests| guests.all.iter().all(|guest| guest.path.is_none())) {
+            return Ok(());
+        }
+
+        let stacks = account.wanted_stacks(events);
+        let wanted = &Wanted { header, events, numbers: stacks.events() };
         let found = match self {
             _ if wanted.numbers.is_empty() => return Ok(()),
             Self::Programs(servers) => servers.engine(&servers.disk).stacks(wanted),
-            Self::Guests(guests, _) if guests.all.iter().all(|guest| guest.path.is_none()) => return Ok(()),
             Self::Guests(guests, _) => {
                 match guests.readable.get_or_init(|| readable(guests, header.plan.scenario.arena.0, environment)) {
                     Ok((compiled, unwinders)) => Wasmtime::stacks(compiled, unwinders, wanted),
@@ -70,7 +74,7 @@ impl Nodes {
         };
         match found {
             _ if ENDS_SEEDS.load(Ordering::Relaxed) => {}
-            Ok(Some(found)) => account.add_stacks(&found),
+            Ok(Some(found)) => account.add_stacks(&stacks, &found),
             Ok(None) => account.no_source = Some("not known: the run that records stacks has other events".into()),
             Err(abort) => return Err(abort),
         }

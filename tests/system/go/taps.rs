@@ -34,7 +34,8 @@ fn the_readme_shows_the_line_that_sends_too_early() {
     let [_, (said, code)] = [("--no-source", false), ("--quiet", true)].map(|(flag, has_source)| {
         let result = run(flag);
         for report in ["bug.md", "summary"].map(read) {
-            assert!(report.contains("**Wrong step:**") && report.contains("socket.WriteTo") == has_source, "{report}");
+            assert!(report.contains("**Wrong step:**") && report.contains("run (main.go:81)"), "{report}");
+            assert_eq!(report.contains(">   81              s.send(ready.Messages)"), has_source, "{report}");
         }
         result
     });

@@ -127,6 +127,7 @@ impl Places {
                 function: known.or_else(|| frame.func_name().map(path_of))?,
                 file: self.text(file).into(),
                 line,
+                in_dependency: false,
             })
         })
     }

@@ -206,7 +206,10 @@ impl Tables {
         if dependency.as_deref().is_some_and(|name| LOGGERS.contains(&name)) {
             return None;
         }
-        Some((dependency, Frame { function: name[name_start(path)..].into(), file: file.into(), line }))
+        Some((
+            dependency,
+            Frame { function: name[name_start(path)..].into(), file: file.into(), line, in_dependency: !is_own },
+        ))
     }
 
     /// Returns the stack pointer of the goroutine that has switched to the stack of the runtime, as each one does in a panic.
