@@ -63,14 +63,17 @@ fn source_of(action: ActionKind, event: u64, wanted: &WantedStacks, sources: &So
         Vec::from_iter(stacks.map(|stack| &stack.frames[..])).into_iter()
     };
 
-    let frames = &frames[compare::reporting_calls(frames, stacks_in(&wanted.other_kinds))..];
+    // The user's print function is left out. The calls of a library with a tap stay, because they also change its state.
+    let reporting = compare::reporting_calls(frames, stacks_in(&wanted.other_kinds));
+    let omitted = frames[..reporting].iter().take_while(|frame| !frame.in_dependency).count();
+    let frames = &frames[omitted..];
+
     let parting = stacks_in(&wanted.ordered_with).filter_map(|other| compare::parting_call(frames, other)).min();
     let differing = stacks_in(&wanted.earlier_logs).filter_map(|other| compare::shared_calls(frames, other)).max();
     let own = frames.iter().position(|frame| !frame.in_dependency);
     let deciding = match (parting.or(differing), action) {
         (Some(index), _) => index,
-        // A tap reports from the line of the library that takes the step.
-        (None, ActionKind::Step) => 0,
+        (None, ActionKind::Step) => reporting - omitted,
         // A library's own goroutine, such as the writer of gRPC, sends all messages with this stack.
         (None, ActionKind::Send | ActionKind::Answer) if !is_earlier => own?,
         (None, _) => own.unwrap_or(0),
@@ -136,6 +139,15 @@ mod tests {
         let answer = |calls| brief(ActionKind::Answer, &WantedStacks::default(), &[calls]);
         assert_eq!(answer("grpc.flush:366 grpc.run:591"), None);
         assert_eq!(answer("resp.write:8 get:40 resp.serve:3").unwrap(), "answer in get (main.go:40)");
+    }
+
+    #[test]
+    fn a_fact_names_the_caller_of_the_function_that_reports_it() {
+        let mut wanted = WantedStacks::default();
+        wanted.other_kinds.insert(0, vec![1]);
+        let step = |stacks| brief(ActionKind::Step, &wanted, stacks).unwrap();
+        assert_eq!(step(&["fact:29 commit:156 run:9", "fact:29 vote:237"]), "step in commit (main.go:156)");
+        assert_eq!(step(&["raft.send:5 raft.vote:7 run:9", "raft.send:5 raft.ack:8"]), "step in raft.vote (main.go:7)");
     }
 
     #[test]
