@@ -3,7 +3,7 @@
 use raftbox_scenario::judgement::Failure;
 use raftbox_test_support::accounts::{check_picture, check_program_account};
 use raftbox_test_support::folder::Folder;
-use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module};
+use raftbox_test_support::wasi::{ONE_CRASH, fails_after_a_restart, module, with_file};
 use raftbox_tools::search::{About, Summary};
 use serde_json::Value;
 
@@ -305,4 +305,25 @@ fn a_report_replaces_no_notes_and_no_other_output() {
         assert_eq!(folder.read(file), with_notes);
         std::fs::remove_file(folder.path(file)).unwrap();
     }
+}
+
+#[test]
+fn a_killed_leader_restarts_without_its_crown() {
+    let facts = ["start term=1 vote=1 index=0 log-term=0", "members voters=1", "leader term=1"];
+    let facts = facts.map(|fact| format!("@raft g 1 {fact}\n")).concat();
+    let leads =
+        format!("(call $print (i32.const 300) (i32.const {})) (call $sleep (i64.const 9000000000))", facts.len());
+    let steps = "{ at = '1s', do = 'kill', node = 'S1' }, { at = '2s', do = 'restart', node = 'S1' }";
+    let folder = folder(&format!("nodes = 1\nfor = '3s'\nprogram.wasm = 'server.wasm'\nstep = [{steps}]"));
+    // The second process ends, because the file exists.
+    let create_new = 5;
+    folder.write(
+        "server.wasm",
+        module(&format!("(data (i32.const 300) {facts:?}) {}", with_file("wal", create_new, &leads))),
+    );
+
+    let (said, _) = folder.command("run @c.toml --format json");
+    let account = account(&said);
+    let crowns = Vec::from_iter(account["spans"].as_array().unwrap().iter().map(|span| span["phase"]["leader"] == 1));
+    assert!(crowns.len() > 2 && crowns[0] && !crowns[1..].contains(&true), "{account}");
 }

@@ -132,12 +132,12 @@ impl Line {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Lane {
+    /// The links. They come first, because a cut explains much of the other lanes.
+    Network,
     /// All clients.
     Clients,
     /// One server.
     Server(NodeId),
-    /// The links.
-    Network,
     /// The configuration of the cluster.
     Members,
 }

@@ -9,6 +9,7 @@ use crate::view;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::datagram::Packet;
 use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId, Operation, printable};
+use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::links::Cuts;
 use raftbox_observe::logs::{Logs, Server};
 use raftbox_observe::nodes::{Nodes, State};
@@ -42,6 +43,8 @@ struct Phases<'a> {
     logs: Logs,
     reported: BTreeMap<NodeId, Server>,
     exited: BTreeSet<NodeId>,
+    /// The machines whose last role comes from a process that has ended. `nodes` forgets it only when the machine crashes.
+    outdated: BTreeSet<NodeId>,
     cuts: Cuts,
     roster: Roster,
     /// The current phase of each lane, and of each disk, with its start.
@@ -49,7 +52,26 @@ struct Phases<'a> {
     spans: Vec<Span>,
 }
 
-impl Phases<'_> {
+impl<'a> Phases<'a> {
+    fn new(account: &FailureAccount, scenario: &'a Scenario) -> Self {
+        Self {
+            scenario,
+            steps: account.steps().map(Line::moment).collect(),
+            // A lab notes no disks.
+            entry: if account.lab.is_none() { account.breach.entry } else { None },
+            violation: account.breach.event,
+            nodes: Nodes::new(scenario.nodes),
+            logs: scenario.logs(),
+            reported: BTreeMap::new(),
+            exited: BTreeSet::new(),
+            outdated: BTreeSet::new(),
+            cuts: Cuts::default(),
+            roster: Roster::default(),
+            open: BTreeMap::new(),
+            spans: Vec::new(),
+        }
+    }
+
     /// Ends the current phase of a layer, and begins a new one if there is one.
     fn set(&mut self, key: (Lane, Layer), new: Option<Phase>, mut now: EventRef) {
         if self.open.get(&key).map(|(phase, _)| phase) == new.as_ref() {
@@ -80,8 +102,14 @@ impl Phases<'_> {
                 self.cuts.set(from, to, up);
                 self.set((Lane::Network, Layer::State), cut(&self.cuts), now);
             }
-            Event::Effect(Effect::Exited { node, .. }) => _ = self.exited.insert(node),
+            Event::Effect(Effect::Exited { node, .. }) => {
+                self.exited.insert(node);
+                self.outdated.insert(node);
+            }
             Event::Cause(Cause::Boot { node, .. }) => _ = self.exited.remove(&node),
+            _ if let Some((node, RaftFact { change: Change::Role { .. }, .. })) = RaftFact::of(observed.event) => {
+                self.outdated.remove(&node);
+            }
             _ => {}
         }
         if let Some(members) = self.new_members(observed) {
@@ -93,7 +121,8 @@ impl Phases<'_> {
             self.reported.remove(&id);
         }
         // A program reports its role in its log, and a guest in its notes.
-        let phase = match self.reported.get(&id).map_or((node.role, node.term), |server| (server.role, server.term)) {
+        let noted = if self.outdated.contains(&id) { (None, 0) } else { (node.role, node.term) };
+        let phase = match self.reported.get(&id).map_or(noted, |server| (server.role, server.term)) {
             _ if is_down => Phase::Down,
             _ if node.state == State::Paused => Phase::Paused,
             (Some(Role::Leader), term) => Phase::Leader(term),
@@ -152,8 +181,45 @@ fn words(scenario: &Scenario, name: MessageName, bytes: &[u8], describe: Describ
     Some(shortened(&printable(&text.unwrap_or_default()), MESSAGE_MAX))
 }
 
+/// Looks for the message of a reply that has left before its data was saved.
+struct EarlyReply {
+    /// The event of the wrong step: that message, or a note or a fact before it in its turn.
+    step: u64,
+    /// Its receiver, if the violation names one.
+    receiver: Option<Endpoint>,
+    is_turn_over: bool,
+    found: Option<(MessageName, Arrow)>,
+}
+
+impl EarlyReply {
+    fn of(account: &FailureAccount) -> Option<Self> {
+        let receiver = account.breach.others.first().copied();
+        Some(Self { step: account.early_reply()?.event, receiver, is_turn_over: false, found: None })
+    }
+
+    fn observe(&mut self, scenario: &Scenario, index: u64, event: &Event<'_>) {
+        match (event, &mut self.found) {
+            _ if index < self.step => {}
+            (&Event::Effect(Effect::Sent { message, bytes, .. }), None) if !self.is_turn_over => {
+                let (from, to) = (Lane::from(message.from), Lane::from(message.to));
+                let is_to_peer = to != from && to != Lane::Clients && self.receiver.is_none_or(|it| it == message.to);
+                if is_to_peer && words(scenario, message, bytes, &mut |_| None).is_some() {
+                    // The picture can end before the reply arrives.
+                    let arrow = Arrow { from, to, sent: self.step, arrived: index + 1, text: "early reply".into() };
+                    self.found = Some((message, arrow));
+                }
+            }
+            (Event::Cause(Cause::Deliver { message, .. }), Some((name, arrow))) if message == name => {
+                arrow.arrived = index
+            }
+            (Event::Effect(_) | Event::Cause(Cause::Decide { .. }), _) => {}
+            (Event::Cause(_), _) => self.is_turn_over = true,
+        }
+    }
+}
+
 impl FailureAccount {
-    /// Gives each step its lane, and adds the spans and the messages around the steps. It reads the events up to the last step.
+    /// Gives each step its lane, and adds the spans and the messages around the steps. It reads the events up to the end of the last step's turn.
     #[doc(hidden)]
     pub fn add_lanes<'a>(
         &mut self,
@@ -161,27 +227,23 @@ impl FailureAccount {
         events: impl Iterator<Item = (Micros, Event<'a>)>,
         describe: Describe<'_>,
     ) {
-        let steps = Vec::from_iter(self.steps().map(Line::moment));
-        let last = steps.iter().map(|step| step.event).max().unwrap_or(0);
-        let mut phases = Phases {
-            scenario,
-            steps,
-            // A lab notes no disks.
-            entry: if self.lab.is_none() { self.breach.entry } else { None },
-            violation: self.breach.event,
-            nodes: Nodes::new(scenario.nodes),
-            logs: scenario.logs(),
-            reported: BTreeMap::new(),
-            exited: BTreeSet::new(),
-            cuts: Cuts::default(),
-            roster: Roster::default(),
-            open: BTreeMap::new(),
-            spans: Vec::new(),
-        };
+        let last = self.steps().map(|step| step.event).max().unwrap_or(0);
+        let mut phases = Phases::new(self, scenario);
         let mut sent = BTreeMap::new();
         // The message that began the current turn, and the step in that turn, from which its own messages start.
         let (mut input, mut step_of_turn) = (None, None);
-        for (index, (at, event)) in (0..=last).zip(events) {
+        let mut early_reply = EarlyReply::of(self);
+        for (index, (at, event)) in (0..).zip(events) {
+            if index > last && matches!(event, Event::Cause(_)) {
+                break;
+            }
+            if let Some(reply) = &mut early_reply {
+                reply.observe(scenario, index, &event);
+            }
+            if index > last {
+                continue;
+            }
+
             phases.observe(&Observed { index, at, event: &event, note: view::note(&event).as_ref() });
             match event {
                 Event::Cause(Cause::Deliver { message, .. }) => (input, step_of_turn) = (Some(message), None),
@@ -203,6 +265,13 @@ impl FailureAccount {
                     self.messages.push(Arrow { from: name.from.into(), to, sent, arrived: index, text });
                 }
             }
+        }
+
+        // A step that handles the reply has drawn it already.
+        if let Some((_, reply)) = early_reply.and_then(|reply| reply.found)
+            && !self.messages.iter().any(|arrow| (arrow.sent, arrow.to) == (reply.sent, reply.to))
+        {
+            self.messages.push(reply);
         }
         let open =
             phases.open.into_iter().map(|((lane, _), (phase, from))| Span { lane, phase, from: from.event, to: None });

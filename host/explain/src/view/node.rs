@@ -160,6 +160,10 @@ impl Node {
         let nodes::Node { state, role, commit, .. } = self.noted;
         let last = self.noted.log.last();
         self.noted.observe(observed);
+        // The machine outlives a process, but the role does not.
+        if matches!(observed.event, Event::Effect(Effect::Exited { .. })) {
+            self.noted.role = None;
+        }
         if (self.noted.state, self.noted.role) != (state, role) {
             self.changed.role = (observed.at, state.is_up());
         }
