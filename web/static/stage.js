@@ -406,8 +406,9 @@ export class Stage {
     const [x, y] = layout.labels[node.id - 1];
     const is = role(node);
     const note = down && node.note !== SUSPECT ? "" : node.note;
-    const words = note ? (layout.roomy && is ? `${is}, ${note}` : note) : is;
-    const color = note ? theme.color.bad : strong ? theme.color.ink : theme.color.faint;
+    // Only the labels of programs have room for both. The rows below the ring have a guest's role.
+    const words = note && is && layout.roomy && this.picture.programs ? `${is}, ${note}` : note || is;
+    const color = note === SUSPECT ? theme.color.bad : strong || note ? theme.color.ink : theme.color.faint;
     pen.write(words, [x, y], `${strong ? 700 : 500} ${layout.roomy ? 14 : 12}px ${theme.sans}`, color);
     const font = (pen.context.font = `500 ${layout.roomy ? 13 : 11}px ${theme.sans}`);
     (node.more ?? []).slice(0, words ? 1 : 2).forEach((line, place) => {

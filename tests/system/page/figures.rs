@@ -57,6 +57,7 @@ fn a_failure_opens_at_its_wrong_step_and_ends_with_its_harm() {
         let leader = "S1: leader, term 4, voted for S1; entries 1 to 3; entry 4 plum from term 2, committed; 3 of 5 copies, term 2, not 4, but commits.";
         assert!(found[3][0].as_str().unwrap().contains(leader), "{found}");
         assert_eq!(found[3].as_array().unwrap()[1..], [true, true, true]);
+        page.eval("await scrub($('#scrub').max); await until('dropped the promise', () => !$('#commits .can'))");
     });
 }
 

@@ -1,6 +1,7 @@
 //! Whether a cluster can commit new writes, and if it cannot, why. The page shows this below its picture.
 
 use super::band::Fault;
+use super::marker::Kind;
 use super::{Recording, View};
 use crate::view::tally::Tally;
 use raftbox_abi::note::Role;
@@ -37,6 +38,7 @@ pub fn has_majority_without(view: &View, gone: NodeSet) -> bool {
 
 impl Outlook {
     /// Returns the outlook in a state. Programs have none, and neither have guests that note no roles.
+    /// After a violation, a commit promises nothing, so only an obstacle is news.
     #[must_use]
     pub fn of(recording: &Recording, view: &View) -> Option<Self> {
         let (event, running) = (view.after?.event, running(view));
@@ -52,7 +54,9 @@ impl Outlook {
             if members.is_quorum(followers) {
                 let is_quick = members.is_quorum(followers - slow_for(id, recording, event));
                 let old = leaders().find(|(_, other)| other.noted.term < leader.noted.term).map(|(id, _)| id);
-                return Some(if is_quick { Self::Commits(old) } else { Self::Slow });
+                let violation = recording.tables().ticks.of(Kind::Violation).first();
+                let is_sound = violation.is_none_or(|tick| event < tick.moment.event);
+                return if is_quick { is_sound.then_some(Self::Commits(old)) } else { Some(Self::Slow) };
             }
         }
         let voters = Tally { members: view.members(), nodes: running };

@@ -1,6 +1,5 @@
 //! The nodes in a picture: the state of each, its timer and the end of its log.
 
-use crate::phrases::clock;
 use crate::view::entry::Cell;
 use crate::view::node::{self, Changed};
 use crate::view::{Recording, View};
@@ -197,7 +196,7 @@ fn note(node: &node::Node, at: Micros) -> String {
     } else if node.syncs.front().is_some_and(|sync| at.saturating_sub(sync.asked) > SLOW_SYNC) {
         "disk is slow".into()
     } else if node.clock.ppm().unsigned_abs() >= NOTABLE_PPM {
-        format!("clock {}", clock(0, node.clock.ppm()))
+        if node.clock.ppm() > 0 { "fast clock" } else { "slow clock" }.into()
     } else if node.lease > node.clock.local(at) && node.noted.role == Some(Role::Leader) {
         "has a lease".into()
     } else {
