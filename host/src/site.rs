@@ -13,6 +13,7 @@ pub(crate) mod html;
 pub(crate) mod lessons;
 #[cfg(feature = "cli")]
 pub mod page_data;
+mod poster;
 #[cfg(feature = "cli")]
 pub(crate) mod published;
 

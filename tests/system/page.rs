@@ -9,6 +9,7 @@ mod engine;
 mod every_act;
 mod explained;
 mod eyes;
+mod failure;
 mod figures;
 mod found;
 mod guests;

@@ -6,17 +6,27 @@ import { seek } from "./raftbox.js";
 import { download } from "./studio-svg.js";
 
 /**
- * @typedef {{ frame: { line: number }, lines: [number, string][] }} Excerpt
- * @typedef {import("./inspector-lines.js").Line & { is_harm?: boolean, excerpt?: Excerpt, figure: import("./figure-layout.js").Figure }} Beat
+ * @typedef {{ function: string, file: string, line: number }} Frame
+ * @typedef {{ frame: Frame, lines: [number, string][] }} Excerpt
+ * @typedef {{ action: string, earlier: boolean, stack: Frame[], excerpts?: (Excerpt | null)[] }} Source
+ * @typedef {Omit<import("./inspector-lines.js").Line, "source"> & { is_harm?: boolean, source?: Source[], excerpt?: Excerpt, figure: import("./figure-layout.js").Figure }} Beat
  * @typedef {{ picture(width?: number): string, markdown(): string }} Account
  */
+
+/** The least width in which time runs to the right, and the most that a picture uses. */
+const WIDE = 700;
+const WIDTH_MAX = 1800;
+/** The scales that a picture tries, to fit its window. Below the last one, its text would be too small. */
+const SCALES = [1, 0.9, 0.8, 0.72, 0.65];
+/** The height of the bar below the picture, with two lines of text. */
+const BAR_HEIGHT = 52;
 
 // The first load of the page has a budget, so these rules come with this module.
 const rules = new CSSStyleSheet();
 rules.replaceSync(`
 #failure > .act { position: absolute; top: 8px; left: 12px; z-index: 2; min-height: 36px; color: var(--bad); }
 #failure section { position: absolute; inset: 0; z-index: 2; display: flex; flex-direction: column; overflow: hidden scroll; scroll-padding-bottom: 130px; background: var(--paper); }
-#failure .account { display: block; margin: auto; }
+#failure .account { display: block; margin: auto; height: auto; }
 #failure [data-step] { cursor: pointer; outline: none; }
 #failure :is([aria-current], [data-step]:is(:hover, :focus-visible)) circle { stroke: var(--accent); stroke-width: 7; paint-order: stroke; }
 #failure nav { position: sticky; bottom: 0; display: flex; flex-wrap: wrap; align-items: center; gap: 0 4px; padding: 4px 16px 4px 24px; border-top: 1px solid var(--line); background: var(--surface); }
@@ -29,10 +39,13 @@ rules.replaceSync(`
 #failure .panes > * { flex: 1 1 400px; min-width: 0; max-width: 1000px; }
 #failure .panes > div:empty { display: none; }
 #failure .panes p { color: var(--faint); font-size: 13px; overflow-wrap: anywhere; }
+#failure .call { min-height: 24px; padding: 0 4px; border: 0; border-radius: 4px; background: none; color: var(--accent); text-align: left; text-decoration: underline; }
+#failure .call[aria-pressed="true"] { background: var(--mark); color: var(--ink); text-decoration: none; }
 #failure pre { display: grid; font: 13px/1.5 var(--mono); border: 1px solid var(--line); border-radius: 8px; background: var(--paper); overflow-x: auto; }
 #failure pre mark { background: var(--mark); color: inherit; font-weight: 700; }
 #failure .figure > g { transition: transform .3s, opacity .2s; }
 main:has(#failure:not([hidden]) section:not([hidden])) { &:not(.taught *, :has(.side.open)) .stage { grid-column: 1 / -1; } .side .drawer { display: inline-flex; } .own { visibility: hidden; } .say:not(:has(.decide)) { padding: 0; } .side:not(.open), .caption, .event, .offers { display: none; } }
+main:has(#failure:not([hidden]) section:not([hidden])) .say:has(.decide) { padding-block: 4px; border-top: 1px solid var(--line); .decide { gap: 4px 12px; padding: 0; font-size: 14px; } .decide p { flex-basis: auto; } .act { min-height: 36px; } }
 .presenter #failure .line { font-size: 28px; }
 @media (max-width: 860px) {
   #failure :is(nav, .panes) { padding-inline: 8px; }
@@ -50,10 +63,48 @@ function button(id, text, className, act) {
   return made;
 }
 
-/** Returns the stacks and the code of a step. @param {Beat} beat */
+/** @param {Frame} frame */
+const callName = (frame) => `${frame.function} (${frame.file}:${frame.line})`;
+
+/** Returns the stacks of a step, and the code of its deciding call. Each call whose code is known is a button that shows it. @param {Beat} beat */
 function code({ source = [], excerpt }) {
-  const lines = excerpt?.lines.map(([number, text]) => make(number === excerpt.frame.line ? "mark" : "span", {}, `${`${number}`.padStart(5)}  ${text}`));
-  return [...source.map(({ text }) => make("p", {}, text)), ...(lines ? [make("pre", { tabIndex: "0" }, ...lines)] : [])];
+  const listing = make("pre", { tabIndex: "0" });
+  /** @type {HTMLButtonElement[]} */
+  const buttons = [];
+  const show = (/** @type {Excerpt} */ { frame, lines }) => {
+    listing.replaceChildren(...lines.map(([number, text]) => make(number === frame.line ? "mark" : "span", {}, `${`${number}`.padStart(5)}  ${text}`)));
+    for (const one of buttons) one.ariaPressed = `${one.textContent === callName(frame)}`;
+  };
+
+  /** @type {(frame: Frame, known?: Excerpt | null) => HTMLElement | string} */
+  const call = (frame, known) => {
+    if (!known) return callName(frame);
+    const made = make("button", { type: "button", className: "call" }, callName(frame));
+    made.addEventListener("click", () => show(known));
+    buttons.push(made);
+    return made;
+  };
+  const stacks = source.map(({ action, earlier, stack, excerpts = [] }) => {
+    const calls = stack.flatMap((frame, index) => [index ? " ← " : " ", call(frame, excerpts[index])]);
+    return make("p", {}, `${action} ${earlier ? "after" : "in"}`, ...calls);
+  });
+
+  if (excerpt) show(excerpt);
+  return buttons.length ? [...stacks, listing] : stacks;
+}
+
+/**
+ * Draws an account at the largest scale that fits a height. A smaller scale also leaves more room for each label.
+ * On a phone, time runs down and all lanes are in view, so that picture keeps its size.
+ * @type {(element: HTMLElement, account: Account, width: number, height: number) => void}
+ */
+function fit(element, account, width, height) {
+  for (const scale of width < WIDE ? [1] : SCALES) {
+    element.innerHTML = account.picture(Math.round(width / scale));
+    const svg = /** @type {SVGSVGElement} */ (element.firstElementChild);
+    svg.style.width = `${width}px`;
+    if (svg.viewBox.baseVal.height * scale <= height) return;
+  }
 }
 
 /** Returns the buttons that save an account. @param {Account} account */
@@ -81,6 +132,8 @@ export function failureView(element, violation, beats, account) {
   const [picture, source, wrong] = [make("div", {}), make("div", {}), beats.findIndex(({ mark }) => mark === "!")];
   const first = wrong < 0 ? beats.findIndex((beat) => beat.is_harm) : wrong;
   let [events, chosen, width, isWanted, wasDue] = [0, first, 0, true, false];
+  let height = 0;
+  const codes = beats.map(code);
   const isDue = () => events > violation || beats[chosen].event === events - 1;
   const go = (/** @type {number} */ place) => {
     if (!beats[place]) return;
@@ -95,16 +148,19 @@ export function failureView(element, violation, beats, account) {
     section.hidden = !isDue() || !isWanted;
     opener.hidden = !wasDue || !section.hidden;
     if (!section.checkVisibility()) return;
-    if (width !== section.clientWidth) {
-      picture.innerHTML = account.picture(Math.min((width = section.clientWidth), 1800));
+    if (width !== section.clientWidth || height !== section.clientHeight) {
+      [width, height] = [section.clientWidth, section.clientHeight];
+      const hadFocus = picture.contains(document.activeElement);
+      fit(picture, account, Math.min(width, WIDTH_MAX), height - BAR_HEIGHT);
       steps().forEach((step, place) => Object.assign(step, { role: "button", tabIndex: 0, onclick: () => go(place), onfocus: () => go(place) }));
+      if (hadFocus) /** @type {SVGElement} */ (steps()[chosen]).focus();
     }
     const { text, at_us, figure, is_harm } = beats[chosen];
     const tag = make("b", { className: chosen === wrong ? "wrong" : "" }, `${chosen + 1}${chosen === wrong ? " · Wrong step" : is_harm ? " · The harm" : ""}`);
     line.replaceChildren(tag, make("time", {}, seconds(at_us)), text);
     steps().forEach((step, own) => (step.ariaCurrent = own === chosen ? "step" : null));
-    source.replaceChildren(...code(beats[chosen]));
-    view.svg.style.height = `${(width < 700 ? 70 : 44) * (figure.rows.length + figure.requests.length + 1)}px`;
+    if (source.firstChild !== codes[chosen][0]) source.replaceChildren(...codes[chosen]);
+    view.svg.style.height = `${(width < WIDE ? 70 : 44) * (figure.rows.length + figure.requests.length + 1)}px`;
     view.show(figure, figures, 11.5);
   };
   const want = (/** @type {boolean} */ is) => {

@@ -35,6 +35,14 @@ document.body.classList.add("whole");
 // The address of a lesson names a beat. The lesson and the sandbox never share a document, so the way between them loads it again.
 const isLesson = () => /[#&]beat=/.test(location.hash);
 
+// The poster stays until the page shows the run, and has drawn the failure if it opens at one.
+const poster = document.getElementById("poster");
+new MutationObserver((_, observer) => {
+  if (!document.querySelector(".app") || document.querySelector("#failure:not([hidden]):empty")) return;
+  observer.disconnect();
+  poster.remove();
+}).observe(document.body, { subtree: true, childList: true, attributeFilter: ["hidden"] });
+
 try {
   if (!location.hash && !Object.hasOwn(packed, "given.run")) {
     const [{ name }] = JSON.parse(new TextDecoder().decode(await file("lessons.json"))).lessons;
@@ -50,6 +58,7 @@ try {
     location.reload();
   });
   if (began) {
+    poster.remove();
     const styles = await Promise.all(["look.css", "lesson-page.css"].map(file));
     document.querySelector("style").textContent = styles.map((style) => new TextDecoder().decode(style)).join("");
     await import(await script("lesson-page.js"));
@@ -62,5 +71,6 @@ try {
   const told = document.createElement("p");
   told.setAttribute("role", "alert");
   told.textContent = `raftbox cannot run here: ${error.message ?? error}. It needs a current browser.`;
+  poster.querySelector("p").remove();
   document.body.append(told);
 }

@@ -73,9 +73,9 @@ impl Course {
         self.bug_report.write(account.iter(), out)?;
         let Some(file) = self.html.as_ref().filter(|_| interrupts::received().is_none()) else { return Ok(()) };
         let run = run.ok_or_else(|| wrong("--html: the test has started no Raft, so there is nothing to show"))?;
-        let lesson = account.and_then(|account| account.lab).unwrap_or_default().lesson;
+        let lesson = account.as_ref().and_then(|account| account.lab.clone()).unwrap_or_default().lesson;
         let lesson = (!lesson.is_empty()).then(|| Checked::read(&lesson, environment)).transpose()?;
-        Page::find(file, environment)?.write_recorded(&run, lesson.as_ref())?;
+        Page::find(file, environment)?.write_recorded(&run, account.as_ref(), lesson.as_ref())?;
         Ok(writeln!(out, "saved seed {seed} in {}; open it in a browser", file.display())?)
     }
 }

@@ -265,7 +265,7 @@ impl<'a> Files<'a> {
             .iter()
             .filter(|one| one.seed == header.plan.seed)
             .min_by_key(|one| one.event)
-            .map(Explained::findings);
+            .map(|one| (&one.account, one.findings()));
         let trace = |file| files::write_new("--perfetto", file, nodes.perfetto(header)?.as_bytes()).map(drop);
         files::all_written([
             self.perfetto.map_or(Ok(()), trace),

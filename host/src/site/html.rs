@@ -15,6 +15,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
 use raftbox_check::history::linearizability::drawing::escaped;
 use raftbox_event::trace::{Keep, Trace};
+use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::release::{self, gzip};
@@ -97,13 +98,13 @@ impl<'a> Page<'a> {
         Ok(Self { file, folder: site::page(environment, &mut io::stderr())?, environment })
     }
 
-    /// Writes the document with a run, whose digest starts with `identity`. `findings` is the account of its failure, as JSON.
+    /// Writes the document with a run, whose digest starts with `identity`. `findings` has the account of its failure, also as JSON.
     pub(crate) fn write(
         &self,
         nodes: &Nodes,
         header: &Header,
         identity: &[u8],
-        findings: Option<Vec<u8>>,
+        findings: Option<(&FailureAccount, Vec<u8>)>,
     ) -> Result<(), Error> {
         let mut more = match nodes.guests() {
             Some(guests) => run_and_guests(header, identity, guests, self.environment),
@@ -112,24 +113,30 @@ impl<'a> Page<'a> {
                 RunFile::of(header.store(), &nodes.run(header, identity, &nodes.disk(), Keep::All)?.trace).write(),
             )],
         };
-        more.extend(findings.map(|findings| (FINDINGS.to_owned(), findings)));
+        let (account, json) = findings.unzip();
+        more.extend(json.map(|json| (FINDINGS.to_owned(), json)));
         let title = format!("raftbox: {}, seed {}", header.plan.scenario.name, header.plan.seed);
-        self.save(&title, &[], more)
+        self.save(&title, &[], more, account)
     }
 
     /// Writes the document with a lesson.
     #[cfg(feature = "cli")]
     pub(crate) fn write_lesson(&self, lesson: &Checked) -> Result<(), Error> {
-        self.save(&lesson.lesson.about.title, &["lesson.css"], self.lesson(lesson)?)
+        self.save(&lesson.lesson.about.title, &["lesson.css"], self.lesson(lesson)?, None)
     }
 
-    /// Writes the document with a run that cannot run again, and with the lesson on its failure.
+    /// Writes the document with a run that cannot run again, and with the account of its failure and the lesson on that.
     #[cfg(feature = "cli")]
-    pub(crate) fn write_recorded(&self, run: &RunFile, lesson: Option<&Checked>) -> Result<(), Error> {
+    pub(crate) fn write_recorded(
+        &self,
+        run: &RunFile,
+        account: Option<&FailureAccount>,
+        lesson: Option<&Checked>,
+    ) -> Result<(), Error> {
         let mut more = lesson.map(|lesson| self.lesson(lesson)).transpose()?.unwrap_or_default();
         more.push((RUN.to_owned(), run.write()));
         let title = format!("raftbox: {}, seed {}", run.head.header.plan.scenario.name, run.head.header.plan.seed);
-        self.save(&title, &["lesson.css"], more)
+        self.save(&title, &["lesson.css"], more, account)
     }
 
     /// Returns the files and the scripts of a lesson.
@@ -142,9 +149,16 @@ impl<'a> Page<'a> {
         Ok(all)
     }
 
-    /// Writes the page with more styles and files.
-    fn save(&self, title: &str, styles: &[&str], more: Vec<(String, Vec<u8>)>) -> Result<(), Error> {
-        files::write_new("--html", self.file, document(&self.folder, title, styles, more)?.as_bytes()).map(drop)
+    /// Writes the page with more styles and files. It first shows the picture of the account.
+    fn save(
+        &self,
+        title: &str,
+        styles: &[&str],
+        more: Vec<(String, Vec<u8>)>,
+        account: Option<&FailureAccount>,
+    ) -> Result<(), Error> {
+        let document = document(&self.folder, title, styles, more, &site::poster::html(account))?;
+        files::write_new("--html", self.file, document.as_bytes()).map(drop)
     }
 }
 
@@ -176,7 +190,13 @@ fn page_text(folder: &Path, name: &str) -> Result<String, Error> {
 }
 
 /// Returns the page in `folder` as a document with more styles and files. It opens the lesson or the run among these.
-fn document(folder: &Path, title: &str, styles: &[&str], more: Vec<(String, Vec<u8>)>) -> Result<String, Error> {
+fn document(
+    folder: &Path,
+    title: &str,
+    styles: &[&str],
+    more: Vec<(String, Vec<u8>)>,
+    poster: &str,
+) -> Result<String, Error> {
     let text = |name: &str| page_text(folder, name);
     let files = site::read(folder, &APART)?.into_iter().chain(more);
     let files = Map::from_iter(files.map(|(path, bytes)| (path, STANDARD.encode(gzip::pack(&bytes)).into())));
@@ -189,7 +209,7 @@ fn document(folder: &Path, title: &str, styles: &[&str], more: Vec<(String, Vec<
          <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
          <meta name=\"color-scheme\" content=\"light dark\">\n<title>{title}</title>\n<link rel=\"icon\" href=\"data:,\">\n\
          <style>\n{style}</style>\n</head>\n<body>\n\
-         <noscript>raftbox runs inside this page. It needs JavaScript and a current browser.</noscript>\n\
+         <noscript>raftbox runs inside this page. It needs JavaScript and a current browser.</noscript>\n{poster}\
          <script type=\"application/json\" id=\"files\">{files}</script>\n<script type=\"module\">\n{script}</script>\n</body>\n\
          </html>\n"
     ))
