@@ -300,7 +300,7 @@ impl Programs {
             }
             Event::Effect(Effect::Exited { .. }) if self.exits.was_last_client(node) => {
                 self.replicas.fix_goal();
-                self.recovery.clients_left = Some(observed.at);
+                self.recovery.end_clients(observed.at);
             }
             _ => {}
         }
@@ -331,13 +331,15 @@ impl Programs {
         self.assertions.printed(self.last, node, line, &self.disks, &mut self.excuses);
         let line = &line[..assertions::start(line).unwrap_or(line.len())];
         if let Some(entry) = entry_in(line) {
-            if entry_type(&entry) == Some(EntryType::Invoke) && !self.clients.has_built_in {
+            if !self.clients.has_built_in && entry_type(&entry) == Some(EntryType::Invoke) {
                 self.invokers.insert(node);
             }
             // The log of a server can have `client`, `op` and the type `info`. It is no history without a request.
             if is_entry(&entry) || node > SERVERS_MAX || self.invokers.contains(&node) {
                 self.reached.operation(&entry);
-                self.recovery.add_entry(self.last.at, entry_type(&entry));
+                if !self.clients.has_built_in {
+                    self.recovery.add_entry(self.last.at, &entry);
+                }
                 return self.history.add(self.last, &entry);
             }
         }

@@ -158,6 +158,12 @@ pub(crate) fn parse_printed(text: &str) -> Result<Recorded, Mistake> {
     read(maps::values(text, form::Syntax::Json)?, false, Order::AsWritten)
 }
 
+/// Returns the process and the type of each entry in such a line. An unreadable line has none.
+pub(crate) fn printed_entry_types(line: &str) -> impl Iterator<Item = (entry::Process<'static>, entry::EntryType)> {
+    let entries = maps::values(line, form::Syntax::Json).unwrap_or_default().entries;
+    entries.into_iter().map(|entry| (entry.process.into_owned(), entry.kind))
+}
+
 /// Reads all entries of a text, in any format.
 fn entries(text: &str) -> Result<entry::Entries<'_>, Mistake> {
     let Some(syntax) = maps::syntax(text) else { return log_lines::lines(text) };

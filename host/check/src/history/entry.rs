@@ -105,9 +105,18 @@ fn is_same(one: &Form<'_>, other: &Form<'_>) -> bool {
 
 /// The name or number of a process.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Process<'a> {
+pub(crate) enum Process<'a> {
     Number(u64),
     Name(Cow<'a, str>),
+}
+
+impl Process<'_> {
+    pub(super) fn into_owned(self) -> Process<'static> {
+        match self {
+            Self::Number(number) => Process::Number(number),
+            Self::Name(name) => Process::Name(name.into_owned().into()),
+        }
+    }
 }
 
 impl fmt::Display for Process<'_> {

@@ -1,11 +1,13 @@
 //! Judges whether an operation of the user's own client succeeds after the faults. The built-in client demands that by itself.
 
 use super::LIVENESS;
-use crate::history::entry::EntryType;
+use crate::history::edn;
+use crate::history::entry::{EntryType, Process};
 use crate::{Breach, BreachKind, Missing, Status};
 use raftbox_event::Micros;
 use raftbox_event::units::seconds;
 use raftbox_observe::EventRef;
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 /// The clients of a cluster, as far as the checks of progress depend on them.
@@ -21,42 +23,65 @@ pub struct Clients {
     pub tries_all_servers: bool,
 }
 
-/// The times of the last entries of the history.
+/// An operation of the history.
+#[derive(Clone, Copy, Debug)]
+struct Attempt {
+    invoked_at: Micros,
+    /// The time of its reply, or at which the clients have stopped waiting for one.
+    ended_at: Option<Micros>,
+    has_succeeded: bool,
+}
+
+/// The operations of the user's own clients.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Recovery {
-    last_request: Option<Micros>,
-    /// The latest time at which the last successful operation can have begun. A late reply to an old request shows no recovery.
-    last_success: Option<Micros>,
-    /// The time of the last entry, unless that is a success.
-    last_attempt: Option<Micros>,
-    /// Whether the last entry is a request, so that the client has waited to the end.
-    is_waiting: bool,
-    /// The time at which the last client has ended.
-    pub(super) clients_left: Option<Micros>,
+    /// In the order of their requests.
+    attempts: Vec<Attempt>,
+    /// For each process that waits for a reply, the index of its attempt.
+    waiting: BTreeMap<Process<'static>, usize>,
+    /// The time at which the last client has ended, unless a request has followed.
+    clients_left: Option<Micros>,
 }
 
 impl Recovery {
-    pub(super) fn add_entry(&mut self, at: Micros, kind: Option<EntryType>) {
-        self.last_attempt = (kind != Some(EntryType::Ok)).then_some(at);
-        self.is_waiting = kind == Some(EntryType::Invoke);
-        match kind {
-            Some(EntryType::Invoke) => self.last_request = Some(at),
-            Some(EntryType::Ok) => self.last_success = self.last_request,
-            _ => {}
+    /// Adds an entry of the history. The judge of the history reports one that is unreadable, or that answers no request.
+    pub(super) fn add_entry(&mut self, at: Micros, entry: &str) {
+        for (process, kind) in edn::printed_entry_types(entry) {
+            if kind == EntryType::Invoke {
+                self.waiting.insert(process, self.attempts.len());
+                self.attempts.push(Attempt { invoked_at: at, ended_at: None, has_succeeded: false });
+                self.clients_left = None;
+            } else if let Some(index) = self.waiting.remove(&process) {
+                self.attempts[index].ended_at = Some(at);
+                self.attempts[index].has_succeeded = kind == EntryType::Ok;
+            }
+        }
+    }
+
+    /// Records that no client runs any more.
+    pub(super) fn end_clients(&mut self, at: Micros) {
+        self.clients_left = Some(at);
+        for index in self.waiting.values() {
+            self.attempts[*index].ended_at.get_or_insert(at);
         }
     }
 
     /// Returns the result if the clients have tried in vain after the faults.
     pub(super) fn failure(&self, now: EventRef, calm: &Range<Micros>, all_members_run: bool) -> Option<Status> {
-        // Without any success, the history itself has no result.
-        let last_success = self.last_success?;
-        let tried_until = if self.is_waiting { self.clients_left.unwrap_or(now.at) } else { self.last_attempt? };
-        // A client that stops at `for` can still have a request under way, which a fault has hit. That is no attempt.
-        let has_asked = self.last_request >= Some(calm.start);
-        let has_waited = tried_until >= calm.end;
-        if !(has_asked || has_waited) || last_success >= calm.start {
+        // Without any success, the history itself has no result. A late reply to an old request shows no recovery.
+        let last_success = self.attempts.iter().rfind(|attempt| attempt.has_succeeded)?.invoked_at;
+        if last_success >= calm.start {
             return None;
         }
+
+        let last_end = |attempts: &[Attempt]| {
+            let in_vain = attempts.iter().filter(|attempt| !attempt.has_succeeded);
+            in_vain.map(|attempt| attempt.ended_at.unwrap_or(now.at)).max()
+        };
+        let first_new = self.attempts.partition_point(|attempt| attempt.invoked_at < calm.start);
+        let (old_attempts, new_attempts) = self.attempts.split_at(first_new);
+        // A client that stops at `for` can still have a request under way, which a fault has hit. That counts only if it hangs to the end.
+        let tried_until = last_end(new_attempts).or_else(|| last_end(old_attempts).filter(|end| *end >= calm.end))?;
 
         let tried = seconds(tried_until - calm.start);
         let what = format!(
@@ -65,7 +90,7 @@ impl Recovery {
         );
         Some(if !all_members_run {
             Status::Unobserved(Missing::any("successful operation after the faults"))
-        } else if has_asked && has_waited {
+        } else if !new_attempts.is_empty() && tried_until >= calm.end {
             Breach::new(LIVENESS, now, what).kind(BreachKind::Standstill).into()
         } else {
             Status::Unknown(format!("{what}. Let the client try until one succeeds, or until `settle` is nearly over"))
@@ -74,7 +99,8 @@ impl Recovery {
 
     /// Returns the reason, if no client has tested the cluster after the faults.
     pub(super) fn untested(&self, faults_end: Micros) -> Option<String> {
-        let (action, at) = match (self.clients_left, self.last_request) {
+        let last_request = self.attempts.last().map(|attempt| attempt.invoked_at);
+        let (action, at) = match (self.clients_left, last_request) {
             (Some(at), _) if at < faults_end => ("ended the run", at),
             (_, Some(at)) if at < faults_end => ("sent its last operation", at),
             _ => return None,
@@ -84,5 +110,53 @@ impl Recovery {
             seconds(at),
             seconds(faults_end)
         ))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const CALM: Range<Micros> = 10..20;
+
+    /// Judges the entries after a first success, each with its time, process and type. With "exit", the last client ends.
+    fn judged(entries: &[(Micros, &str, &str)]) -> &'static str {
+        let mut recovery = Recovery::default();
+        for &(at, process, kind) in [(1, "a", "invoke"), (2, "a", "ok")].iter().chain(entries) {
+            if kind == "exit" {
+                recovery.end_clients(at);
+            } else {
+                recovery.add_entry(at, &format!(r#"{{"process": "{process}", "type": "{kind}", "f": "read"}}"#));
+            }
+        }
+        match recovery.failure(EventRef { event: 99, at: CALM.end }, &CALM, true) {
+            Some(Status::Violated(_)) => "violated",
+            Some(_) => "no result",
+            None if recovery.untested(CALM.start).is_some() => "untested",
+            None => "recovered",
+        }
+    }
+
+    #[test]
+    fn only_the_reply_to_a_new_request_shows_recovery() {
+        assert_eq!(judged(&[(9, "a", "invoke"), (11, "b", "invoke"), (12, "a", "ok")]), "violated");
+        assert_eq!(judged(&[(9, "a", "invoke"), (11, "b", "invoke"), (12, "b", "ok")]), "recovered");
+        assert_eq!(judged(&[(9, "a", "invoke"), (11, "b", "invoke"), (12, "b", "ok"), (13, "a", "ok")]), "recovered");
+        assert_eq!(judged(&[(9, "a", "invoke"), (12, "a", "ok")]), "untested");
+        assert_eq!(judged(&[(11, "nemesis", "invoke"), (12, "nemesis", "ok")]), "untested");
+    }
+
+    #[test]
+    fn only_a_new_request_that_lasts_to_the_end_accuses_the_servers() {
+        assert_eq!(judged(&[(9, "a", "invoke"), (11, "b", "invoke"), (12, "b", "fail")]), "no result");
+        assert_eq!(judged(&[(11, "a", "invoke"), (12, "b", "invoke"), (13, "b", "fail")]), "violated");
+        assert_eq!(judged(&[(11, "a", "invoke"), (12, "a", "exit")]), "no result");
+    }
+
+    #[test]
+    fn a_client_can_start_after_all_others_have_left() {
+        assert_eq!(judged(&[(3, "a", "exit")]), "untested");
+        assert_eq!(judged(&[(3, "a", "exit"), (11, "b", "invoke")]), "violated");
+        assert_eq!(judged(&[(3, "a", "exit"), (11, "b", "invoke"), (12, "b", "ok")]), "recovered");
     }
 }
