@@ -64,6 +64,13 @@ impl Ruling {
         self
     }
 
+    /// A checker that has missed a part of its group has no evidence.
+    fn clear_inconclusive_evidence(&mut self) {
+        if matches!(self.status, Status::Unobserved(_) | Status::Unknown(_)) {
+            self.examined.iter_mut().for_each(|(_, count)| *count = 0);
+        }
+    }
+
     /// Whether the property was violated, or has held for something that its checker has examined.
     #[must_use]
     pub fn is_judged(&self) -> bool {
@@ -110,13 +117,12 @@ impl From<Option<Breach>> for Status {
 
 /// Adds the ruling of a further group or source. The earliest violation of a rule counts, and a rule has held if any of them has tested it.
 pub(crate) fn add_ruling(rulings: &mut Vec<Ruling>, mut ruling: Ruling) {
-    // A checker that has missed a part of its group has no evidence.
-    if ruling.inconclusive().is_some() {
-        ruling.examined.iter_mut().for_each(|(_, count)| *count = 0);
-    }
+    ruling.clear_inconclusive_evidence();
     let Some(known) = rulings.iter_mut().find(|known| known.property == ruling.property) else {
         return rulings.push(ruling);
     };
+    known.clear_inconclusive_evidence();
+
     let is_stronger = match (&ruling.status, &known.status) {
         (Status::Violated(new), Status::Violated(old)) => new.event < old.event,
         (Status::Violated(_), _) | (Status::Held, Status::Unobserved(_)) => true,
@@ -126,4 +132,22 @@ pub(crate) fn add_ruling(rulings: &mut Vec<Ruling>, mut ruling: Ruling) {
         known.status = ruling.status;
     }
     known.examined.extend(ruling.examined);
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_inconclusive_group_gives_no_evidence_in_either_order() {
+        let inconclusive = Ruling::new("rule", Status::Unobserved(Missing::any("commit"))).after_examining(5);
+        for count in [0, 1] {
+            let held = Ruling::new("rule", Status::Held).after_examining(count);
+            for [first, second] in [[&inconclusive, &held], [&held, &inconclusive]] {
+                let mut rulings = vec![first.clone()];
+                add_ruling(&mut rulings, second.clone());
+                assert_eq!(rulings[0].is_judged(), count > 0, "{rulings:?}");
+            }
+        }
+    }
 }

@@ -267,6 +267,24 @@ fn twins_are_accused_only_if_each_of_them_would_be_wrong() {
 }
 
 #[test]
+fn old_entries_are_no_evidence_of_leader_completeness() {
+    let elections_examined = |commits: &str| {
+        let script = led().replace("index=1", "index=6").replace("term=0 index=0 log-term=0", "term=1 index=5 log-term=1")
+            + &COPIED.replace("index=1", "index=6")
+            + commits
+            + "2 term term=3 vote=2; 2 candidate term=3; 2 sync; 3 term term=3 vote=2; 3 sync; 3 vote term=3 for=2; 2 leader term=3;
+               2 append index=7 term=3; 2 sync; 3 append index=6 term=2; 3 append index=7 term=3; 3 sync; 3 ack term=3 index=7;
+               2 heard from=3 term=3 index=7; 2 commit index=7";
+        let rulings = judged(&script, &[]).rulings;
+        let ruling = rulings.iter().find(|ruling| ruling.property == "leader-completeness").unwrap();
+        assert_eq!(ruling.status, Status::Held);
+        ruling.examined[0].1
+    };
+    assert_eq!(elections_examined("1 commit index=4; 1 commit index=5;"), 0);
+    assert_eq!(elections_examined("1 commit index=6;"), 1);
+}
+
+#[test]
 fn votes_are_judged_without_facts_about_roles_or_entries() {
     let voter = "2 start term=0 index=0 log-term=0; 2 members voters=1,2; 2 sync; 2 term term=1 vote=1;";
     assert!(first(&format!("{voter} 2 vote term=1 for=1")).starts_with("saved-before-reply: S2"));
