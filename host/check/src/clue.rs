@@ -51,4 +51,7 @@ pub enum Clue {
     /// The start of a sync that has come too late for a reply.
     #[serde(skip)]
     LateSync(NodeId, u64),
+    /// The removed entries that the start of a server has brought back.
+    #[serde(skip)]
+    ReturnedEntries,
 }

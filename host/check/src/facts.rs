@@ -137,6 +137,11 @@ impl RaftFacts {
         judged
     }
 
+    /// Whether a machine may lose what it has saved: its syncs are not judged, or one of these events has damaged its disk.
+    fn may_forget(&self, machine: NodeId, events: std::ops::Range<u64>) -> bool {
+        self.without_durability(machine).is_some() || self.machines.of(machine).is_damaged(events)
+    }
+
     /// Returns `None` if the syncs of a machine are judged. Otherwise it names the thing that the user must add for that.
     fn without_durability(&self, machine: NodeId) -> Option<String> {
         match &self.servers {

@@ -17,6 +17,7 @@
 //! | `client_checks` | the checks that the built-in client makes by itself |
 //! | `disks` | the disk faults that excuse a failure, or qualify it |
 //! | `lines` | long lines, and lines in a wrong form |
+//! | `left_out` | the parts of a run that no checker has judged |
 //! | `reached` | the counts of what the programs have printed |
 
 mod calls;
@@ -28,6 +29,7 @@ mod exits;
 mod groups;
 mod history;
 mod leaders;
+mod left_out;
 mod lines;
 mod liveness;
 mod majority;
@@ -44,6 +46,8 @@ mod tests;
 #[doc(hidden)]
 pub use exits::KILLED;
 pub use history::{JudgedHistory, entry_in, is_entry};
+#[doc(hidden)]
+pub use left_out::UnjudgedPart;
 pub use members::Operating;
 pub use recovery::Clients;
 pub use released::{Failure, Judged};
@@ -505,36 +509,6 @@ impl Programs {
         let calm = self.calm.as_ref()?;
         let has_excuse = |node| !self.excuses.are_off && self.disks.excuse(node).is_some();
         self.running().iter().find(|node| has_excuse(*node) || !self.members.must_catch_up(*node, calm))
-    }
-
-    /// Returns the parts of the run that no checker has judged, each with its number and the reason.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn left_out(&self) -> Vec<(&'static str, u64, String)> {
-        let mut parts = Vec::new();
-        if self.clients.meet_faults && !self.clients.has_built_in && self.exits.have_ended_well() {
-            parts.extend(self.recovery.untested(self.clients.faults_end).map(|why| ("recovery", 1, why)));
-        }
-        if let (Some(_), Some(node)) = (self.history.pause, self.lagging_server()) {
-            parts.push((
-                "stale servers at the end",
-                1,
-                format!("S{node} had a disk fault or was no member, so one current server sufficed"),
-            ));
-        }
-        // A single entry only founds the cluster.
-        if let count @ 2.. = self.judged_facts().old_entries {
-            parts.push((
-                "old entries",
-                count,
-                "a server started with them, so the rules of Raft apply only to later ones".into(),
-            ));
-        }
-        if !self.calls.names.is_empty() {
-            let why = format!("raftbox does not support {}", raftbox_event::names(&self.calls.names));
-            parts.push(("system calls", self.calls.names.len() as u64, why));
-        }
-        parts
     }
 
     /// The standstill that would violate liveness if the logs showed that the servers are Raft.

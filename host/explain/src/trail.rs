@@ -97,7 +97,7 @@ impl Tracer<'_> {
             Clue::Lease(node) => self.lease(node),
             Clue::Request(node, client) => self.request(node, client),
             Clue::Progress(node, peer) => self.progress(node, peer),
-            Clue::Printed(..) | Clue::Confirmed(..) | Clue::Fact(..) | Clue::LateSync(..) => {}
+            Clue::Printed(..) | Clue::Confirmed(..) | Clue::Fact(..) | Clue::LateSync(..) | Clue::ReturnedEntries => {}
         }
     }
 

@@ -5,6 +5,8 @@ use std::fmt;
 /// The start of each line, except that of a loop.
 pub const PREFIX: &str = "raftbox: ";
 const UNSUPPORTED: &str = "raftbox: the program calls ";
+const CALL_FAILS: &str = ", which raftbox does not support; the call fails";
+const IN_TEST: &str = " in ";
 const LOOP: &str = "raftbox pauses a loop that never waits: ";
 
 /// A line of the host.
@@ -12,8 +14,8 @@ const LOOP: &str = "raftbox pauses a loop that never waits: ";
 pub enum HostLine<'a> {
     /// The host pauses a busy loop at this place in the code for the first time.
     Loop(&'a str),
-    /// Describes a call that the host does not support. The program goes on.
-    Unsupported(&'a str),
+    /// A call fails, and the program goes on.
+    Unsupported(UnsupportedCall<'a>),
     /// Any other message, such as the reason why the host ends the program.
     Other(&'a str),
 }
@@ -24,7 +26,7 @@ impl<'a> HostLine<'a> {
     pub fn parse(line: &'a str) -> Option<Self> {
         match line {
             _ if let Some(place) = line.strip_prefix(LOOP) => Some(Self::Loop(place)),
-            _ if let Some(call) = line.strip_prefix(UNSUPPORTED) => Some(Self::Unsupported(call)),
+            _ if let Some(call) = line.strip_prefix(UNSUPPORTED) => Some(Self::Unsupported(UnsupportedCall::parse(call))),
             _ => line.strip_prefix(PREFIX).map(Self::Other),
         }
     }
@@ -34,8 +36,34 @@ impl fmt::Display for HostLine<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Loop(place) => write!(f, "{LOOP}{place}"),
-            Self::Unsupported(call) => write!(f, "{UNSUPPORTED}{call}"),
+            Self::Unsupported(call) => write!(f, "{UNSUPPORTED}{call}{CALL_FAILS}"),
             Self::Other(message) => write!(f, "{PREFIX}{message}"),
         }
+    }
+}
+
+/// A call that the host does not support.
+#[derive(Clone, Copy, Debug)]
+pub struct UnsupportedCall<'a> {
+    /// Its name, for example `sync`.
+    pub name: &'a str,
+    /// The test that has made it.
+    pub test: Option<&'a str>,
+}
+
+impl<'a> UnsupportedCall<'a> {
+    fn parse(text: &'a str) -> Self {
+        let call = text.split_once(',').map_or(text, |(call, _reason)| call);
+        match call.split_once(IN_TEST) {
+            Some((name, test)) => Self { name, test: Some(test) },
+            None => Self { name: call, test: None },
+        }
+    }
+}
+
+impl fmt::Display for UnsupportedCall<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.name)?;
+        self.test.map_or(Ok(()), |test| write!(f, "{IN_TEST}{test}"))
     }
 }

@@ -146,7 +146,7 @@ impl Schedule {
 
     /// Removes the parts that version 5 has added.
     pub(crate) fn before_5(self) -> Self {
-        Self { busy_look: self.look, vary: Variations::NONE, is_before_5: true, ..self }
+        Self { busy_look: self.look, is_before_5: true, ..self }
     }
 }
 

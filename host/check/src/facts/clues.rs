@@ -42,9 +42,6 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> V
     };
     let own = steps.last().filter(|step| step.moment.event == breach.event);
     let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.event) == own.and_then(|own| own.decided)));
-    if breach.is_wrong_step && breach.clues.is_empty() {
-        found.extend(returned_entries(steps));
-    }
     for clue in &breach.clues {
         match *clue {
             // A start that lacks a promised entry can have another one at its index.
@@ -77,6 +74,7 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> V
                 found.extend(role(node, Role::Leader, of));
                 found.extend(replies(&|change| matches!(*change, Change::Vote { term, .. } if term == of)));
             }
+            Clue::ReturnedEntries => found.extend(returned_entries(steps)),
             Clue::Campaign(node, term) => found.extend(role(node, Role::Candidate, term)),
             Clue::Members(node) => {
                 found.extend(last(node, &|change| matches!(change, Change::Members { .. })));

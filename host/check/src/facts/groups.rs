@@ -5,6 +5,7 @@
 
 use super::step::{FactStep, Life, lives};
 use super::{FactLine, RaftFacts, past, replies, twins};
+use crate::quorum::Configuration;
 use raftbox_event::{NodeId, SERVERS_MAX, place_of};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, ids};
@@ -28,6 +29,19 @@ pub(super) struct FactGroup<'a> {
 pub(super) const NO_OVERRIDE: &str = "a run in which no user replaces the state of a node";
 
 impl<'a> FactGroup<'a> {
+    /// Returns the number of an ID, or 0 if no member has it.
+    pub(super) fn number(&self, id: &str) -> NodeId {
+        self.nodes.get(id).copied().unwrap_or(0)
+    }
+
+    /// Returns the configuration with these lists of IDs.
+    pub(super) fn configuration(&self, voters: &str, outgoing: &str) -> Configuration {
+        let [voters, outgoing] = [voters, outgoing].map(|list| Vec::from_iter(ids(list).map(|id| self.number(id))));
+        let mut configuration = Configuration::default();
+        configuration.set(&voters, &outgoing, &[]);
+        configuration
+    }
+
     /// Returns its steps before the first override.
     pub(super) fn regular_steps(&self) -> &[FactStep<'a>] {
         let end = self.steps.partition_point(|step| self.overrides.first().is_none_or(|first| step.moment < *first));

@@ -7,12 +7,13 @@ use super::RaftFacts;
 use super::groups::FactGroup;
 use super::step::FactStep;
 use crate::programs::LIVENESS;
+use crate::quorum::Configuration;
 use crate::{Breach, BreachKind, Missing, Ruling, Status};
 use raftbox_abi::note::Role;
 use raftbox_event::units::seconds;
 use raftbox_event::{Endpoint, Micros, names, printable};
 use raftbox_observe::EventRef;
-use raftbox_observe::facts::{Change, ids};
+use raftbox_observe::facts::Change;
 use raftbox_observe::members::NodeSet;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,77 +34,108 @@ struct RunningNode<'a> {
     start: &'a FactStep<'a>,
     role: Option<Role>,
     term: u64,
-    /// Its voters, and the outgoing ones of a joint configuration.
-    members: [&'a str; 2],
+    members: Configuration,
+}
+
+/// A group at the end of a quiet time.
+struct GroupState<'a> {
+    nodes: BTreeMap<&'a str, RunningNode<'a>>,
+    last_election: Option<EventRef>,
+}
+
+impl<'a> GroupState<'a> {
+    fn at_end_of(quiet: &QuietTime, all: &RaftFacts, group: &'a FactGroup<'a>) -> Self {
+        let mut nodes = BTreeMap::new();
+        let mut last_election = None;
+        for step in group.steps.iter().take_while(|step| step.moment <= quiet.end) {
+            match (step.change, nodes.get_mut(step.life.id)) {
+                (Change::Start(_), _) => {
+                    let node = RunningNode { start: step, role: None, term: 0, members: Configuration::default() };
+                    nodes.insert(step.life.id, node);
+                }
+                (Change::Members { voters, outgoing }, Some(node)) => node.members = group.configuration(voters, outgoing),
+                (Change::Role { role, term, .. }, Some(node)) => {
+                    node.term = term;
+                    node.role = Some(role);
+                    if role == Role::Leader {
+                        last_election = Some(step.moment);
+                    }
+                }
+                _ => {}
+            }
+        }
+
+        nodes.retain(|_, node| {
+            let life = node.start.life;
+            quiet.servers.has(life.machine) && all.machines.of(life.machine).boots_until(quiet.end.event) == life.boot
+        });
+        Self { nodes, last_election }
+    }
+
+    fn has_led_since(&self, since: Micros) -> bool {
+        // A leader that hangs keeps its role, while the others go on to later terms.
+        let is_deposed = |node: &RunningNode<'_>| {
+            2 * self.nodes.values().filter(|other| other.term > node.term).count() > self.nodes.len()
+        };
+        self.last_election.is_some_and(|election| election.at > since)
+            || self.nodes.values().any(|node| node.role == Some(Role::Leader) && !is_deposed(node))
+    }
+
+    /// Whether the facts show that the program has not stopped the group.
+    fn still_runs(&self) -> bool {
+        let campaigns = |node: &RunningNode<'_>| matches!(node.role, Some(Role::Candidate | Role::PreCandidate));
+        let is_new = |node: &RunningNode<'_>| node.role.is_some() && Some(node.start.moment) > self.last_election;
+        self.nodes.values().any(campaigns) || self.nodes.values().all(is_new)
+    }
+
+    /// Whether the running nodes are a quorum for one of them.
+    fn can_elect(&self, group: &FactGroup<'_>) -> bool {
+        let running = BTreeSet::from_iter(self.nodes.keys().map(|id| group.number(id)));
+        self.nodes.values().any(|node| {
+            if node.members.is_known() {
+                node.members.is_quorum(|voter| running.contains(&voter))
+            } else {
+                // A tap always reports members, so its node has none yet.
+                !node.start.life.start.is_tap && 2 * running.len() > group.nodes.len()
+            }
+        })
+    }
 }
 
 /// Returns the ruling on a group. It has none if it can have stopped, or if its facts do not show its leaders.
 pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -> Option<Ruling> {
-    let mut nodes = BTreeMap::new();
-    let mut last_election = None;
-    let mut has_led = false;
-    for step in group.steps.iter().take_while(|step| step.moment <= quiet.end) {
-        match (step.change, nodes.get_mut(step.life.id)) {
-            (Change::Start(_), _) => {
-                nodes.insert(step.life.id, RunningNode { start: step, role: None, term: 0, members: [""; 2] });
-            }
-            (Change::Members { voters, outgoing }, Some(node)) => node.members = [voters, outgoing],
-            (Change::Role { role, term, .. }, Some(node)) => {
-                node.term = term;
-                node.role = Some(role);
-                if role == Role::Leader {
-                    last_election = Some(step.moment);
-                    has_led |= step.moment.at > quiet.since;
-                }
-            }
-            _ => {}
-        }
-    }
-    nodes.retain(|_, node| {
-        let life = node.start.life;
-        quiet.servers.has(life.machine) && all.machines.of(life.machine).boots_until(quiet.end.event) == life.boot
-    });
+    let state = GroupState::at_end_of(quiet, all, group);
+    let is_election_due = quiet.is_final || state.last_election.is_some();
 
-    let ruling = |status| Some(Ruling::new(LIVENESS, status).after_examining(1).in_group(&group.label));
-    // A leader that hangs keeps its role, while the others go on to later terms.
-    let is_deposed =
-        |node: &RunningNode<'_>| 2 * nodes.values().filter(|other| other.term > node.term).count() > nodes.len();
-    if has_led || nodes.values().any(|node| node.role == Some(Role::Leader) && !is_deposed(node)) {
-        return ruling(Status::Held);
-    }
-
-    let campaigns = nodes.values().any(|node| matches!(node.role, Some(Role::Candidate | Role::PreCandidate)));
-    let is_new = nodes.values().all(|node| node.role.is_some() && Some(node.start.moment) > last_election);
-    let can_win = |node: &RunningNode<'_>| match node.members {
-        ["", _] => 2 * nodes.len() > group.nodes.len() && !node.start.life.start.is_tap,
-        lists => lists.into_iter().all(|list| has_majority(list, &nodes)),
-    };
-    if !(campaigns || is_new) || !nodes.values().any(can_win) || last_election.is_none() && !quiet.is_final {
+    let status = if state.has_led_since(quiet.since) {
+        Status::Held
+    } else if is_election_due && state.still_runs() && state.can_elect(group) {
+        status_without_leader(&state, group, quiet)
+    } else {
         return None;
-    }
-
-    // A leader can have resigned, or a node can have started, shortly before the end.
-    let of_group =
-        if group.label.is_empty() { String::new() } else { format!(" the group {}", printable(&group.label)) };
-    let halfway = quiet.since.midpoint(quiet.end.at);
-    if !quiet.is_long || last_upheaval(group, quiet.end) > halfway {
-        let noun = if of_group.is_empty() { "leader" } else { "leader of" };
-        return ruling(Status::Unobserved(Missing::Any(format!("{noun}{of_group} after the faults"))));
-    }
-
-    let machines = BTreeSet::from_iter(nodes.values().map(|node| node.start.life.machine));
-    let what = format!(
-        "no server has led{of_group} for {}, although a majority works and is connected: {}",
-        seconds(quiet.end.at - quiet.since.max(last_upheaval(group, quiet.end))),
-        names(machines.iter().copied().map(Endpoint::Node))
-    );
-    ruling(Breach::new(LIVENESS, quiet.end, what).kind(BreachKind::Standstill).with(machines).into())
+    };
+    Some(Ruling::new(LIVENESS, status).after_examining(1).in_group(&group.label))
 }
 
-/// Whether most of a list of voters run. An empty list needs nobody.
-fn has_majority(list: &str, nodes: &BTreeMap<&str, RunningNode<'_>>) -> bool {
-    let running = ids(list).filter(|id| nodes.contains_key(id)).count();
-    list.is_empty() || 2 * running > ids(list).count()
+/// Returns the result for a group that could have a leader, and has none.
+fn status_without_leader(state: &GroupState<'_>, group: &FactGroup<'_>, quiet: &QuietTime) -> Status {
+    let of_group =
+        if group.label.is_empty() { String::new() } else { format!(" the group {}", printable(&group.label)) };
+
+    // A leader can have resigned, or a node can have started, shortly before the end.
+    let stable_since = quiet.since.max(last_upheaval(group, quiet.end));
+    if !quiet.is_long || stable_since > quiet.since.midpoint(quiet.end.at) {
+        let noun = if of_group.is_empty() { "leader" } else { "leader of" };
+        return Status::Unobserved(Missing::Any(format!("{noun}{of_group} after the faults")));
+    }
+
+    let machines = BTreeSet::from_iter(state.nodes.values().map(|node| node.start.life.machine));
+    let what = format!(
+        "no server has led{of_group} for {}, although a majority works and is connected: {}",
+        seconds(quiet.end.at - stable_since),
+        names(machines.iter().copied().map(Endpoint::Node))
+    );
+    Breach::new(LIVENESS, quiet.end, what).kind(BreachKind::Standstill).with(machines).into()
 }
 
 /// Returns the last time at which a node of a group has started, or has stopped leading.

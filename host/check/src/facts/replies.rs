@@ -60,11 +60,14 @@ pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines,
             starts.entry(step.life.id).or_default().push(step.moment);
         } else if let Some(reply) = given(step) {
             let departure = FactStep { decided: Some(step.moment.event), ..*step };
-            let giver = givers.entry(reply).or_insert(Some(step.life.began));
-            giver.take_if(|began| *began != step.life.began);
+            let is_ambiguous = has_twins && {
+                let giver = givers.entry(reply).or_insert(Some(step.life.began));
+                giver.take_if(|began| *began != step.life.began);
+                giver.is_none()
+            };
             if !step.life.start.queues_replies {
                 departures.push(departure);
-            } else if has_twins && giver.is_none() {
+            } else if is_ambiguous {
                 queued.remove(&reply);
             } else {
                 queued.insert(reply, departure);

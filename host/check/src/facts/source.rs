@@ -14,7 +14,7 @@ use crate::tree::{Id, ROOT};
 use crate::{RaftJudge, Sight, Sighting, Wording, commit_rule};
 use raftbox_abi::note::{Body, EntryKind, Note, Role};
 use raftbox_event::{Cause, Effect, Event, NodeId};
-use raftbox_observe::facts::{Change, Start, ids};
+use raftbox_observe::facts::{Change, Start};
 use raftbox_observe::{EventRef, Observed};
 
 /// The state of a node that the model lacks.
@@ -54,7 +54,7 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, sight: Sight) -> Raf
 
     let steps = group.regular_steps();
     let old_logs = OldLogs::of(steps);
-    judge.model.begin_at(old_logs.end);
+    judge.model.begin_at(old_logs.end, 0);
     judge.rules.members_follow_log.has_old_changes = old_logs.end.0 > 0;
     judge.rules.election_restriction.uncertain_end = old_logs.diverge.then_some(old_logs.end.0);
 
@@ -67,18 +67,6 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, sight: Sight) -> Raf
 }
 
 impl FactSource<'_> {
-    /// Returns the number of an ID, or 0 if no member has it.
-    fn number(&self, id: &str) -> NodeId {
-        self.group.nodes.get(id).copied().unwrap_or(0)
-    }
-
-    fn configuration(&self, voters: &str, outgoing: &str) -> Configuration {
-        let [voters, outgoing] = [voters, outgoing].map(|list| Vec::from_iter(ids(list).map(|id| self.number(id))));
-        let mut configuration = Configuration::default();
-        configuration.set(&voters, &outgoing, &[]);
-        configuration
-    }
-
     fn state(&mut self) -> &mut FactNodeState {
         &mut self.states[self.node as usize]
     }
@@ -110,12 +98,12 @@ impl FactSource<'_> {
 
     /// Processes a step. `rest` has it, and all later ones.
     fn step(&mut self, &FactStep { moment, life, change, decided }: &FactStep<'_>, rest: &[FactStep<'_>]) {
-        (self.now, self.node) = (moment, self.number(life.id));
+        (self.now, self.node) = (moment, self.group.number(life.id));
         let is_judged = self.all.without_durability(life.machine).is_none();
         self.synced = if is_judged { self.all.machines.of(life.machine).synced_from(moment.event) } else { u64::MAX };
         self.state().is_starting &= matches!(change, Change::Members { .. } | Change::Role { .. });
         match change {
-            Change::Start(start) => self.start(life, start, is_judged),
+            Change::Start(start) => self.start(life, start),
             _ if self.state().is_ignored => {}
             Change::Term { term, vote } => self.save_term(life, term, vote),
             Change::Role { role: Role::Leader, term, .. } => self.lead(life, term, rest),
@@ -137,15 +125,15 @@ impl FactSource<'_> {
             Change::Snapshot { index, term } => self.snapshot(index, term),
             Change::Install { index, term, is_saved } => self.install(index, term, is_saved),
             Change::Members { voters, outgoing } => {
-                let (members, node) = (self.configuration(voters, outgoing), self.judge.model.node_mut(self.node));
+                let (members, node) = (self.group.configuration(voters, outgoing), self.judge.model.node_mut(self.node));
                 let earlier = (node.last(), std::mem::replace(&mut node.configuration, members));
                 self.state().earlier_members.push(earlier);
                 self.check_first_members(life, &rest[1..]);
             }
-            Change::Vote { term, candidate } => self.vote(term, self.number(candidate), decided.is_some()),
+            Change::Vote { term, candidate } => self.vote(term, self.group.number(candidate), decided.is_some()),
             Change::Ack { term, index } => self.acknowledge(term, index, decided.is_some()),
             Change::Heard { from, term, index: Some(index) } => {
-                let follower = self.number(from);
+                let follower = self.group.number(from);
                 self.judge.sighted(moment, self.node, Sighting::Acknowledged { follower, term, index });
             }
             Change::Commit { index } => {
@@ -164,8 +152,8 @@ impl FactSource<'_> {
         }
     }
 
-    fn start(&mut self, life: Life<'_>, Start { term, vote, last, snapshot, voters, .. }: Start<'_>, is_judged: bool) {
-        let (node, began, vote) = (self.node, self.state().began, vote.map(|id| self.number(id)));
+    fn start(&mut self, life: Life<'_>, Start { term, vote, last, snapshot, voters, .. }: Start<'_>) {
+        let (node, began, vote) = (self.node, self.state().began, vote.map(|id| self.group.number(id)));
         *self.state() = FactNodeState {
             began: self.now.event,
             saved: SavedTimes::new(term, vote, last.0),
@@ -175,8 +163,8 @@ impl FactSource<'_> {
         self.observe(&Event::Cause(Cause::Crash { node }), None);
         self.observe(&Event::Cause(Cause::Boot { node, survivors: Vec::new() }), None);
         // A log with one entry has the first members of its group there.
-        let first = if last.0 == 1 { voters.map(|voters| self.configuration(voters, "")) } else { None };
-        let may_forget = !is_judged || self.all.machines.of(life.machine).is_damaged(began..self.now.event);
+        let first = if last.0 == 1 { voters.map(|voters| self.group.configuration(voters, "")) } else { None };
+        let may_forget = self.all.may_forget(life.machine, began..self.now.event);
         let model = &mut self.judge.model;
         let last = if last.0 <= model.tree.base() { model.tree.end(ROOT) } else { last };
         let log = model.find_recovered(last, first);
@@ -239,7 +227,7 @@ impl FactSource<'_> {
             self.judge.rules.one_durable_vote.report_cleared(&step, term, candidate);
         }
 
-        let vote = self.number(vote.unwrap_or_default());
+        let vote = self.group.number(vote.unwrap_or_default());
         self.states[self.node as usize].saved.add_term(self.now.event, term, vote);
     }
 
@@ -288,7 +276,7 @@ impl FactSource<'_> {
     }
 
     fn append(&mut self, index: u64, term: u64, kind: EntryKind, hash: Option<u64>, voters: Option<&str>) {
-        let (members, model) = (voters.map(|voters| self.configuration(voters, "")), &self.judge.model);
+        let (members, model) = (voters.map(|voters| self.group.configuration(voters, "")), &self.judge.model);
         // A witness, which is a voter that stores no commands, reports no hash. Use the hash that another node has reported.
         let known = model.tree.twin(index, term, ROOT).map(|id| model.tree.entry(id).hash);
         let hash = match &members {

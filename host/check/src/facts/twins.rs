@@ -46,14 +46,12 @@ pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<
             }
             (Change::Start(start), _) if start.term < start.last.1 => {
                 let machine = life.machine;
-                let may_forget =
-                    all.without_durability(machine).is_some() || all.machines.of(machine).is_damaged(0..moment.event);
                 let earlier_lives = appenders.get(&(machine, life.id, start.last)).into_iter().flatten();
                 let lowest = earlier_lives.map(|began| last_promises.get(began)).min().flatten();
 
                 if let Some(&(promised, event)) = lowest
                     && promised > start.term
-                    && !may_forget
+                    && !all.may_forget(machine, 0..moment.event)
                 {
                     let what = format!("S{machine} recovered term {}, but it had acted in term {promised}", start.term);
                     let clues = [Clue::Fact(machine, moment.event), Clue::Fact(machine, event)];

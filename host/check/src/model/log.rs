@@ -33,8 +33,8 @@ impl Model {
         last: (u64, u64),
         prefix: u64,
     ) -> NoteResult {
-        if self.node(id).boots == 1 && (1..=last.0).contains(&snapshot.0) && self.tree.begin_at(last, prefix) {
-            self.nodes.iter_mut().for_each(|node| node.base = last.0);
+        if self.node(id).boots == 1 && (1..=last.0).contains(&snapshot.0) {
+            self.begin_at(last, prefix);
         }
         let found = self.tree.find(last.0, last.1, prefix);
         self.forget_if_new(id);

@@ -21,9 +21,9 @@ impl Model {
         Transition::HardState { change: HardChange { before: now, ..change } }
     }
 
-    /// Gives all nodes the log from before the run that ends with this entry.
-    pub(crate) fn begin_at(&mut self, last: (u64, u64)) {
-        if last.0 > 0 && self.tree.begin_at(last, 0) {
+    /// Gives all nodes the log from before the run that ends with this entry. `prefix` is its hash, or 0 if that is unknown.
+    pub(crate) fn begin_at(&mut self, last: (u64, u64), prefix: u64) {
+        if last.0 > 0 && self.tree.begin_at(last, prefix) {
             for node in &mut self.nodes {
                 node.base = last.0;
             }

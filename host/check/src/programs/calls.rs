@@ -1,8 +1,9 @@
 //! Follows the system calls of programs that the simulated machine lacks.
 
 use crate::{Ruling, Status};
-use raftbox_event::{Cause, Decision, Endpoint, Event, NodeId};
+use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::Observed;
+use raftbox_observe::host_line::UnsupportedCall;
 use std::collections::BTreeSet;
 
 #[derive(Clone, Debug, Default)]
@@ -15,21 +16,15 @@ pub(super) struct UnsupportedCalls {
 }
 
 impl UnsupportedCalls {
-    /// Takes the host's line about a call, which begins with its name.
-    pub(super) fn add(&mut self, event: u64, node: NodeId, description: &str) {
-        let name = description.split(',').next().unwrap_or_default();
-        if name.split(' ').next() == Some("sync") {
+    pub(super) fn add(&mut self, event: u64, node: NodeId, call: UnsupportedCall<'_>) {
+        if call.name == "sync" {
             self.first_sync.get_or_insert((event, node));
         }
-        self.names.insert(name.to_owned());
+        self.names.insert(call.to_string());
     }
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
-        let is_crash = matches!(
-            observed.event,
-            Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. })
-        );
-        if is_crash && self.first_sync.is_some() {
+        if observed.is_crash() && self.first_sync.is_some() {
             self.first_loss.get_or_insert(observed.index);
         }
     }

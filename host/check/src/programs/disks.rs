@@ -119,7 +119,7 @@ impl Disks {
             }
             Event::Cause(Cause::Decide { decision: Decision::Misdirected { .. }, .. }) => disk.damage(),
             Event::Cause(Cause::Disk { fault, .. }) => self.fault(node, *fault),
-            Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. }) if disk.is_posix => {
+            _ if disk.is_posix && observed.is_crash() => {
                 self.posix_crash.get_or_insert(observed.index);
             }
             Event::Effect(Effect::Write { file, .. }) if *file != NAMES_FILE => disk.write(),

@@ -43,18 +43,26 @@ pub(super) fn quote(line: &str) -> String {
 /// Whether a line seems to be an entry of a history: with other text around it, cut off, without a key, in capitals, in logfmt, or in EDN.
 pub(super) fn resembles_entry(line: &str, is_of_client: bool) -> bool {
     // The log of a server can have such fields for its own purposes.
-    if is_of_client && (line.contains("nvoke") || line.contains("INVOKE")) {
-        // The fields of an entry can be inside a message.
-        let plain = line.to_ascii_lowercase().replace("\\\"", "\"").replace("\"{", "{");
-        let plain = LogLine::new(&plain);
-        let fields = plain.fields();
-        let is_request =
-            fields.iter().any(|field| field.name == "type" && field.value.trim_start_matches(':') == "invoke");
-        let has_more = fields.iter().any(|field| ["process", "client", "f", "op", "value"].contains(&field.name));
-        if is_request && has_more || line.contains(":type :invoke") {
-            return true;
-        }
+    is_of_client && has_fields_of_request(line) || resembles_map_entry(line)
+}
+
+/// Whether a line in any format has the type `invoke`, and one more field of an entry.
+fn has_fields_of_request(line: &str) -> bool {
+    if !line.contains("nvoke") && !line.contains("INVOKE") {
+        return false;
     }
+
+    // The fields of an entry can be inside a message.
+    let plain = line.to_ascii_lowercase().replace("\\\"", "\"").replace("\"{", "{");
+    let plain = LogLine::new(&plain);
+    let fields = plain.fields();
+    let is_request = fields.iter().any(|field| field.name == "type" && field.value.trim_start_matches(':') == "invoke");
+    let has_more = fields.iter().any(|field| ["process", "client", "f", "op", "value"].contains(&field.name));
+    is_request && has_more || line.contains(":type :invoke")
+}
+
+/// Whether a line has a part of an entry in JSON or EDN, with Jepsen's names for its fields.
+fn resembles_map_entry(line: &str) -> bool {
     if !line.contains("rocess") && !line.contains("\"f\"") {
         return false;
     }

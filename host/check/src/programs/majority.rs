@@ -1,8 +1,9 @@
 //! Demands progress during the faults: if nothing changes for a long time, and a majority is connected, an operation must succeed.
 
-use super::history::word;
+use super::history::entry_type;
 use super::{LIVENESS, is_entry};
 use crate::facts::QuietTime;
+use crate::history::entry::EntryType;
 use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, SERVERS_MAX, names};
@@ -27,8 +28,7 @@ pub(super) struct Majority {
     cuts: BTreeSet<(Endpoint, Endpoint)>,
     /// The members that a majority can still believe in, each with the time at which they were replaced.
     rosters: Vec<(Roster, Option<Micros>)>,
-    /// The time of the last change or success, once an operation has succeeded.
-    since: Option<Micros>,
+    last_success: Option<Micros>,
     /// The time of the last change, and the last event.
     changed: Micros,
     last: EventRef,
@@ -46,7 +46,11 @@ impl Majority {
 
     /// Returns the time since the last change, if a majority was connected for so long that it must have a leader.
     pub(super) fn quiet_time(&self) -> Option<QuietTime> {
-        let majority = self.connected().filter(|_| self.last.at - self.changed > self.patience)?;
+        if self.last.at - self.changed <= self.patience {
+            return None;
+        }
+
+        let majority = self.connected()?;
         // A server that reaches only a part of this majority can lead too.
         let is_cut_off = |node: NodeId| {
             majority.iter().all(|other| self.cuts.contains(&(Endpoint::Node(node), Endpoint::Node(*other))))
@@ -97,17 +101,14 @@ impl Majority {
             _ => return,
         }
         self.changed = observed.at;
-        if self.since.is_some() {
-            self.since = Some(observed.at);
-        }
     }
 
     fn printed(&mut self, observed: &Observed<'_>, line: &str) {
         let at = observed.at;
-        let entry_type = if is_entry(line) { word(line, "type") } else { None };
-        match (entry_type, self.since) {
-            (Some("ok"), _) => {
-                self.since = Some(at);
+        let kind = if is_entry(line) { entry_type(line) } else { None };
+        match (kind, self.last_success.map(|success| success.max(self.changed))) {
+            (Some(EntryType::Ok), _) => {
+                self.last_success = Some(at);
                 self.rosters.retain(|(_, until)| until.is_none_or(|until| at < until + SPREAD));
             }
             (Some(_), Some(since)) if at - since > self.patience && self.breach.is_none() => {

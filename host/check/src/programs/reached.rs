@@ -1,6 +1,7 @@
 //! Counts what the output of programs shows: the operations of clients, changes of leader, and installed snapshots.
 
-use super::history::word;
+use super::history::{entry_type, word};
+use crate::history::entry::EntryType;
 use raftbox_abi::note::Role;
 use raftbox_event::{Event, Input, NodeId, Operation, printable};
 use raftbox_observe::facts::{self, RaftFact};
@@ -68,7 +69,7 @@ impl Reached {
     /// Counts an entry of the history.
     pub(super) fn operation(&mut self, entry: &str) {
         if let Some(f) = word(entry, "f").or_else(|| word(entry, "op")) {
-            self.add(&format!("{f} operations"), word(entry, "type") == Some("ok"));
+            self.add(&format!("{f} operations"), entry_type(entry) == Some(EntryType::Ok));
         }
     }
 

@@ -2,7 +2,7 @@
 
 use crate::ending::Ending;
 use crate::errno::{Answer, Errno, Stop};
-use raftbox_observe::host_line::HostLine;
+use raftbox_observe::host_line::{HostLine, UnsupportedCall};
 use std::collections::BTreeSet;
 use std::sync::mpsc::Sender;
 
@@ -66,9 +66,7 @@ impl Console {
     /// Reports a call that the host does not support. The call fails.
     pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> Answer {
         if self.unsupported.insert(name.to_owned()) {
-            let place = test.map(|test| format!(" in {test}")).unwrap_or_default();
-            let call = format!("{name}{place}, which raftbox does not support; the call fails");
-            self.append_line(HostLine::Unsupported(&call));
+            self.append_line(HostLine::Unsupported(UnsupportedCall { name, test }));
         }
         Err(Errno::NotSupported.into())
     }

@@ -57,10 +57,18 @@ pub(super) struct Tiers {
     instructions_at_forecast: AtomicU64,
 }
 
+/// The code that a program can move to.
+#[derive(Clone, Copy)]
+enum Tier {
+    /// Optimised code, which is split if the program allows that.
+    Optimized,
+    /// One optimised module for a program that could be split.
+    Whole,
+}
+
 /// A move to faster code.
 struct Upgrade {
-    /// Whether it compiles a program whole that could be split.
-    is_whole: bool,
+    tier: Tier,
     /// The instructions after which the move has paid for itself.
     break_even: u64,
     has_started: AtomicBool,
@@ -85,7 +93,7 @@ impl Tiers {
             }
             // The whole module spares the work on the split one. A quarter of that work counts as lost, because an edit could reuse it.
             let extra_bytes = whole.bytes_to_compile().saturating_sub(bytes_to_optimize * 3 / 4);
-            upgrades.push(Upgrade::new(true, WHOLE_BREAK_EVEN_PER_BYTE * extra_bytes as u64));
+            upgrades.push(Upgrade::new(Tier::Whole, WHOLE_BREAK_EVEN_PER_BYTE * extra_bytes as u64));
         }
 
         // The quick compiler does not support all processors and instructions. If it fails, the optimising one takes over.
@@ -95,7 +103,7 @@ impl Tiers {
             && quick.bytes_to_compile() < COMPILE_TIME_RATIO * bytes_to_optimize
             && let Ok(first) = quick.compile()
         {
-            upgrades.push(Upgrade::new(false, BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64));
+            upgrades.push(Upgrade::new(Tier::Optimized, BREAK_EVEN_PER_BYTE * bytes_to_optimize as u64));
             return Ok(Self::starting_with(first, upgrades, source, cache));
         }
         Ok(Self::starting_with(chosen.compile()?, upgrades, source, cache))
@@ -170,8 +178,8 @@ impl Tiers {
 }
 
 impl Upgrade {
-    fn new(is_whole: bool, break_even: u64) -> Self {
-        Self { is_whole, break_even, has_started: AtomicBool::new(false), result: OnceLock::new() }
+    fn new(tier: Tier, break_even: u64) -> Self {
+        Self { tier, break_even, has_started: AtomicBool::new(false), result: OnceLock::new() }
     }
 
     fn has_started(&self) -> bool {
@@ -188,7 +196,7 @@ impl Upgrade {
             let places = Places::of(module);
             let source = Source::new(module, places.as_ref());
             let plan =
-                if self.is_whole { source.plan_fastest(cache) } else { source.plan(Compiler::Optimizing, cache) };
+                match self.tier { Tier::Optimized => source.plan(Compiler::Optimizing, cache), Tier::Whole => source.plan_fastest(cache) };
             plan?.compile()
         }));
         self.result.get_or_init(|| compiled.ok()?.ok());

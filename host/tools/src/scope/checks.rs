@@ -129,8 +129,8 @@ impl Scope {
         if scenario.has_stale_reads() {
             self.add(Topic::LeftOut, "the age of reads", Item::counted(1).because("the file has `stale_reads = true`"));
         }
-        for (name, count, why) in programs.left_out() {
-            self.add(Topic::LeftOut, name, Item::counted(count).because(why));
+        for part in programs.left_out() {
+            self.add(Topic::LeftOut, part.name, Item::counted(part.count).because(part.why));
         }
         if programs.refuses_deletes() {
             let why = "the default request failed; if your servers have another one, set `delete` in [client]";

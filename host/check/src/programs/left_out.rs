@@ -1,0 +1,45 @@
+//! Lists the parts of a run of programs that no checker has judged.
+
+use super::Programs;
+use raftbox_event::names;
+
+/// A part of a run that no checker has judged.
+#[derive(Clone, Debug)]
+pub struct UnjudgedPart {
+    /// Its name in the scope, for example "old entries".
+    pub name: &'static str,
+    /// The number of such things in the run.
+    pub count: u64,
+    /// The reason.
+    pub why: String,
+}
+
+impl Programs {
+    /// Returns the parts of the run that no checker has judged.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn left_out(&self) -> Vec<UnjudgedPart> {
+        let mut parts = Vec::new();
+        if self.clients.meet_faults
+            && !self.clients.has_built_in
+            && self.exits.have_ended_well()
+            && let Some(why) = self.recovery.untested(self.clients.faults_end)
+        {
+            parts.push(UnjudgedPart { name: "recovery", count: 1, why });
+        }
+        if let (Some(_), Some(node)) = (self.history.pause, self.lagging_server()) {
+            let why = format!("S{node} had a disk fault or was no member, so one current server sufficed");
+            parts.push(UnjudgedPart { name: "stale servers at the end", count: 1, why });
+        }
+        // A single entry only founds the cluster.
+        if let count @ 2.. = self.judged_facts().old_entries {
+            let why = "a server started with them, so the rules of Raft apply only to later ones".into();
+            parts.push(UnjudgedPart { name: "old entries", count, why });
+        }
+        if !self.calls.names.is_empty() {
+            let why = format!("raftbox does not support {}", names(&self.calls.names));
+            parts.push(UnjudgedPart { name: "system calls", count: self.calls.names.len() as u64, why });
+        }
+        parts
+    }
+}
