@@ -354,7 +354,12 @@ impl Reduced {
 /// Returns the lines of a large step.
 fn listed(row: &Row, number: usize, width: Option<usize>) -> Vec<String> {
     let nodes = row.lines().into_iter().map(|line| format!("      {line}"));
-    [format!("{number:>2}. {}", wrap(&printable(&row.sentence()), 4, width))].into_iter().chain(nodes).collect()
+    let violations = row.violation_lines().map(|line| format!("    {}", wrap(&printable(&line), 6, width)));
+    [format!("{number:>2}. {}", wrap(&printable(&row.sentence()), 4, width))]
+        .into_iter()
+        .chain(nodes)
+        .chain(violations)
+        .collect()
 }
 
 /// Returns the account of a result, with the faults that it needs.

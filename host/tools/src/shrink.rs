@@ -9,6 +9,7 @@
 //! - It replaces the random requests of clients with steps, and removes those that are not needed.
 //!
 //! A walk becomes a *row*, the explicit list of its large steps. `large` shrinks rows, and `programs` shrinks clusters of programs.
+//! If the wrong step of a row leads to harm, such as the loss of an entry, the result keeps both.
 //!
 //! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and each
 //! removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
@@ -31,6 +32,7 @@ mod trial;
 
 pub use text::told;
 
+use crate::steps::wrong_step_and_harm;
 use crate::trials::{Trials, on_threads};
 use raftbox_check::Breach;
 use raftbox_event::Micros;
@@ -194,21 +196,29 @@ fn search<E: Engine<Turn>>(
     let Some(first) = find(Rc::clone(&engine), header, &any, &is_ended)? else {
         return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
     };
-    let (walked, is_in_step) = walk(Rc::clone(&engine), header, first.event)?;
+    let (mut walked, is_in_step) = walk(Rc::clone(&engine), header, first.event)?;
     // `first` may lack its caveats, so a second run finds out whether the original keeps the property's assumptions.
     let fair = Wanted { is_fair: true, known: any.known, ..Wanted::like(&first) };
     let is_fair = plan.scenario.has_large_steps() && find(Rc::clone(&engine), header, &fair, &is_ended)?.is_some();
-    let wanted = Wanted { is_in_step, is_fair, ..fair };
+    let mut wanted = Wanted { is_in_step, is_fair, ..fair };
     let passes = |reference| find(reference, header, &wanted, &is_ended).map(|found| found.is_none());
     let has_reference = reference.map_or(Ok(false), passes)?;
+
+    let harm = if is_in_step { harm_to_keep(Rc::clone(&engine), header, is_fair)? } else { None };
+    if let Some(harm) = &harm {
+        (walked, _) = walk(Rc::clone(&engine), header, harm.event)?;
+        wanted.harm = Some(harm.property.to_string());
+    }
+    let goal = harm.unwrap_or(first);
+
     let has_requests = !plan.scenario.has_programs() && !plan.scenario.has_large_steps();
     let asked = if has_requests { asked::requests(Rc::clone(&engine), header)?.len() } else { 0 };
     let mut explicit = explicit(Rc::clone(&engine), header)?;
     explicit.scenario.step.splice(plan.scenario.step.len()..plan.scenario.step.len(), walked);
     let before = explicit.scenario.step.len() + asked;
     let best =
-        Shrunk { plan: plan.clone(), property: first.property.to_string(), what: first.to_string(), before, runs: 0 };
-    let at = first.at;
+        Shrunk { plan: plan.clone(), property: goal.property.to_string(), what: goal.to_string(), before, runs: 0 };
+    let at = goal.at;
     let mut shrinker = Shrinker {
         engine,
         trials,
@@ -227,8 +237,14 @@ fn search<E: Engine<Turn>>(
     match shrinker.run() {
         // An interrupt aborts a running program. That abort is no error.
         Err(abort) if !is_ended() => Err(abort.into()),
-        _ => Ok(Some(shrinker.best)),
+        _ => Ok(Some(shrinker.into_result()?)),
     }
+}
+
+/// Returns the harm of a run's wrong step, unless it needs a fault that breaks an assumption, and the wrong step does not.
+fn harm_to_keep<E: Engine<Turn>>(engine: Rc<E>, header: &Header, is_step_fair: bool) -> Result<Option<Breach>, Abort> {
+    let harm = wrong_step_and_harm(engine, header)?.map(|[_, harm]| harm);
+    Ok(harm.filter(|harm| !is_step_fair || trial::is_fair(harm)))
 }
 
 /// Returns the plan with all random faults and interventions as steps of its scenario. The run stays the same, unless
@@ -315,6 +331,18 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         self.round()?;
         // In a run of programs, a step is often needed only for its timing, which has changed.
         if self.scenario().has_programs() { self.remove_steps(|_, _| false) } else { Ok(()) }
+    }
+
+    /// Returns the best plan. A search that has kept the harm still reports the wrong step, because that is the bug.
+    fn into_result(mut self) -> Result<Shrunk, Abort> {
+        if self.wanted.harm.take().is_some() {
+            let header = Header { plan: self.best.plan.clone(), ..self.header.clone() };
+            if let Some(wrong_step) = find(self.engine, &header, &self.wanted, &|| false)? {
+                self.best.property = wrong_step.property.to_string();
+                self.best.what = wrong_step.to_string();
+            }
+        }
+        Ok(self.best)
     }
 
     fn scenario(&self) -> &Scenario {

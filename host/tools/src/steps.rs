@@ -1,5 +1,6 @@
 //! Runs a list of large steps, and describes each step with the nodes' logs after it. `raftbox shrink` prints that.
 
+use raftbox_check::{Breach, Ruling, is_step_rule};
 use raftbox_event::trace::Keep;
 use raftbox_event::{Endpoint, NodeId, place_of};
 use raftbox_observe::members::{Members, NodeSet};
@@ -20,7 +21,7 @@ pub const LEGEND: &str = "A log shows the term of each entry. The committed entr
 /// A log prints up to this number of equal terms one by one, and more as `3×7`.
 const REPEATS_MAX: usize = 4;
 
-/// A step, and the nodes after it. The step that violates a property ends there.
+/// A step, and the nodes after it. The last step ends at its violation.
 #[derive(Clone, Debug)]
 pub struct Row {
     /// The step.
@@ -29,15 +30,57 @@ pub struct Row {
     pub miss: Option<String>,
     /// Each node that has started, with its configuration if it has noted one.
     pub nodes: Vec<(NodeId, Node, Option<Members>)>,
+    /// In a run that goes on from a wrong step to its harm, those of the two that happen in this step.
+    pub violations: Vec<Breach>,
 }
 
-/// Runs a plan whose steps follow each other at once, up to its first violation.
+/// Continues a run after its wrong step. Returns the *harm*: the first violation of any other kind within the large steps.
+pub(crate) fn run_to_harm<E: Engine<Turn>>(simulation: &mut Simulation<E>) -> Result<Option<Breach>, Abort> {
+    simulation.await_harm();
+    while simulation.step_in_chain().is_some() {
+        let record = simulation.record();
+        if let Some(harm) = record.checkers.first_breach() {
+            // Only a ruling has the caveats.
+            let rulings = record.rulings();
+            return Ok(rulings
+                .iter()
+                .filter_map(Ruling::breach)
+                .find(|breach| breach.property == harm.property)
+                .cloned());
+        }
+        if !simulation.step(|_| ())? {
+            break;
+        }
+    }
+    Ok(None)
+}
+
+/// Returns the first violation of a run and its harm, if it is a wrong step that has one.
+pub(crate) fn wrong_step_and_harm<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+) -> Result<Option<[Breach; 2]>, Abort> {
+    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
+    while simulation.record().checkers.first_breach().is_none() && simulation.step(|_| ())? {}
+
+    let first = simulation.record().checkers.first_breach();
+    let Some(wrong_step) = first.filter(|first| is_step_rule(&first.property)).cloned() else { return Ok(None) };
+    Ok(run_to_harm(&mut simulation)?.map(|harm| [wrong_step, harm]))
+}
+
+/// Runs a plan whose steps follow each other at once, up to the harm of its wrong step, or else to its first violation.
 ///
 /// # Errors
 /// If the engine failed.
 pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row>, Abort> {
     let (scenario, mut rows) = (&header.plan.scenario, Vec::<Row>::new());
+    let mut coming = wrong_step_and_harm(Rc::clone(&engine), header)?.into_iter().flatten().peekable();
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
+    if coming.peek().is_some() {
+        simulation.await_harm();
+    }
+
+    let mut violations_by_step = Vec::new();
     let (mut noted, mut members) = (Nodes::new(scenario.nodes), vec![None; scenario.nodes as usize]);
     loop {
         let started = |noted: &Nodes, members: &[Option<Members>]| {
@@ -53,15 +96,29 @@ pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row
         let ended = simulation.step_in_chain().filter(|_| goes_on).unwrap_or(scenario.step.len());
         let mut add = |count: usize, nodes: Vec<_>| {
             let steps = scenario.step.iter().take(count).skip(rows.len());
-            rows.extend(Vec::from_iter(steps.map(|step| Row { step: step.clone(), miss: None, nodes: nodes.clone() })));
+            rows.extend(Vec::from_iter(steps.map(|step| Row {
+                step: step.clone(),
+                miss: None,
+                nodes: nodes.clone(),
+                violations: Vec::new(),
+            })));
         };
         add(ended, before);
+        while let Some(violation) = coming.next_if(|next| next.event < simulation.record().trace.events()) {
+            violations_by_step.push((ended, violation));
+        }
         let is_violated = simulation.record().checkers.first_breach().is_some();
         if is_violated {
             add(ended + 1, started(&noted, &members));
         }
         if is_violated || ended == scenario.step.len() {
             break;
+        }
+    }
+
+    for (index, violation) in violations_by_step {
+        if let Some(row) = rows.get_mut(index) {
+            row.violations.push(violation);
         }
     }
     for miss in simulation.misses().iter().filter(|miss| miss.origin == Origin::Scenario) {
@@ -89,6 +146,14 @@ impl Row {
             _ => self.step.sentence(),
         };
         self.miss.as_ref().map_or_else(|| sentence.clone(), |why| format!("{sentence} ({why}.)"))
+    }
+
+    /// Returns a line for each of its violations. `!` marks the wrong step, and `✗` its harm.
+    pub fn violation_lines(&self) -> impl Iterator<Item = String> {
+        self.violations.iter().map(|breach| {
+            let mark = if is_step_rule(&breach.property) { '!' } else { '✗' };
+            format!("{mark} {}: {breach}", breach.property)
+        })
     }
 
     /// Returns a line for each node.

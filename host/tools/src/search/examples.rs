@@ -2,8 +2,8 @@
 
 use super::Summary;
 use crate::hunt::DETERMINISM;
-use crate::hunt::causes::Tested;
-use raftbox_check::Breach;
+use crate::hunt::causes::{Cause, Tested};
+use raftbox_check::{Breach, is_step_rule};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::Failure;
 use std::collections::BTreeMap;
@@ -39,16 +39,34 @@ pub fn of_run<'a>(scenario: &Scenario, failures: &'a [Failure]) -> impl Iterator
     Tested::of(scenario).with_own_causes(failures).filter_map(|failure| failure.breach.as_ref()).take(EXPLAINED_MAX)
 }
 
-/// Returns the failing walk that is shrunk without being asked for, with its property: the shortest one of the first cause. One bug
+/// Returns the failing walk that is shrunk without being asked for, with its property: the best example of the first cause. One bug
 /// breaks many properties, so more would repeat it.
 #[must_use]
 pub fn of_walks<'a>(scenario: &Scenario, summary: &'a Summary) -> Option<(u64, &'a str)> {
     if !scenario.faults.walk {
         return None;
     }
-    let mut causes = summary.by_cause().into_iter().map(|cause| (cause.seed, &cause.first));
-    let (seed, first) = causes.find(|(_, first)| first.event.is_some() && first.property != DETERMINISM)?;
-    (first.event? <= SHRUNK_EVENTS_MAX).then_some((seed, &*first.property))
+    let mut causes = summary.by_cause().into_iter();
+    let cause = causes.find(|cause| cause.first.event.is_some() && cause.first.property != DETERMINISM)?;
+
+    let mut examples = earliest_harm(summary, cause).into_iter().chain([(cause.first.event?, cause.seed)]);
+    let (_, seed) = examples.find(|(events, _)| *events <= SHRUNK_EVENTS_MAX)?;
+    Some((seed, &*cause.first.property))
+}
+
+/// If a cause is a wrong step, this returns the event and the seed of the earliest harm that has followed it in any run.
+///
+/// The shortest run often breaks the rule where nothing can go wrong, so it does not show why the rule exists.
+fn earliest_harm(summary: &Summary, cause: &Cause) -> Option<(u64, u64)> {
+    if !is_step_rule(&cause.first.property) {
+        return None;
+    }
+    let runs = summary.failures.iter().filter(|(_, failures)| failures[0].cause == cause.first.cause);
+    let harms = runs.flat_map(|(seed, failures)| {
+        let harms = failures.iter().filter(|failure| !is_step_rule(&failure.property));
+        harms.filter_map(|harm| Some((harm.event?, *seed)))
+    });
+    harms.min()
 }
 
 /// Returns the first seed that violates each property, with that property. Programs fail in many ways with one property, so each of

@@ -2,6 +2,7 @@
 
 use super::Engines;
 use crate::hunt::settings;
+use crate::steps::run_to_harm;
 use crate::trials::{IsDropped, Runner};
 use raftbox_check::{Breach, BreachKind, Caveat, Ruling};
 use raftbox_event::Micros;
@@ -28,10 +29,12 @@ pub(crate) struct Wanted {
     pub(crate) is_in_step: bool,
     /// Whether the run must keep the assumptions of the property.
     pub(crate) is_fair: bool,
+    /// The property that must fail after it, within the row of large steps. A search then returns that later violation.
+    pub(crate) harm: Option<String>,
 }
 
 /// Whether no fault has broken an assumption of the violated property.
-fn is_fair(breach: &Breach) -> bool {
+pub(super) fn is_fair(breach: &Breach) -> bool {
     !breach.caveats.iter().any(|caveat| matches!(caveat, Caveat::Assumption(_)))
 }
 
@@ -107,6 +110,11 @@ pub(super) fn find<E: Engine<Turn>>(
         // The violation is only provisional: the rest of the run can still make the verdict inconclusive.
         None => Wanted { until: None, ..wanted.clone() }.run(&mut simulation, is_ended)?.flatten(),
     };
+    if let (Some(_), Some(property)) = (&found, &wanted.harm) {
+        let harm = run_to_harm(&mut simulation)?;
+        return Ok(harm.filter(|harm| harm.property == *property && (!wanted.is_fair || is_fair(harm))));
+    }
+
     // Nodes that reject their settings never answer, but that is another failure.
     let is_late = wanted.reported(simulation.record()).is_none();
     let may_be_refused =
@@ -136,7 +144,10 @@ pub(super) fn runner<'a, E: Engine<Turn> + 'a>(
         let ((engine, reference), header) = (engines.clone()?, Header { plan: trial.plan.clone(), ..header.clone() });
         let Some(violation) = find(engine, &header, &trial.wanted, is_ended)? else { return Ok(None) };
         let shares = match reference.filter(|_| trial.has_reference) {
-            Some(reference) => find(reference, &header, &trial.wanted, is_ended)?.is_some() || is_ended(),
+            Some(reference) => {
+                find(reference, &header, &Wanted { harm: None, ..trial.wanted.clone() }, is_ended)?.is_some()
+                    || is_ended()
+            }
             None => false,
         };
         Ok((!shares).then_some(violation))
