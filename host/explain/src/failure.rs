@@ -19,10 +19,12 @@
 //! | `members` | the last changes of the members, and the versions of the servers |
 //! | `source` | the places in the source |
 //! | `lanes` | the spans and the messages around the lines |
+//! | `brief` | its rows for one screen |
 //! | `text`, `picture` | an account as text, and as SVG |
 
 mod account;
 mod answers;
+mod brief;
 mod chain;
 mod ends;
 mod facts;
@@ -40,6 +42,7 @@ pub use account::{FailureAccount, LabHints};
 #[doc(hidden)]
 pub use {
     crate::account_line::{Lane, Source, WRONG},
+    brief::{BriefRow, RowKind},
     picture::{PICTURE_MARK, PICTURE_WIDTH},
     source::WantedStacks,
     text::REPORT_MARK,

@@ -13,6 +13,9 @@ pub struct Summary {
     pub timeline: Timeline,
     /// The sentences that the caller has not taken yet, each with the number of the event that completed it.
     pub entries: Vec<(u64, Entry)>,
+    /// The main events so far, in a few words each.
+    #[doc(hidden)]
+    pub outline: Vec<Entry>,
     /// The kinds of notes that the nodes wrote.
     pub notes: NoteKinds,
     /// The reason of the first node that halted.
@@ -21,21 +24,40 @@ pub struct Summary {
     pub steps: usize,
     /// The number of the current event.
     event: u64,
-    keeps_entries: bool,
+    kept: KeptStory,
+}
+
+/// The part of the story that a summary keeps.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum KeptStory {
+    /// No sentence.
+    Nothing,
+    /// The main events, in `outline`.
+    Outline,
+    /// All sentences, in `entries`.
+    Whole,
 }
 
 impl Summary {
     /// The summary of a run before its first event. Without `keeps_entries`, it drops the sentences of the story.
     #[must_use]
     pub fn new(scenario: &Scenario, keeps_entries: bool) -> Self {
+        Self::keeping(scenario, if keeps_entries { KeptStory::Whole } else { KeptStory::Nothing })
+    }
+
+    /// The same with any part of the story.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn keeping(scenario: &Scenario, kept: KeptStory) -> Self {
         Self {
             timeline: Timeline::of(scenario),
             entries: Vec::new(),
+            outline: Vec::new(),
             notes: NoteKinds::default(),
             halted: None,
             steps: 0,
             event: 0,
-            keeps_entries,
+            kept,
         }
     }
 
@@ -68,9 +90,12 @@ impl Summary {
     }
 
     fn take_entries(&mut self) {
-        let entries = self.timeline.take();
-        if self.keeps_entries {
-            self.entries.extend(entries.into_iter().map(|entry| (self.event, entry)));
+        for sentence in self.timeline.take_sentences() {
+            match self.kept {
+                KeptStory::Nothing => {}
+                KeptStory::Outline => self.outline.extend(sentence.in_outline()),
+                KeptStory::Whole => self.entries.push((self.event, sentence.entry)),
+            }
         }
     }
 }

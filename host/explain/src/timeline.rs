@@ -16,6 +16,7 @@
 //! | `log_lines` | log lines of nodes |
 //! | `programs` | starts, ends, output and connections of programs |
 //! | `members` | the operator of programs, their members and their versions |
+//! | `outline` | the few sentences that a short story keeps |
 //! | `violations` | violated properties |
 
 mod clients;
@@ -24,6 +25,7 @@ mod elections;
 mod faults;
 mod log_lines;
 mod members;
+mod outline;
 mod programs;
 mod sentence;
 mod violations;
@@ -39,6 +41,8 @@ pub use elections::dropped;
 use faults::Faults;
 use log_lines::LogLines;
 use members::Members;
+pub use outline::FAULT;
+use outline::Part;
 use programs::Programs;
 pub use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Event, Micros, NodeId};
@@ -179,7 +183,7 @@ impl Timeline {
         }
         let (mark, tone) =
             if same.len() == self.nodes.iter().count() { ('✓', Tone::Good) } else { ('·', Tone::Plain) };
-        self.story.add(mark, tone, text);
+        self.story.add(mark, tone, text).outlined_as(Part::Reaction);
     }
 
     /// Returns and removes the sentences since the last call.

@@ -13,8 +13,9 @@
 //! | `evidence` | the steps and answers that each checker has examined |
 //! | `faults`, `steps`, `idle` | random faults, steps, and why they had no effect |
 //! | `rates` | the shares of messages and crashes that a file sets |
-//! | `words` | the text for people |
+//! | `words`, `brief` | the text for people, in full and for one screen |
 
+mod brief;
 mod checks;
 mod counter;
 mod evidence;
@@ -24,6 +25,7 @@ mod rates;
 mod steps;
 mod words;
 
+pub use brief::Limit;
 pub use counter::{Counter, List, Numbers};
 pub use evidence::Examined;
 

@@ -47,21 +47,22 @@ impl FailureAccount {
 
     /// Returns the facts that follow the steps in each form of an account, each after a word.
     pub(super) fn findings(&self) -> Vec<(&'static str, String)> {
-        [self.findings_of_run(), self.findings_of_trials()].concat()
+        [self.findings_of_run(&self.later), self.findings_of_trials()].concat()
     }
 
-    fn findings_of_trials(&self) -> Vec<(&'static str, String)> {
+    pub(super) fn findings_of_trials(&self) -> Vec<(&'static str, String)> {
         let known = [("needed", &self.needed), ("certain", &self.certain)];
         known.into_iter().filter_map(|(word, text)| Some((word, text.clone()?))).collect()
     }
 
-    fn findings_of_run(&self) -> Vec<(&'static str, String)> {
+    /// `later` has the later violations to name.
+    pub(super) fn findings_of_run(&self, later: &[String]) -> Vec<(&'static str, String)> {
         let mut all = Vec::from_iter(self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())));
         if let Some(more @ 1..) = self.waits.len().checked_sub(WAITS_MAX) {
             all.push(("waits", format!("`--format json` has {more} more")));
         }
         let lab = self.lab.clone().unwrap_or_default();
-        all.extend([("seen at", lab.place), ("suspect", lab.suspect), ("later", self.later.join(", "))]);
+        all.extend([("seen at", lab.place), ("suspect", lab.suspect), ("later", later.join(", "))]);
         let known = [("harm", &self.harm), ("hint", &self.hint), ("source", &self.no_source)];
         all.extend(known.map(|(word, text)| (word, text.clone().unwrap_or_default())));
         all.retain(|(_, text)| !text.is_empty());
@@ -93,7 +94,7 @@ impl FailureAccount {
             None if self.breach.is_wrong_step || self.lab.is_some() => row("mark", "! is the step that broke the rule"),
             None => row("mark", "! is the step after which a crash lost acknowledged data"),
         });
-        rows.extend(self.findings_of_run().iter().map(|(word, text)| row(word, text)));
+        rows.extend(self.findings_of_run(&self.later).iter().map(|(word, text)| row(word, text)));
         if let Some(LabHints { lesson, .. }) = &self.lab {
             rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
             if !lesson.is_empty() {

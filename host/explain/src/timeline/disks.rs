@@ -1,5 +1,6 @@
 //! Stalled disks in the story: a sync takes much longer than the scenario says.
 
+use super::outline::Part;
 use super::sentence::Story;
 use crate::marks::Tone;
 use raftbox_event::sorted::Map;
@@ -41,7 +42,10 @@ impl Disks {
                 syncs.stalled = Some(since);
                 let text = format!("{}'s disk stalls", Endpoint::of_node(*node));
                 let details = format!("it has not answered a sync for {}", seconds(self.slow));
-                story.add_at(EventRef { at: noticed, ..story.now() }, '✗', Tone::Bad, text).explain(&details);
+                story
+                    .add_at(EventRef { at: noticed, ..story.now() }, '✗', Tone::Bad, text)
+                    .explain(&details)
+                    .outlined_as(Part::Fault);
             }
         }
     }
@@ -57,7 +61,9 @@ impl Disks {
                     && let Some(since) = syncs.stalled.take()
                 {
                     let (name, took) = (Endpoint::of_node(*node), seconds(observed.at - since));
-                    story.add('✓', Tone::Good, format!("{name}'s disk answers again, after {took}"));
+                    story
+                        .add('✓', Tone::Good, format!("{name}'s disk answers again, after {took}"))
+                        .outlined_as(Part::Recovery);
                 }
             }
             Event::Cause(Cause::Pause { node }) => self.nodes.or_default(*node).paused = true,

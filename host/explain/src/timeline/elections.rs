@@ -4,7 +4,8 @@
 //! A vote counts when a message arrives at the candidate that the voter sent after its vote was durable. A node hears
 //! its leader when a message arrives intact that the other node sent as leader.
 
-use super::sentence::{Story, Topic};
+use super::outline::Part;
+use super::sentence::{Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{installs, members, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
@@ -185,9 +186,12 @@ impl Elections {
                 let mut text = point.clause(format_args!("S{node}"));
                 if !campaign.votes.is_empty() {
                     text += &format!(", elected by {}", node_names(campaign.votes.iter()));
+                }
+                let outline = text.clone();
+                if !campaign.votes.is_empty() {
                     text += &format!(" in {}", seconds(story.at - campaign.since));
                 }
-                add_leadership(story, node, term, text);
+                add_leadership(story, node, term, text).outlined(Part::Reaction, outline);
                 self.pre_votes.clear();
                 self.mentioned.clear();
             }
@@ -198,7 +202,7 @@ impl Elections {
                     (true, _, 0) => return,
                     _ => steps_down(node, before.term, &format!("discovers term {term}"), leader),
                 };
-                add_leadership(story, node, term, text);
+                add_leadership(story, node, term, text).outlined(Part::Reaction, format!("S{node} steps down"));
             }
             Point::Follows { term, leader } => {
                 let failed = if leader == 0 { None } else { self.pre_votes.remove(&node) };
@@ -210,9 +214,13 @@ impl Elections {
                 }
             }
             Point::Refuses { peer, refusal } => self.add_refusal(node, peer, refusal, nodes, story),
-            Point::Drops { first, .. } => {
+            Point::Drops { first, last } => {
                 let text = dropped(node, first, before).unwrap_or_default();
-                story.add('✗', Tone::Term(before.term), text).about(node, Topic::State);
+                let outline = format!("S{node} deletes {} from its log", entries(first, last));
+                story
+                    .add('✗', Tone::Term(before.term), text)
+                    .about(node, Topic::State)
+                    .outlined(Part::Reaction, outline);
             }
             Point::Installs { index, term } => {
                 self.installed.push(Installed { node, index, term, moment: story.now() });
@@ -220,7 +228,10 @@ impl Elections {
             Point::Members { index, voters, outgoing, learners } => {
                 let now = members(voters, outgoing, learners);
                 let text = format!("S{node} changes the members in entry {index}: {now}");
-                story.add('◆', Tone::Term(before.term), text).about(node, Topic::Leadership { term: None });
+                story
+                    .add('◆', Tone::Term(before.term), text)
+                    .about(node, Topic::Leadership { term: None })
+                    .outlined_as(Part::Reaction);
             }
             Point::Pauses | Point::Resumes | Point::Signal(_) => {}
         }
@@ -289,7 +300,8 @@ impl Elections {
             Family::Request => (&mut self.rejected_requests, true),
             // The reason why a leader steps down always has a sentence.
             Family::Leadership => {
-                story.add('✗', Tone::Plain, refusal(node, peer, why)).about(node, Topic::State);
+                let sentence = story.add('✗', Tone::Plain, refusal(node, peer, why));
+                sentence.about(node, Topic::State).outlined(Part::Reaction, format!("S{node} steps down"));
                 return;
             }
         };
@@ -315,8 +327,13 @@ impl Elections {
 }
 
 /// Adds a sentence about the leadership of a term.
-fn add_leadership(story: &mut Story, node: NodeId, term: u64, text: String) {
-    story.add('◆', Tone::Term(term), text).about(node, Topic::Leadership { term: Some(term) });
+fn add_leadership(story: &mut Story, node: NodeId, term: u64, text: String) -> &mut Sentence {
+    story.add('◆', Tone::Term(term), text).about(node, Topic::Leadership { term: Some(term) })
+}
+
+/// Names a range of entries.
+fn entries(first: u64, last: u64) -> String {
+    if first == last { format!("entry {first}") } else { format!("entries {first} to {last}") }
 }
 
 /// The entries that a node deletes from `from` on, as a sentence; `None` if it has none there.
@@ -326,7 +343,7 @@ pub fn dropped(node: NodeId, from: u64, before: &Node) -> Option<String> {
     if from > last {
         return None;
     }
-    let entries = if from == last { format!("entry {from}") } else { format!("entries {from} to {last}") };
+    let entries = entries(from, last);
     let (first, newest) = (before.log.term(from), before.log.term(last));
     let terms = if first == newest { format!("term {first}") } else { format!("terms {first} to {newest}") };
     let deletes = format!("S{node} deletes {entries} of {terms}");

@@ -3,6 +3,7 @@
 //! Boots, clock changes or link changes at the same time become one sentence, such as "the network splits: S1 | S2 S3".
 //! [`Faults::flush`] adds it when another cause arrives.
 
+use super::outline::Part;
 use super::sentence::{Details, Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{clock, names, node_names, node_range, printable};
@@ -300,7 +301,10 @@ impl Faults {
             _ => text += &format!("; entries {} to {} are lost", last.saturating_add(1), booting.last),
         }
         let has_loss = booting.last > last || booting.fate.is_some_and(|fate| fate.lost > 0);
-        story.add_at(booting.moment, '▲', Tone::Good, text).about(node, Topic::Restarts { has_loss });
+        let loss = if has_loss { " without its last writes" } else { "" };
+        let outline = format!("{}{} restarts{loss}", Endpoint::of_node(node), self.build(node));
+        let sentence = story.add_at(booting.moment, '▲', Tone::Good, text);
+        sentence.about(node, Topic::Restarts { has_loss }).outlined(Part::Recovery, outline);
     }
 
     /// Adds the combined sentences, unless `next` may belong to them.
@@ -313,7 +317,7 @@ impl Faults {
             let mut fresh = std::mem::take(&mut self.fresh);
             fresh.sort_unstable();
             let does = if fresh.len() == 1 { "boots with an empty disk" } else { "boot with empty disks" };
-            story.add('▲', Tone::Good, format!("{} {does}", node_range(&fresh)));
+            story.add('▲', Tone::Good, format!("{} {does}", node_range(&fresh))).outlined_as(Part::Recovery);
         }
         if let Some(&ClockChange { moment, node, .. }) = self.clocks.first() {
             story.add_at(moment, '·', Tone::Bad, clocks(&self.clocks)).about(node, Topic::Clock);

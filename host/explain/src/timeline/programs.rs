@@ -1,5 +1,6 @@
 //! Programs in the story: their starts and ends, their output and their connections.
 
+use super::outline::Part;
 use super::sentence::{Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{becomes, commits, votes_for};
@@ -142,7 +143,10 @@ fn add_report(reported: &Reported, story: &mut Story) {
         (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => votes_for(vote, term),
         (_, Some(Role::Leader), ..) => {
             let topic = Topic::Leadership { term: (term > 0).then_some(term) };
-            story.add('◆', Tone::Term(term.max(1)), Point::Leads { term }.clause(name)).about(node, topic);
+            story
+                .add('◆', Tone::Term(term.max(1)), Point::Leads { term }.clause(name))
+                .about(node, topic)
+                .outlined_as(Part::Reaction);
             return;
         }
         (_, _, Some(leader), _) => format!("follows S{leader}{in_term}"),

@@ -1,5 +1,6 @@
 //! A sentence of the story with its data. Accounts of failures and the film read the data, and never the words.
 
+use super::outline::Part;
 use crate::marks::Tone;
 use crate::turning::Stop;
 use raftbox_event::{Endpoint, Micros, NodeId, Signal};
@@ -81,11 +82,13 @@ pub(crate) struct Sentence {
     /// The main clause, if that is not the whole text.
     pub(super) headline: Option<String>,
     pub(crate) details: Details,
+    /// Its part and its words in the outline, if they do not follow from its topic.
+    pub(super) outline: Option<(Part, String)>,
 }
 
 impl From<Entry> for Sentence {
     fn from(entry: Entry) -> Self {
-        Self { entry, node: None, topic: Topic::Other, headline: None, details: Details::None }
+        Self { entry, node: None, topic: Topic::Other, headline: None, details: Details::None, outline: None }
     }
 }
 

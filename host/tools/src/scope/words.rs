@@ -30,7 +30,7 @@ impl Scope {
     }
 
     /// Returns one line with the properties that were off, and what switches them on.
-    fn off_line(&self) -> Option<String> {
+    pub(super) fn off_line(&self) -> Option<String> {
         let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
         for (property, needs) in self.off() {
             match groups.iter_mut().find(|(known, _)| *known == needs) {
@@ -53,21 +53,26 @@ impl Scope {
             let switch = if why.is_empty() { "excuses = false" } else { why };
             format!("excused: {count} {noun} ({ground}){example}; `{switch}` reports {pronoun}")
         });
-        let left_out =
-            self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"));
+        self.builds_and_known()
+            .chain(excused)
+            .chain(self.left_out())
+            .chain(self.off_line())
+            .chain(self.examined.unjudged_groups())
+            .collect()
+    }
+
+    pub(super) fn left_out(&self) -> impl Iterator<Item = String> {
+        self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"))
+    }
+
+    pub(super) fn builds_and_known(&self) -> impl Iterator<Item = String> {
         let known = self.of(Topic::Known).map(|(name, Item { count, seed, why, .. })| match seed {
             None => format!("known: {name} did not occur; remove it if it is fixed, or compare it with the messages of failing seeds"),
             Some(_) if self.runs == 1 => format!("known: {name}: {why}"),
             Some(seed) => format!("known: {name} in {count} of {} seeds, first in seed {seed}: {why}", self.runs),
         });
         let build = self.of(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
-        build
-            .chain(known)
-            .chain(excused)
-            .chain(left_out)
-            .chain(self.off_line())
-            .chain(self.examined.unjudged_groups())
-            .collect()
+        build.chain(known)
     }
 
     /// Returns the overview, the exceptions and the gaps.

@@ -1,0 +1,77 @@
+//! The rows of an account for one screen. They follow the message of the violation, so they do not repeat it.
+
+use super::account::FailureAccount;
+use crate::account_line::Line;
+use crate::timeline::seconds;
+
+/// The role of a row, which decides its colour, and whether a full screen can do without it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum RowKind {
+    /// The wrong step, or the harm.
+    MarkedStep,
+    /// Another step, with its main clause.
+    Step(String),
+    /// The source line of a marked step.
+    MarkedSource,
+    /// The source line of another step.
+    Source,
+    /// A fact about the whole failure.
+    Finding,
+}
+
+/// A row of a short account.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct BriefRow {
+    /// A time, a word, or nothing.
+    pub label: String,
+    /// The mark of a step, or a space.
+    pub mark: char,
+    /// The sentence.
+    pub text: String,
+    /// Its role.
+    pub kind: RowKind,
+}
+
+impl BriefRow {
+    fn unmarked(kind: RowKind, label: &str, text: String) -> Self {
+        Self { label: label.to_owned(), mark: ' ', text, kind }
+    }
+
+    /// Returns the row of a step, and those of its source lines.
+    fn of_step(step: &Line) -> Vec<Self> {
+        let (kind, source_kind) = match step.tag() {
+            Some(_) => (RowKind::MarkedStep, RowKind::MarkedSource),
+            None => (RowKind::Step(step.label().to_owned()), RowKind::Source),
+        };
+        let mut rows = vec![Self { label: seconds(step.at), mark: step.mark, text: step.text.clone(), kind }];
+        rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.text.clone())));
+        rows
+    }
+}
+
+impl FailureAccount {
+    /// Returns the rows that follow from the failing run alone.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn brief_rows(&self) -> Vec<BriefRow> {
+        let mut rows = Vec::new();
+
+        // The account of a wrong answer knows more than its checker did.
+        if self.headline != self.breach.sentence {
+            rows.push(BriefRow::unmarked(RowKind::Finding, "broken", self.headline.clone()));
+        }
+        rows.extend(self.chain.iter().flat_map(BriefRow::of_step));
+        for (label, text) in self.findings_of_run(&[]) {
+            rows.push(BriefRow::unmarked(RowKind::Finding, label, text));
+        }
+        rows
+    }
+
+    /// Returns the rows that the runs of changed plans have added.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn brief_rows_of_trials(&self) -> Vec<BriefRow> {
+        let findings = self.findings_of_trials().into_iter();
+        findings.map(|(label, text)| BriefRow::unmarked(RowKind::Finding, label, text)).collect()
+    }
+}

@@ -1,0 +1,58 @@
+//! Describes the limits of a result for one screen. Each limit has a form without its reasons and remedies.
+
+use super::{Gap, Scope, Topic};
+
+/// A limit of a result that does not prevent a pass, or several limits of one kind.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Limit {
+    /// Its sentences.
+    pub sentences: Vec<String>,
+    /// One sentence that only names the same things, if there is such a form.
+    pub names: Option<String>,
+}
+
+impl Limit {
+    fn whole(sentence: String) -> Self {
+        Self { sentences: vec![sentence], names: None }
+    }
+}
+
+impl Scope {
+    /// Returns its exceptions, and these of its gaps.
+    #[must_use]
+    pub fn limits(&self, warnings: &[Gap]) -> Vec<Limit> {
+        let mut limits = Vec::from_iter(self.builds_and_known().map(Limit::whole));
+
+        let grounds = Vec::from_iter(self.of(Topic::Excused).map(|(ground, _)| ground));
+        if !grounds.is_empty() {
+            limits.push(Limit::whole(format!("excused: {}", grounds.join("; "))));
+        }
+        limits.extend(self.left_out().map(Limit::whole));
+
+        if let Some(sentence) = self.off_line() {
+            let properties = Vec::from_iter(self.off().map(|(property, _)| property));
+            let names = Some(format!("not judged: {}", properties.join(", ")));
+            limits.push(Limit { sentences: vec![sentence], names });
+        }
+        limits.extend(self.examined.unjudged_groups().into_iter().map(Limit::whole));
+
+        // The name of such a gap says what is missing. Other gaps need their message.
+        let (named, others): (Vec<&Gap>, Vec<&Gap>) =
+            warnings.iter().partition(|gap| matches!(gap.topic, Topic::Fault | Topic::Rate | Topic::Reached));
+        if !named.is_empty() {
+            let names = Vec::from_iter(named.iter().map(|gap| gap.name.as_str()));
+            limits.push(Limit {
+                sentences: named.iter().map(ToString::to_string).collect(),
+                names: Some(format!("never happened: {}", names.join(", "))),
+            });
+        }
+        limits.extend(others.iter().map(|gap| Limit::whole(gap.to_string())));
+        limits
+    }
+
+    /// Returns the properties whose checkers have examined something.
+    #[must_use]
+    pub fn judged_properties(&self) -> Vec<&str> {
+        self.of(Topic::Property).filter(|(_, item)| item.count > 0).map(|(name, _)| name).collect()
+    }
+}
