@@ -7,6 +7,10 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `dispatch`, `words` | run a command line, also one that another command stands for |
+//! | `project` | finds the code that a bare `test` runs |
+//! | `last_failure` | remembers the failure that a bare `show`, `shrink` or `replay` takes |
+//! | `brief` | prints a run or a search without `--verbose` |
 //! | `watch`, `events`, `state` | print the timeline, the events and the states of nodes of one run |
 //! | `report` | prints the result of one run, as text or as JSON |
 //! | `json` | the fields of runs and searches in JSON |
@@ -24,6 +28,7 @@
 //! | `paint`, `deferred` | colours, line lengths, and an output that may fail |
 
 mod account;
+mod brief;
 mod bug_report;
 mod cache;
 mod cargo;
@@ -33,16 +38,19 @@ mod completions;
 mod conformance;
 mod course;
 mod deferred;
+mod dispatch;
 mod events;
 mod findings;
 mod go;
 mod harm;
+mod help;
 mod hunt;
 mod interrupts;
 mod json;
 mod junit;
 mod kept;
 mod lanes;
+mod last_failure;
 mod lesson;
 mod lint;
 mod merge;
@@ -51,6 +59,7 @@ mod outputs;
 mod paint;
 mod plan;
 mod programs;
+mod project;
 mod replay;
 mod report;
 mod run;
@@ -60,12 +69,14 @@ mod scope;
 mod search;
 mod seeds;
 pub mod serve;
+mod show;
 mod shrink;
 mod site;
 mod state;
 mod tool_flags;
 mod waiting;
 mod watch;
+mod words;
 
 pub use crate::environment::Environment;
 pub use interrupts::{Signal, interrupt, signal};
@@ -78,9 +89,10 @@ use crate::site::address::SiteAddress;
 use clap::builder::styling::{AnsiColor, Styles};
 use clap::{Args, CommandFactory as _, Parser, Subcommand, ValueEnum, ValueHint};
 use deferred::DeferredErrors;
+use dispatch::{execute, execute_in_place};
 use events::Filter;
 use raftbox_event::units::{Size, Span};
-use raftbox_scenario::{GUIDE, Scenario};
+use raftbox_scenario::Scenario;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use std::ffi::OsString;
@@ -88,6 +100,7 @@ use std::io::{self, Write};
 use std::ops::Range;
 use std::path::PathBuf;
 use std::str::FromStr;
+use words::Words;
 
 /// The exit codes of the command.
 mod code {
@@ -112,38 +125,8 @@ Exit codes:
   101  a bug in raftbox; the seed gets no result, and no JUnit report is written
   130, 143  interrupted by Ctrl-C or by a signal to terminate, before anything failed";
 
-/// The first commands of each guide. `--help` prints them before the list of commands.
-const USES: &str = "\
-Your Raft (docs/your-raft.md):
-  raftbox new my-raft                           create a crate with a Raft node, and its test
-  raftbox hunt chaos --guest my-raft            check Raft's properties under random faults
-  raftbox hunt deep --guest my-raft             search for bugs that need an exact schedule
-Your servers, in Go or Rust (docs/your-servers.md):
-  raftbox new my-etcd --servers etcd            create an example of a cluster file
-  raftbox cluster cluster.toml --seeds 0..200   check exits, leaders and linearizability
-Your tests (docs/your-tests.md):
-  raftbox go test ./... --seeds 0..1000         run Go tests under 1000 schedules
-  raftbox cargo test --seeds 0..1000            the same for Rust tests, with threads or tokio
-The Raft lab of a course (docs/lab.md):
-  raftbox go test                               run its tests, and show the first wrong step
-The page (docs/page.md):
-  raftbox serve                                 watch a cluster in the browser, and break it
-  raftbox lesson figure-8                       print a lesson of the lecture in the terminal";
-
-/// The same guides in a line each, for the end of `raftbox` without arguments.
-const NEXT: &str = "\
-Where to go next, with the guides in raftbox's repository:
-  test your Raft      raftbox new my-raft                    docs/your-raft.md
-  test your servers   raftbox new my-etcd --servers etcd     docs/your-servers.md
-  run your tests      raftbox go test, raftbox cargo test    docs/your-tests.md
-  check a Raft lab    raftbox go test                        docs/lab.md
-  open the page       raftbox serve                          docs/page.md
-`raftbox --help` lists all commands.";
-
-/// Returns the layout of `raftbox --help`. It is that of clap, with [`USES`] after the usage.
-fn help_template() -> String {
-    ["{about-with-newline}\n{usage-heading} {usage}", USES, "{all-args}{after-help}"].join("\n\n")
-}
+/// The help of `--verbose`, which can stand before or after its command.
+const VERBOSE: &str = "Print whole stories, all stacks and counts, each failing seed";
 
 const EXAMPLES: &str = "\
 Examples:
@@ -173,67 +156,74 @@ Examples:
   raftbox scenarios figure-8 > mine.toml   start your own scenario from a built-in one
   raftbox scenarios --guide | less         read how to write a scenario, with an example of every step";
 
-/// Runs Raft nodes, servers and tests under a seed. The same seed always gives the same run.
+/// Tests Raft nodes, servers and test suites by deterministic simulation.
 ///
-/// Without a command, raftbox runs the scenario `tour`.
+/// The same seed always gives the same run. Without a command, raftbox runs the scenario `tour`.
 #[derive(Parser, Debug)]
 #[command(name = "raftbox", version, styles = STYLES, max_term_width = 100)]
-#[command(help_template = help_template(), after_help = EXIT_CODES)]
+#[command(after_help = help::START, after_long_help = format!("{}\n\n{EXIT_CODES}", help::USES))]
+#[command(disable_help_subcommand = true)]
 struct Cli {
     #[command(subcommand)]
     command: Option<Command>,
+    #[arg(long, short, global = true, help = VERBOSE)]
+    verbose: bool,
 }
 
 #[derive(Subcommand, Debug)]
 enum Command {
-    /// Run a scenario, and print what happens
-    #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
-    Run(Run),
-    /// Run many seeds of a scenario, and print every failure
-    Hunt(hunt::Args),
-    /// Print one report for the ledgers of several machines
-    Merge(merge::Args),
-    /// Run your node in all situations that raftbox knows, and print which of them it passes
-    Conformance(conformance::Args),
-    /// Explain a Raft situation: what to watch for, a question, and the run that answers it
-    Lesson(lesson::Args),
-    /// Reduce a failing run to as few steps, nodes and clients as possible
+    /// Create a small Raft node, or a cluster of real servers
+    New(new::Args),
+    /// Test the cluster, guest, or Go or Rust tests in this folder
+    Test(programs::Args),
+    /// Open the picture of the last failure
+    Show(show::Args),
+    /// Reduce the last failure, or a run file, to a few steps
     Shrink(shrink::Args),
-    /// Replay a run file, and compare every event
+    /// Repeat the last failure, or a run file
     #[command(after_help = EXIT_CODES)]
     Replay(Replay),
-    /// Compare two run files, and print the first event that differs
-    #[command(after_help = EXIT_CODES)]
-    Diff(Diff),
-    /// Check whether histories of a key/value store are linearizable
-    Check(check::Args),
-    /// Run a WASI command, such as a test program, under one seed or many
-    Test(programs::Args),
-    /// Run Go tests under one seed or many: `raftbox go test [PACKAGES] [go's flags]`
+    /// Run one seed of a scenario, and print what happens
+    #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
+    Run(Run),
+    /// Run many seeds of a scenario, and print each cause of failure
+    Hunt(hunt::Args),
+    /// Run your own servers on a simulated network with faults
+    Cluster(Box<cluster::Args>),
+    /// Run Go tests under many schedules: `raftbox go test`
     #[command(disable_help_flag = true)]
     Go(go::Args),
-    /// Run Rust tests under one seed or many: `raftbox cargo test [cargo's flags]`
+    /// Run Rust tests under many schedules: `raftbox cargo test`
     #[command(disable_help_flag = true)]
     Cargo(cargo::Args),
-    /// Run your own programs as a cluster, on a simulated network with faults
-    Cluster(Box<cluster::Args>),
-    /// Create a crate with a small Raft node of your own, and its test
-    New(new::Args),
-    /// Check whether a module can run as a guest, and list every problem
-    #[command(after_help = EXIT_CODES)]
-    Lint(Lint),
+    /// Run your node in all situations that raftbox knows
+    Conformance(conformance::Args),
+    /// Check whether histories of a key/value store are linearizable
+    Check(check::Args),
     /// Serve the page, to watch runs in a browser
     #[command(after_help = format!("{SERVE_EXAMPLES}\n\n{EXIT_CODES}"))]
     Serve(Serve),
-    /// Write the page for a static web host, with your own lessons and nodes
+    /// Explain a Raft situation with a real run
+    Lesson(lesson::Args),
+    /// Write the page for a static web host, with your own lessons
     Site(site::Args),
-    /// List the built-in scenarios, print one of them, or print the guide to writing them
+    /// List or print the built-in scenarios, or their guide
     #[command(after_help = format!("{SCENARIOS_EXAMPLES}\n\n{EXIT_CODES}"))]
     Scenarios(Scenarios),
+    /// Print one report for the searches of several machines
+    Merge(merge::Args),
+    /// Print the first event in which two run files differ
+    #[command(after_help = EXIT_CODES)]
+    Diff(Diff),
+    /// Check whether a module can run as a guest
+    #[command(after_help = EXIT_CODES)]
+    Lint(Lint),
     /// Show or empty the cache of compiled modules
     Cache(cache::Args),
-    /// Print a script that completes commands, options and files in your shell
+    /// Print the script that completes commands in your shell
     Completions(completions::Args),
+    /// Explain a command, a property, a fault or a term
+    Help(help::Args),
 }
 
 #[derive(Args, Debug)]
@@ -242,9 +232,10 @@ struct Run {
     #[arg(default_value = "tour")]
     scenario: String,
 
-    /// Seed of all random choices; the same seed gives the same run [default: the seed in the scenario, or 1; for programs 0, their usual schedule]
-    #[arg(long, value_name = "N", value_parser = seed, allow_negative_numbers = true, help_heading = "Run options")]
-    seed: Option<u64>,
+    /// Seed of all random choices; the same seed gives the same run. A range, such as 0..100, starts a hunt [default: the seed in the scenario, or 1; for programs 0, their usual schedule]
+    #[arg(long, value_name = "N", value_parser = seeds, allow_negative_numbers = true, help_heading = "Run options")]
+    #[arg(alias = "seeds")]
+    seed: Option<Seeds>,
     #[command(flatten)]
     what: What,
 
@@ -273,6 +264,14 @@ struct Run {
     questions: account::Questions,
     #[command(flatten)]
     show: Show,
+}
+
+/// The value of `--seed` in `run`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Seeds {
+    One(u64),
+    /// A range, which `hunt` runs.
+    Many,
 }
 
 #[derive(Args, Debug, Default)]
@@ -330,6 +329,8 @@ struct Show {
     /// Omit the timeline, the table of nodes and the account of a failure
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
+    #[arg(long, short, help = VERBOSE, help_heading = "Output")]
+    verbose: bool,
     #[command(flatten)]
     format: Format,
     #[command(flatten)]
@@ -337,6 +338,11 @@ struct Show {
 }
 
 impl Show {
+    /// Whether the command prints the short form of a run.
+    fn is_brief(&self) -> bool {
+        self.format.is_text() && !self.verbose && !self.lists_events()
+    }
+
     /// Whether the command prints events instead of the timeline.
     fn lists_events(&self) -> bool {
         self.events || self.filter.is_given()
@@ -383,14 +389,14 @@ enum FormatName {
 
 #[derive(Args, Debug)]
 struct Replay {
-    /// Run file to replay
+    /// Run file to replay, and to compare event by event [default: the seed of the last failure in this folder, with your current code]
     #[arg(value_name = "RUN", value_hint = ValueHint::FilePath)]
-    run: PathBuf,
+    run: Option<PathBuf>,
     /// Guest that made the run, if the file does not contain it; with --current, the guest to compare with
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    #[arg(long, requires = "run", value_name = "FILE", value_hint = ValueHint::FilePath)]
     guest: Option<PathBuf>,
     /// Run the same plan with the current node or programs, and print the first event that differs
-    #[arg(long)]
+    #[arg(long, requires = "run")]
     current: bool,
     #[command(flatten)]
     bug_report: bug_report::BugReport,
@@ -442,8 +448,11 @@ struct Scenarios {
     guide: bool,
 }
 
-fn seed(text: &str) -> Result<u64, String> {
-    text.parse().map_err(|_| format!("expected a whole number from 0 to {}", u64::MAX))
+fn seeds(text: &str) -> Result<Seeds, String> {
+    if text.contains("..") {
+        return number_range(text).map(|_| Seeds::Many);
+    }
+    text.parse().map(Seeds::One).map_err(|_| format!("expected a whole number from 0 to {}", u64::MAX))
 }
 
 fn port(text: &str) -> Result<u16, String> {
@@ -515,71 +524,15 @@ pub fn main_with(
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> u8 {
-    let cli = match outputs::parse::<Cli>(args) {
-        Ok(cli) => cli,
-        Err(error) => {
-            let text = error.render();
-            if error.use_stderr() {
-                drop(write!(err, "{}", text.ansi()));
-                return code::INPUT;
-            }
-            drop(write!(out, "{}", text.ansi()).and_then(|()| out.flush()));
-            return code::WELL;
-        }
-    };
+    let words = Words(args.into_iter().skip(1).map(Into::into).collect());
     interrupts::reset();
     crate::progress::log_builds();
     let out = &mut DeferredErrors::new(out);
-    let done = cli.execute(environment, out, err).and_then(|code| out.finish().map(|()| code));
+    let done = execute(&words, environment, out, err).and_then(|code| out.finish().map(|()| code));
     if let Some(what) = cache::keep_small(environment) {
         drop(writeln!(err, "warning: {what}"));
     }
     done.unwrap_or_else(|error| report(&error, err))
-}
-
-impl Cli {
-    fn execute(
-        self,
-        environment: &Environment,
-        out: &mut DeferredErrors<'_>,
-        err: &mut dyn Write,
-    ) -> Result<u8, Error> {
-        let Some(command) = self.command else {
-            let ended = Self::parse_from(["raftbox", "run"]).execute(environment, out, err)?;
-            if ended == code::WELL {
-                writeln!(out, "\n{NEXT}")?;
-            }
-            return Ok(ended);
-        };
-        match command {
-            Command::Run(run) => run::run(&run, environment, out, err),
-            Command::Replay(replay) => replay::replay(&replay, environment, out),
-            Command::Diff(diff) => replay::diff(&diff, environment, out),
-            Command::Hunt(args) => hunt::hunt(&args, environment, out, err),
-            Command::Merge(args) => merge::run(&args, environment, out, err),
-            Command::Conformance(args) => conformance::run(&args, environment, out),
-            Command::Shrink(args) => shrink::run(&args, environment, out, err),
-            Command::Check(args) => check::run(&args, environment, out),
-            Command::Test(args) => programs::test(&args, environment, out, err),
-            Command::Cargo(args) => cargo::run(&args, environment, out, err),
-            Command::Go(args) => go::run(&args, environment, out, err),
-            Command::Cluster(args) => cluster::run(&args, environment, out, err),
-            Command::New(args) => new::run(&args, out),
-            Command::Lint(lint) => lint::lint(&lint.guest, lint.arena, out),
-            Command::Lesson(args) => lesson::lesson(&args, environment, out),
-            Command::Site(args) => site::site(&args, environment, out),
-            Command::Serve(args) => serve::serve(&args, environment, out),
-            Command::Cache(args) => cache::run(&args, environment, out),
-            Command::Completions(args) => completions::print(&args, out),
-            Command::Scenarios(Scenarios { guide: true, .. }) => {
-                // The comments around the generated tables would only disturb in a terminal.
-                let mut paragraphs = GUIDE.split_inclusive("\n\n").filter(|text| !text.starts_with("<!--"));
-                paragraphs.try_for_each(|text| out.write_all(text.as_bytes()))?;
-                Ok(code::WELL)
-            }
-            Command::Scenarios(Scenarios { name, .. }) => scenarios::list(name.as_deref(), environment, out),
-        }
-    }
 }
 
 #[cfg(test)]
@@ -589,14 +542,6 @@ mod tests {
     #[test]
     fn the_arguments_are_well_formed() {
         Cli::command().debug_assert();
-    }
-
-    #[test]
-    fn the_help_names_the_guides_of_the_tour_before_its_commands() {
-        let help = Cli::try_parse_from(["raftbox", "--help"]).unwrap_err().to_string();
-        let (uses, _) = help.split_once("Commands:").unwrap();
-        let guides = NEXT.split_whitespace().filter(|word| word.starts_with("docs/"));
-        assert_eq!(guides.filter(|guide| uses.contains(*guide)).count(), 5, "{help}");
     }
 
     #[test]

@@ -56,6 +56,13 @@ pub(crate) fn page(environment: &Environment, out: &mut dyn Write) -> Result<Pat
     }
 }
 
+/// Whether [`page`] returns without a build.
+#[cfg(feature = "cli")]
+pub(crate) fn has_page(environment: &Environment) -> bool {
+    let is_built = environment.checkout.as_ref().is_some_and(|checkout| checkout.join("web/dist/index.html").exists());
+    is_built || !matches!(packed::folder(environment), Ok(None))
+}
+
 /// The error for a page that lacks something.
 fn outdated() -> Error {
     wrong("an older raftbox built the page; run `cargo web` to build it again")

@@ -81,7 +81,8 @@ fn grouped(mut commands: Vec<String>) -> String {
 
 /// Returns the table of the exit codes at the end of the help.
 pub(crate) fn exit_codes() -> String {
-    let help = definitions()[0].get_after_help().unwrap().to_string();
+    let help =
+        definitions().iter().find(|command| command.get_name() == "run").unwrap().get_after_help().unwrap().to_string();
     let lines = help.split_once("Exit codes:\n").unwrap().1.lines();
     table(
         ["code", "meaning"],

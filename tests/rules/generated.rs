@@ -10,7 +10,7 @@ pub(crate) const BEGIN: &str = "<!-- generated: ";
 const END: &str = "<!-- end -->";
 
 /// Returns the text of a part.
-fn part(name: &str) -> String {
+pub(crate) fn part(name: &str) -> String {
     match name.split_once(' ').unwrap_or((name, "")) {
         ("keys", table) => crate::keys::reference(table),
         ("profiles", _) => crate::keys::profiles(),

@@ -5,6 +5,7 @@ mod docs;
 mod exports;
 mod flags;
 mod generated;
+mod help_words;
 mod keys;
 mod machine;
 mod outline;

@@ -8,7 +8,7 @@
 //!
 //! Other blocks are only for the reader.
 
-use crate::tools::{needs_go, output, raftbox, with_caches, zig};
+use crate::tools::{brief_raftbox, needs_go, output, with_caches, zig};
 use raftbox_test_support::in_checkout;
 use raftbox_test_support::manual::blocks;
 use raftbox_test_support::shown::missing_line;
@@ -100,10 +100,10 @@ impl Session {
                 return (String::new(), 0);
             }
             ["go", ..] => with_caches(Command::new("go")),
-            ["raftbox", ..] => raftbox(&[]),
+            ["raftbox", ..] => brief_raftbox(&[]),
             _ => panic!("a session cannot run {words:?}"),
         };
-        command.args(&words[1..]).current_dir(&self.folder).env("GOTOOLCHAIN", GO);
+        command.args(&words[1..]).current_dir(&self.folder).env("GOTOOLCHAIN", GO).env_remove("BROWSER");
         if self.has_zig {
             command.env("RAFTBOX_ZIG", zig());
         }

@@ -53,8 +53,13 @@ pub(crate) fn zig() -> PathBuf {
 /// The path of the real command.
 pub(crate) const RAFTBOX: &str = env!("CARGO_BIN_EXE_raftbox-under-test");
 
-/// Prepares the real command. It chooses its compiler itself, as it does for users.
+/// Prepares the real command with `--verbose`, because most tests look at details.
 pub(crate) fn raftbox(args: &[&str]) -> Command {
+    brief_raftbox(&[&["--verbose"], args].concat())
+}
+
+/// Prepares the real command. It chooses its compiler itself, as it does for users.
+pub(crate) fn brief_raftbox(args: &[&str]) -> Command {
     let mut command = with_caches(Command::new(RAFTBOX));
     command.args(args).env_remove("RAFTBOX_COMPILER");
     command

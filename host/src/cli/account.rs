@@ -9,6 +9,7 @@ use raftbox_check::Breach;
 use raftbox_explain::failure::{FailureAccount, WRONG};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
+use raftbox_tools::hunt::causes::Cause;
 use raftbox_tools::likelihood::Likelihood;
 use raftbox_tools::search::examples;
 use serde::Serialize;
@@ -46,15 +47,44 @@ pub(super) struct Inquirer<'a> {
 }
 
 /// A violation that gets an account.
-struct Case<'a> {
+pub(super) struct Case<'a> {
     header: Header,
     breach: &'a Breach,
     /// All failures of its run.
     failures: &'a [Failure],
+    wants_likelihood: bool,
+}
+
+impl Case<'_> {
+    /// Whether its violation is an example of this cause.
+    pub(super) fn has_cause(&self, cause: &Cause) -> bool {
+        self.failures.iter().any(|one| one.cause == cause.first.cause && one.breach.as_ref() == Some(self.breach))
+    }
+}
+
+/// Returns a case for each cause of a plan's failures. `--likelihood` applies only to the first one.
+pub(super) fn cases_of_run<'a>(header: &Header, failures: &'a [Failure], questions: &Questions) -> Vec<Case<'a>> {
+    let mut cases = Vec::new();
+    for breach in examples::of_run(&header.plan.scenario, failures) {
+        let wants_likelihood = questions.likelihood && cases.is_empty();
+        cases.push(Case { header: header.clone(), breach, failures, wants_likelihood });
+    }
+    cases
+}
+
+/// Returns the cases of the commonest causes of a search. `--likelihood` applies only to its first failing seed.
+pub(super) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions: &Questions) -> Vec<Case<'a>> {
+    let asked = if questions.likelihood { summary.first() } else { None };
+    let mut cases = Vec::new();
+    for (seed, breach) in examples::to_explain(summary, asked) {
+        let wants_likelihood = asked == Some(seed) && cases.is_empty();
+        cases.push(Case { header: built.header(seed), breach, failures: &summary.failures[&seed], wants_likelihood });
+    }
+    cases
 }
 
 impl Inquirer<'_> {
-    /// Prints and returns an account for each cause of a plan's failures. `--likelihood` applies only to the first one.
+    /// Prints and returns an account for each cause of a plan's failures.
     pub(super) fn explain(
         &mut self,
         header: &Header,
@@ -62,9 +92,7 @@ impl Inquirer<'_> {
         questions: &Questions,
         out: &mut dyn Write,
     ) -> Result<Vec<Explained>, Error> {
-        let breaches = examples::of_run(&header.plan.scenario, failures);
-        let cases = Vec::from_iter(breaches.map(|breach| Case { header: header.clone(), breach, failures }));
-        self.explain_cases(&cases, questions, out)
+        self.explain_cases(&cases_of_run(header, failures, questions), out)
     }
 
     /// Explains one of the violations of a plan, and prints nothing. Returns `None` after an interrupt.
@@ -74,10 +102,10 @@ impl Inquirer<'_> {
         breach: &Breach,
         failures: &[Failure],
     ) -> Result<Option<Explained>, Error> {
-        Ok(self.explain_cases(&[Case { header, breach, failures }], &Questions::default(), &mut io::sink())?.pop())
+        Ok(self.explain_cases(&[Case { header, breach, failures, wants_likelihood: false }], &mut io::sink())?.pop())
     }
 
-    /// Prints and returns the accounts of the commonest causes of a search. `--likelihood` applies only to its first failing seed.
+    /// Prints and returns the accounts of the commonest causes of a search.
     pub(super) fn explain_search(
         &mut self,
         built: &Built,
@@ -88,32 +116,26 @@ impl Inquirer<'_> {
         if interrupts::received().is_some() {
             return Ok(Vec::new());
         }
-        let asked = if questions.likelihood { summary.first() } else { None };
-        let mut cases = Vec::new();
-        for (seed, breach) in examples::to_explain(summary, asked) {
-            cases.push(Case { header: built.header(seed), breach, failures: &summary.failures[&seed] });
-        }
-        let likelihood = cases.first().is_some_and(|first| Some(first.header.plan.seed) == asked);
-        self.explain_cases(&cases, &Questions { likelihood }, out)
+        self.explain_cases(&cases_of_search(built, summary, questions), out)
+    }
+
+    /// Returns the account of a case, without its trials. Returns `None` after an interrupt.
+    pub(super) fn account(&self, case: &Case<'_>) -> Result<Option<Explained>, Error> {
+        let Case { header, breach, failures, .. } = case;
+        let _shown = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
+        let account = self.nodes.account(header, breach, failures, self.environment)?;
+        Ok(account.map(|account| Explained::new(header, account)))
     }
 
     /// An account needs one or two runs, and its trials need many. So the user gets all accounts before the first trial.
-    fn explain_cases(
-        &mut self,
-        cases: &[Case<'_>],
-        questions: &Questions,
-        out: &mut dyn Write,
-    ) -> Result<Vec<Explained>, Error> {
+    fn explain_cases(&mut self, cases: &[Case<'_>], out: &mut dyn Write) -> Result<Vec<Explained>, Error> {
         out.flush()?;
         let mut all = Vec::new();
-        for Case { header, breach, failures } in cases {
-            let shown = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
-            let Some(account) = self.nodes.account(header, breach, failures, self.environment)? else { break };
-            drop(shown);
-
-            writeln!(out, "\n{BOLD}{}{BOLD:#}", title(header.plan.seed))?;
-            print_rows(account.rows_of_run(), self.environment, out)?;
-            all.push(Explained::new(header, account));
+        for case in cases {
+            let Some(explained) = self.account(case)? else { break };
+            writeln!(out, "\n{BOLD}{}{BOLD:#}", title(explained.seed))?;
+            print_rows(explained.account.rows_of_run(), self.environment, out)?;
+            all.push(explained);
             if interrupts::received().is_some() {
                 break;
             }
@@ -124,8 +146,8 @@ impl Inquirer<'_> {
         if has_several {
             writeln!(out, "\n{BOLD}Trials{BOLD:#}")?;
         }
-        for (index, (explained, case)) in all.iter_mut().zip(cases).enumerate() {
-            self.run_trials(explained, case, questions.likelihood && index == 0)?;
+        for (explained, case) in all.iter_mut().zip(cases) {
+            self.run_trials(explained, case)?;
             let mut rows = explained.account.rows_of_trials();
             if has_several {
                 for (_, _, text) in &mut rows {
@@ -138,7 +160,7 @@ impl Inquirer<'_> {
     }
 
     /// Runs changed plans, to find the faults that a failure needs, and the events between which it became certain.
-    fn run_trials(&mut self, explained: &mut Explained, case: &Case<'_>, wants_likelihood: bool) -> Result<(), Error> {
+    pub(super) fn run_trials(&mut self, explained: &mut Explained, case: &Case<'_>) -> Result<(), Error> {
         let Case { header, breach, .. } = case;
         let ends = interrupts::ends_search();
         let shown = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
@@ -146,7 +168,7 @@ impl Inquirer<'_> {
         explained.account.needed = self.nodes.try_usual_choices(header, faults, ends)?;
         drop(shown);
 
-        if wants_likelihood {
+        if case.wants_likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);
             let progress = &mut |runs| waiting.tell(|| format!("measuring the likelihood: {runs} runs"));
             explained.likelihood = self.nodes.likelihood(header, breach, self.threads, progress, ends)?;

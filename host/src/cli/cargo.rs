@@ -22,11 +22,14 @@ pub(super) struct Args {
     /// `test`, with flags of `cargo test`; see `raftbox cargo test --help`
     #[arg(value_name = "ARGS", trailing_var_arg = true, allow_hyphen_values = true)]
     words: Vec<String>,
+    #[arg(from_global)]
+    verbose: bool,
 }
 
 /// Run Rust tests under a seed: the same seed always gives the same run
 #[derive(clap::Parser, Debug)]
 #[command(name = "raftbox cargo test", after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"), max_term_width = 100)]
+#[command(mut_arg("verbose", |flag| flag.short(None)))]
 pub(super) struct Test {
     /// Part of the names of tests, and flags of `cargo test`
     #[arg(value_name = "TESTNAME")]
@@ -55,9 +58,10 @@ pub(super) fn run(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let Some((Test { options, no_run, shrink, .. }, words)) = tool_flags::parse(&args.words, out)? else {
+    let Some((Test { mut options, no_run, shrink, .. }, words)) = tool_flags::parse(&args.words, out)? else {
         return Ok(code::WELL);
     };
+    options.execution.reports.verbose |= args.verbose;
     let (mut session, is_text) = (Session::new("cargo test", &options, &shrink, environment, err)?, options.is_text());
     let built = cargo_tests(Path::new("."), &words, environment, &mut notes(is_text, out));
     let command = ["cargo test".into(), spaced(&words)];

@@ -71,7 +71,18 @@ pub(super) struct Args {
     #[command(flatten)]
     what: What,
     #[command(flatten)]
-    options: Options,
+    pub(super) options: Options,
+}
+
+impl Args {
+    fn changes(&self) -> Changes {
+        Changes { scheduling: self.options.scheduling(), ..self.what.changes() }
+    }
+
+    /// Reads its file, and applies its flags.
+    pub(super) fn recipe(&self) -> Result<Recipe, Error> {
+        Recipe::read(&self.file.to_string_lossy(), true, &self.changes())
+    }
 }
 
 /// Hides a flag that only Raft guests take. It still parses, so that the error can say what to use instead.
@@ -87,14 +98,19 @@ pub(super) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let (name, Options { seeds, execution, keep, .. }) = (args.file.to_string_lossy(), &args.options);
-    let changes = &Changes { scheduling: args.options.scheduling(), ..args.what.changes() };
-    let recipe = Recipe::read(&name, true, changes)?;
+    let changes = &args.changes();
+    let recipe = args.recipe()?;
     if !recipe.scenario.has_programs() {
         let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
         return Err(wrong(format!("{name}: {what}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests")));
     }
-    let show =
-        Show { events: args.events, quiet: false, format: execution.reports.format, filter: args.filter.clone() };
+    let show = Show {
+        events: args.events,
+        quiet: false,
+        verbose: execution.reports.verbose,
+        format: execution.reports.format,
+        filter: args.filter.clone(),
+    };
     let search = ClusterSearch {
         layout: Layout::Cluster(show),
         name: &name,

@@ -1,11 +1,15 @@
 //! `conformance`: runs a node in all situations that raftbox knows, and prints a table.
 
 use super::deferred::DeferredErrors;
+use super::last_failure::LastFailure;
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, wrap};
 use super::plan::command;
 use super::scope::exit_code;
 use super::seeds::Jobs;
-use super::{EXIT_CODES, Environment, Error, Format, What, code, interrupts, number_range, quantity, wrong};
+use super::{
+    EXIT_CODES, Environment, Error, Format, VERBOSE, What, brief, code, interrupts, notes, number_range, project,
+    quantity, wrong,
+};
 use crate::cluster::guests::{Guests, declaration};
 use crate::environment::ENDS_SEEDS;
 use clap::ValueHint;
@@ -54,7 +58,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "NAME")]
     only: Vec<String>,
     /// Seeds of the scenarios with random faults
-    #[arg(long, default_value = "0..5", value_name = "A..B", value_parser = number_range)]
+    #[arg(long, alias = "seed", default_value = "0..5", value_name = "A..B", value_parser = number_range)]
     seeds: Range<u64>,
     /// Memory of each node, 1MiB to 256MiB [default: from the scenario, or 4MiB]
     #[arg(long, value_name = "SIZE", value_parser = quantity::<Size>, help_heading = "Run options")]
@@ -63,6 +67,8 @@ pub(super) struct Args {
     jobs: Jobs,
     #[command(flatten)]
     format: Format,
+    #[arg(long, short, help = VERBOSE, help_heading = "Output")]
+    verbose: bool,
 }
 
 impl Args {
@@ -104,7 +110,12 @@ impl Args {
 }
 
 /// Runs a node in all situations.
-pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErrors<'_>) -> Result<u8, Error> {
+pub(super) fn run(
+    args: &Args,
+    environment: &Environment,
+    out: &mut DeferredErrors<'_>,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
     let cases = args.cases()?;
     let guests = Guests::read(&Scenario::default(), args.guest().map(PathBuf::as_path), environment)?;
     let mut compiled: BTreeMap<u64, Compiled> = BTreeMap::new();
@@ -114,6 +125,9 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErro
         }
     }
     let (guest, declaration) = (guests.sha256().concat(), raftbox_gate::declaration(guests.modules()[0]));
+    let title = format!("{} in {} runs", guests.describe(), cases.len());
+    brief::print_title(&title, environment, &mut notes(args.format.is_text(), out))?;
+
     let stop = AtomicBool::new(false);
     let jobs = args.jobs.threads();
     let hunt = Hunt { seeds: 0..cases.len() as u64, shard: 0, shards: 1, jobs, stop: &stop };
@@ -130,7 +144,13 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut DeferredErro
     interrupts::received();
     let ended = hunt.collect(begin, one, |new| results.follow(&new, &stop, out));
     results.finish(out)?;
+    if let Some(failure) = results.first_failure() {
+        failure.remember(environment, &mut notes(args.format.is_text() && !args.verbose, out))?;
+    }
+    out.flush()?;
+    project::warn_of_untested_guest(Some(&guests), err)?;
     ended?;
+
     let broken = results.verdicts.iter().flatten().filter_map(|verdict| match verdict {
         Verdict::Violated(broken) => Some(broken),
         _ => None,
@@ -240,6 +260,13 @@ impl Results<'_> {
         Ok(())
     }
 
+    fn first_failure(&self) -> Option<LastFailure> {
+        self.cases.iter().zip(&self.verdicts).find_map(|(case, verdict)| match verdict {
+            Some(Verdict::Violated(failures)) => LastFailure::of_cluster(failures.first()?, self.args.command(case)),
+            _ => None,
+        })
+    }
+
     fn has_tested_nothing(&self) -> bool {
         matches!(self.count(None), [0, 0, _])
     }
@@ -305,7 +332,8 @@ impl Results<'_> {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&text, 2, width))?;
         }
         if !passed.is_empty() {
-            writeln!(out, "{GOOD}✓{GOOD:#} {}", wrap(&format!("passed: {}", listed(&passed)), 2, width))?;
+            let runs = if self.args.verbose { listed(&passed) } else { passed.len().to_string() };
+            writeln!(out, "{GOOD}✓{GOOD:#} {}", wrap(&format!("passed: {runs}"), 2, width))?;
         }
         writeln!(out)?;
         Ok(out.flush()?)

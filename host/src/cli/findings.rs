@@ -1,13 +1,12 @@
-//! Prints the failures and the result of a search, as text or as JSON. It prints failures while the search runs, in the order of
-//! the seeds. So the number of threads does not change the text, and an interrupted search has already printed its failures.
+//! Prints the failures and the result of a search, as JSON or with `--verbose`. It leaves the short text to [`brief`].
 //!
-//! One bug fails many seeds. So the text has only the first seed with each cause, unless the user wants all of them.
+//! It prints failures while the search runs, in the order of the seeds. So the number of threads does not change the text.
 
 use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, wrap};
 use super::report::next_note;
 use super::scope::{self, Sign};
 use super::seeds::Reports;
-use super::{Environment, json};
+use super::{Environment, brief, json};
 use crate::Summary;
 use raftbox_check::needs::NEEDS;
 use raftbox_event::printable;
@@ -17,7 +16,7 @@ use raftbox_tools::hunt::DETERMINISM;
 use raftbox_tools::hunt::causes::{Cause, Tested};
 use raftbox_tools::hunt::ledger::Before;
 use raftbox_tools::hunt::tally::{Counts, Tally};
-use raftbox_tools::scope::{Scope, Topic};
+use raftbox_tools::scope::{Gap, Scope, Topic};
 use raftbox_tools::search::{About, Conclusion, Stop};
 use std::collections::BTreeSet;
 use std::io::{self, Write};
@@ -27,6 +26,8 @@ use std::path::Path;
 pub(super) struct Printer<'a> {
     pub(super) about: &'a About,
     pub(super) reports: &'a Reports,
+    /// The code that a cluster runs. A test and a merged search have none.
+    pub(super) subject: Option<String>,
     /// The end of a hunt's title.
     pub(super) title_end: String,
     /// The lines below that title.
@@ -114,11 +115,25 @@ pub(super) fn code_of(summaries: &[Summary]) -> u8 {
     )
 }
 
+/// Whether the report of a search needs a gap.
+pub(super) fn is_relevant(gap: &Gap, summary: &Summary) -> bool {
+    let has_passing_seed = summary.failures.is_empty() || (summary.failures.len() as u64) < summary.seeds;
+    // A lack of tests counts only for the whole command, so `conclude` prints it.
+    (has_passing_seed || gap.outlasts_failures()) && !is_idle(summary)
+}
+
+/// Returns a hint if the guests of a search have written no notes.
+pub(super) fn missing_notes(summary: &Summary) -> Option<String> {
+    let lacks_notes = summary.about.tested == Tested::Guests && summary.tally.notes == 0 && summary.seeds > 0;
+    if lacks_notes { next_note(&NEEDS, None) } else { None }
+}
+
 impl<'a> Printer<'a> {
     pub(super) fn new(about: &'a About, reports: &'a Reports, environment: &'a Environment) -> Self {
         Self {
             about,
             reports,
+            subject: None,
             title_end: String::new(),
             warnings: String::new(),
             is_quiet: false,
@@ -135,21 +150,28 @@ impl<'a> Printer<'a> {
 
     /// Whether the text has a title and totals.
     fn has_frame(&self) -> bool {
-        self.is_hunt() && !self.is_quiet && self.reports.is_text() && self.about.build.is_none()
+        self.is_hunt() && !self.is_quiet && self.reports.is_text() && self.reports.verbose && self.about.build.is_none()
     }
 
     fn wrapped(&self, text: &str, indent: usize) -> String {
         wrap(&printable(text), indent, self.environment.width)
     }
 
-    /// Prints the title of a hunt.
+    /// Prints the title of a search. A single run has its own.
     pub(super) fn title(&self, before: &Before, out: &mut dyn Write) -> io::Result<()> {
+        if self.reports.is_brief() && !self.shows_run && self.about.build.is_none() {
+            brief::print_title(&self.describe_search(), self.environment, out)?;
+            return write!(out, "{}", self.warnings);
+        }
         if !self.has_frame() {
             return Ok(());
         }
         let Self { about: About { scenario: (name, nodes), seeds, .. }, title_end: end, warnings, .. } = self;
         let last = seeds.end.saturating_sub(1);
         writeln!(out, "{BOLD}{}{BOLD:#}: {nodes} nodes, seeds {} to {last}{end}", printable(name), seeds.start)?;
+        if let (Some(subject), Tested::Guests) = (&self.subject, self.about.tested) {
+            brief::print_title(subject, self.environment, out)?;
+        }
         if *before != Before::default() {
             let (held, again) = (before.held.len(), before.broke.len());
             writeln!(
@@ -159,6 +181,18 @@ impl<'a> Printer<'a> {
         }
         write!(out, "\n{warnings}")?;
         out.flush()
+    }
+
+    fn describe_search(&self) -> String {
+        let About { name, flags, seeds, .. } = self.about;
+        let mut seeds = brief::search::describe_seeds(seeds);
+        if let (shard, shards @ 2..) = self.about.shard {
+            seeds += &format!(", shard {shard} of {shards}");
+        }
+        match &self.subject {
+            Some(subject) => format!("{subject} with {name}, {seeds}"),
+            None => format!("{name}{flags}, {seeds}"),
+        }
     }
 
     /// Prints the speed and the ledger of a hunt.
@@ -182,11 +216,11 @@ impl<'a> Printer<'a> {
     }
 
     /// Prints the failures of a seed.
-    pub(super) fn seed(&self, seed: u64, failures: &[Failure], is_new: bool, out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn seed(&self, seed: u64, failures: &[Failure], out: &mut dyn Write) -> io::Result<()> {
         if !self.reports.is_text() {
             let (failures, names) = (json::Failure::all(failures, self.about.tested), json::Names::of(self.about));
             json::Line::Failed { seed, failures, command: self.about.command(seed), names }.print(out)?;
-        } else if !self.shows_run && (is_new || self.reports.verbose) {
+        } else if !self.shows_run && self.reports.verbose {
             self.failures(&format!("seed {seed}"), seed, failures, out)?;
         }
         out.flush()
@@ -208,6 +242,10 @@ impl<'a> Printer<'a> {
         if !self.reports.is_text() {
             return writeln!(out, "{}", json::search(summary, &[]));
         }
+        if self.reports.is_brief() && self.about.build.is_none() {
+            brief::search::print_causes(self, &summary.by_cause(), out)?;
+            return brief::search::print_ending(self, summary, remark, out);
+        }
         self.verdict(summary, remark, out)?;
         self.statistics(summary, out)
     }
@@ -220,28 +258,8 @@ impl<'a> Printer<'a> {
         for seed in &summary.mended {
             writeln!(out, "{GOOD}✓{GOOD:#} seed {seed} failed before, and passes now")?;
         }
-        let (failed, ran, name) = (summary.failures.len(), counted(summary.seeds), &self.about.name);
-        let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
-        let rest = match summary.skipped_seeds() {
-            // A hunt prints the number of skipped seeds in its title.
-            skipped @ 1.. if !self.is_hunt() => format!("{rest}; {} passed before", counted(skipped)),
-            _ => rest,
-        };
-        let (conclusion, scope) = (summary.conclusion(), summary.scope());
-        let Sign { mark, style, word } = Sign::of(conclusion);
-        let result = match failed {
-            0 if is_idle(summary) => if remark.is_empty() { NO_TESTS } else { remark }.to_owned(),
-            0 if conclusion == Conclusion::NoResult && !scope.earns_pass() => format!("{ran}, no result{rest}"),
-            1.. if conclusion == Conclusion::NoResult => format!("no result in {failed} of {ran}{rest}"),
-            0 if scope.total(Topic::Known) > Some(0) => format!("{ran}, only known failures{rest}"),
-            0 if self.is_hunt() => format!("{ran}, no violations{rest}"),
-            0 => format!("{ran}{rest}"),
-            _ => format!("{failed} of {ran} failed{rest}"),
-        };
-        match self.is_hunt() {
-            true => writeln!(out, "{style}{mark} {}{style:#}", self.wrapped(&result, 2))?,
-            false => writeln!(out, "{word}\t{name}\t{result}")?,
-        }
+        writeln!(out, "{}", self.verdict_line(summary, remark))?;
+        let scope = summary.scope();
         self.remarks(summary, &scope, out)?;
         self.causes(summary, out)?;
         if let Some(coverage) = summary.tally.coverage.summary() {
@@ -258,6 +276,34 @@ impl<'a> Printer<'a> {
         out.flush()
     }
 
+    /// Returns the line with the result, which scripts look for.
+    pub(super) fn verdict_line(&self, summary: &Summary, remark: &str) -> String {
+        let (failed, ran, name) = (summary.failures.len(), counted(summary.seeds), &self.about.name);
+        let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
+        let rest = match summary.skipped_seeds() {
+            // A verbose hunt prints the number of skipped seeds in its title.
+            skipped @ 1.. if !self.is_hunt() || !self.reports.verbose => {
+                format!("{rest}; {} passed before", counted(skipped))
+            }
+            _ => rest,
+        };
+        let (conclusion, scope) = (summary.conclusion(), summary.scope());
+        let Sign { mark, style, word } = Sign::of(conclusion);
+        let result = match failed {
+            0 if is_idle(summary) => if remark.is_empty() { NO_TESTS } else { remark }.to_owned(),
+            0 if conclusion == Conclusion::NoResult && !scope.earns_pass() => format!("{ran}, no result{rest}"),
+            1.. if conclusion == Conclusion::NoResult => format!("no result in {failed} of {ran}{rest}"),
+            0 if scope.total(Topic::Known) > Some(0) => format!("{ran}, only known failures{rest}"),
+            0 if self.is_hunt() => format!("{ran}, no violations{rest}"),
+            0 => format!("{ran}{rest}"),
+            _ => format!("{failed} of {ran} failed{rest}"),
+        };
+        match self.is_hunt() {
+            true => format!("{style}{mark} {}{style:#}", self.wrapped(&result, 2)),
+            false => format!("{style}{word}{style:#}\t{name}\t{result}"),
+        }
+    }
+
     /// Prints the part of a summary that comes after the accounts.
     pub(super) fn statistics(&self, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
         if self.has_frame() { self.counts(&summary.tally, &summary.scope(), out) } else { Ok(()) }
@@ -265,11 +311,16 @@ impl<'a> Printer<'a> {
 
     /// Prints the end of a single run whose failures the user has seen: its status, and what only the search knows.
     pub(super) fn single(&self, summary: &Summary, seed: u64, status: &str, out: &mut dyn Write) -> io::Result<()> {
-        // A user who writes `--seeds 100` probably wants 100 seeds, and not seed 100.
-        if summary.is_well() && seed > 0 && seed.is_multiple_of(10) {
-            writeln!(out, "note: only seed {seed} ran; --seeds 0..{seed} runs {seed} seeds")?;
+        if summary.is_well()
+            && (self.reports.is_brief() || seed.is_multiple_of(10))
+            && let Some(note) = brief::search::only_seed(seed)
+        {
+            writeln!(out, "note: {note}")?;
         }
-        writeln!(out, "{status}")?;
+        if self.reports.verbose {
+            writeln!(out, "{status}")?;
+        }
+
         // The report of a cluster's run has its scope already.
         if self.about.tested == Tested::Test {
             self.remarks(summary, &summary.scope(), out)?;
@@ -277,18 +328,19 @@ impl<'a> Printer<'a> {
         for failure in summary.failures.values().flatten().filter(|failure| failure.property == DETERMINISM) {
             writeln!(out, "{}: {}", failure.property, failure.what)?;
         }
-        summary.first().map_or(Ok(()), |seed| self.failures("", seed, &[], out))
+        if self.reports.verbose || self.about.tested == Tested::Test {
+            summary.first().map_or(Ok(()), |seed| self.failures("", seed, &[], out))?;
+        }
+        if self.reports.is_brief() {
+            writeln!(out, "{status}")?;
+        }
+        Ok(())
     }
 
     /// Prints the exceptions and the gaps of the scope.
     fn remarks(&self, summary: &Summary, scope: &Scope, out: &mut dyn Write) -> io::Result<()> {
-        let Summary { tally, seeds, failures, .. } = summary;
-        // A lack of tests counts only for the whole command, so `conclude` prints it.
-        let has_gaps = !is_idle(summary) && (failures.is_empty() || (failures.len() as u64) < *seeds);
-        scope::tell(scope, &|gap| has_gaps || gap.outlasts_failures() && !is_idle(summary), self.environment, out)?;
-        let lacks_notes = self.about.tested == Tested::Guests && tally.notes == 0 && *seeds > 0;
-        let hint = next_note(&NEEDS, None).filter(|_| lacks_notes);
-        hint.map_or(Ok(()), |text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))
+        scope::tell(scope, &|gap| is_relevant(gap, summary), self.environment, out)?;
+        missing_notes(summary).map_or(Ok(()), |text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))
     }
 
     /// Prints the number of seeds with each cause, and its shortest run. Prints nothing if all causes have one seed, because the text

@@ -28,11 +28,14 @@ pub(super) struct Args {
     /// `test`, with packages and flags of `go test`; see `raftbox go test --help`
     #[arg(value_name = "ARGS", trailing_var_arg = true, allow_hyphen_values = true)]
     words: Vec<String>,
+    #[arg(from_global)]
+    verbose: bool,
 }
 
 /// Run Go tests under a seed: the same seed always gives the same run
 #[derive(clap::Parser, Debug)]
 #[command(name = "raftbox go test", after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"), max_term_width = 100)]
+#[command(mut_arg("verbose", |flag| flag.short(None)))]
 pub(super) struct Test {
     /// Packages, and flags of `go test`
     #[arg(value_name = "PACKAGES")]
@@ -65,6 +68,7 @@ pub(super) fn run(
     else {
         return Ok(code::WELL);
     };
+    options.execution.reports.verbose |= args.verbose;
     let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
     let mut flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
     options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));

@@ -36,7 +36,7 @@ pub(super) struct Args {
     scenario: String,
 
     /// Seeds to run: 0..1000 is a thousand seeds, 7 is one
-    #[arg(long, default_value = "0..100", value_name = "A..B", value_parser = number_range, help_heading = "Run options")]
+    #[arg(long, alias = "seed", default_value = "0..100", value_name = "A..B", value_parser = number_range, help_heading = "Run options")]
     seeds: Range<u64>,
     #[command(flatten)]
     what: What,

@@ -38,9 +38,9 @@ pub(super) struct Args {
 struct Failures<'a, 'b>(&'a Printer<'a>, &'a mut DeferredErrors<'b>);
 
 impl Observer for Failures<'_, '_> {
-    fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool) {
+    fn fail(&mut self, seed: u64, failures: &[Failure], _is_new: bool) {
         // `DeferredErrors` stores a failed write, and reports it at the end.
-        drop(self.0.seed(seed, failures, is_new, self.1));
+        drop(self.0.seed(seed, failures, self.1));
     }
 }
 

@@ -17,12 +17,12 @@ const EXAMPLES: &str = "\
 Examples:
   raftbox new my-raft                      create a crate with a small Raft node
   cd my-raft
-  cargo test                               run the node under many seeds
+  raftbox test                             run the node under many seeds
   raftbox run chaos --seed 7 --guest .     build the node, and watch one run
 
   raftbox new my-etcd --servers etcd       create a cluster of etcd servers
   cd my-etcd
-  raftbox cluster cluster.toml --seeds 0..20";
+  raftbox test";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = EXAMPLES)]
@@ -133,15 +133,15 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
         _ => failed(error),
     })?;
     let shown = quoted(&folder.display().to_string());
-    let width = if args.servers.is_some() { 44 } else { 40 };
+    let width = if args.servers.is_some() { 30 } else { 40 };
     let explained = |line: &str, what: &str| format!("  {line:<width$} {FAINT}{what}{FAINT:#}");
     if let Some(servers) = args.servers {
         for (path, text) in servers.files() {
             write(folder, &path.replace("manifest.", "Cargo."), text).map_err(failed)?;
         }
         writeln!(out, "created {shown}, a cluster of three servers and a client\n\n  cd {shown}")?;
-        writeln!(out, "{}", explained("raftbox cluster cluster.toml --seeds 0..20", "run them under 20 seeds"))?;
-        writeln!(out, "{}", explained("raftbox hunt members.toml --seeds 0..20", "also change the members"))?;
+        writeln!(out, "{}", explained("raftbox test", "run them under 20 seeds"))?;
+        writeln!(out, "{}", explained("raftbox test members.toml", "also change the members"))?;
         writeln!(out, "{}", explained("raftbox serve cluster.toml", "watch a run in the browser"))?;
         return Ok(code::WELL);
     }
@@ -155,7 +155,7 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     }
     writeln!(out, "created {shown}, a crate with a small Raft node\n")?;
     writeln!(out, "  cd {shown}")?;
-    writeln!(out, "{}", explained("cargo test", "run the node under many seeds"))?;
+    writeln!(out, "{}", explained("raftbox test", "run the node under many seeds"))?;
     writeln!(out, "{}", explained("raftbox run chaos --seed 7 --guest .", "build the node, and watch one run"))?;
     if !has_cargo(folder) {
         writeln!(out, "\nwarning: there is no `cargo` here. Install Rust first: https://rustup.rs")?;

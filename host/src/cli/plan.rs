@@ -1,7 +1,7 @@
 //! Links of runs, the releases that made them, and warnings about a plan.
 
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD, grouped};
-use super::{Environment, Error, Run, What, wrong};
+use super::{Environment, Error, Run, Seeds, What, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
@@ -50,7 +50,8 @@ impl Source {
             Self::Link(written) => written,
             Self::Scenario(recipe) => {
                 let built = recipe.build(environment, warnings)?;
-                let header = built.header(args.seed.unwrap_or(built.usual_seed()));
+                let seed = if let Some(Seeds::One(seed)) = args.seed { seed } else { built.usual_seed() };
+                let header = built.header(seed);
                 return Ok((built, header, None));
             }
         };

@@ -3,11 +3,14 @@
 use super::course::{self, Course};
 use super::deferred::DeferredErrors;
 use super::findings::{NO_TESTS, Printer, code_of, conclude, is_idle, lack_tests};
+use super::last_failure::{FailureKind, LastFailure};
 use super::paint::grouped;
 use super::schedules::Shrink;
 use super::scope::Sign;
 use super::seeds::Execution;
-use super::{EXIT_CODES, Environment, Error, code, files, interrupts, kept, notes, number_range, quantity, wrong};
+use super::{
+    EXIT_CODES, Environment, Error, brief, code, files, interrupts, kept, notes, number_range, quantity, wrong,
+};
 use crate::environment::{ENDS_SEEDS, quoted, spaced};
 use crate::test::{Binary, Compiled, Language, Need, Runner, Scheduling, See, build, count};
 use crate::{Summary, pack};
@@ -25,23 +28,27 @@ use raftbox_tools::search::{About, Conclusion};
 use std::collections::BTreeSet;
 use std::io::Write;
 use std::ops::Range;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::sync::atomic::Ordering;
 
 const EXAMPLES: &str = "\
 Examples:
+  raftbox test                             test the project in this folder
+  raftbox test --seeds 0..1000             the same with more seeds
   raftbox test app.wasm                    run a program once, on the usual schedule
   raftbox test app.wasm --seeds 0..1000    run it under 1000 seeds, and print every failure
   raftbox test app.wasm --seeds 17 -- -v   run it under seed 17, with an argument
-  raftbox test queue.pack --seeds 0..1000  run the tests that `raftbox go test --pack` has built";
+  raftbox test queue.pack --seeds 0..1000  run the tests that `raftbox go test --pack` has built
+
+For a project, raftbox prints the command that it stands for, and takes all flags of that command.";
 
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// WASI command to run: a module for `wasm32-wasip1`; or a pack with tests
+    /// Folder of a guest or a cluster, a cluster file, a module for `wasm32-wasip1`, or a pack with tests [default: the project in this folder]
     #[arg(value_name = "PROGRAM", value_hint = ValueHint::FilePath)]
-    program: PathBuf,
+    pub(super) program: Option<PathBuf>,
     /// Arguments of the program
     #[arg(last = true, value_name = "ARGS")]
     args: Vec<String>,
@@ -149,6 +156,8 @@ pub(super) struct Session<'a> {
     shrink: &'a Shrink,
     environment: &'a Environment,
     summaries: Vec<Summary>,
+    /// The failure of the first program that has one.
+    first_failure: Option<LastFailure>,
     /// The programs for a pack.
     packed: Vec<Binary>,
     /// The errors of files that could not be written.
@@ -170,7 +179,18 @@ impl<'a> Session<'a> {
         let options = Options { execution: options.execution.prepare(&options.range(), err)?, ..options.clone() };
         shrink.check()?;
         let (summaries, packed, written, course) = Default::default();
-        Ok(Self { tool, options, shrink, environment, summaries, packed, written, course, next: None })
+        Ok(Self {
+            tool,
+            options,
+            shrink,
+            environment,
+            summaries,
+            packed,
+            written,
+            course,
+            next: None,
+            first_failure: None,
+        })
     }
 
     fn scheduling(&self) -> Scheduling {
@@ -254,21 +274,25 @@ impl<'a> Session<'a> {
         if let Some(outcome) = watched.map(|seed| watch(&runner, seed, is_live, &keep, out)).transpose()? {
             subject.reuse(Some(outcome).filter(|_| !ENDS_SEEDS.load(Ordering::Relaxed)));
         }
-        let (about, shows_run) = (&subject.about.clone(), options.single().is_some());
+        let about = &About { seeds: options.range(), shard: execution.shard(), ..subject.about.clone() };
+        let shows_run = options.single().is_some();
         let printer = Printer { shows_run, ..Printer::new(about, &execution.reports, environment) };
         let (summary, ended) = execution.search(subject, options.range(), &printer, out, err)?;
         let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
         let (last, watched) = last.into_inner().expect("no thread fails with it");
+        // The short text of a search ends with its verdict, after all that explains its failures.
+        let mut owes_verdict = false;
         match last {
             Some(run) if is_text && shows_run && summary.seeds == 1 => {
                 tell_output(&run, !is_live && (summary.first().is_some() || runner.binary.is_verbose), is_live, out)?;
-                if let (Some(file), Some(_), None) = (run.files.first(), summary.first(), &options.keep) {
-                    let path = printable(&file.path[file.path.find('/').unwrap_or(0)..]);
-                    writeln!(out, "note: the run wrote {path} only in memory; --keep FOLDER saves its files")?;
-                }
+                note_unsaved_files(&run, &summary, options, out)?;
                 let mut status = status(&name, summary.conclusion(), run.time / 1_000);
                 status.extend(is_idle(&summary).then(|| format!(" {NO_TESTS}")));
                 printer.single(&summary, options.range().start, &status, out)?;
+            }
+            _ if execution.reports.is_brief() => {
+                brief::search::print_causes(&printer, &summary.by_cause(), out)?;
+                owes_verdict = true;
             }
             _ => printer.summary(&summary, "", out)?,
         }
@@ -279,9 +303,20 @@ impl<'a> Session<'a> {
         let kept = kept::save(options.keep.as_deref(), summary.first(), &files, is_text, out);
         let told = if runner.is_watched() { course::tell(&watched, is_text, out) } else { Ok(()) };
         let explained = self.explain(&runner, summary.first(), out);
+        if owes_verdict {
+            brief::search::print_ending(&printer, &summary, "", out)?;
+        }
+        self.keep_first_failure(&runner, &summary);
         self.written.extend([ended, kept, told, explained]);
         self.summaries.push(summary);
         Ok(())
+    }
+
+    fn keep_first_failure(&mut self, runner: &Runner, summary: &Summary) {
+        if self.first_failure.is_none() {
+            let kind = if runner.is_watched() { FailureKind::Lab } else { FailureKind::Test };
+            self.first_failure = LastFailure::of_search(summary).map(|failure| LastFailure { kind, ..failure });
+        }
     }
 
     /// Calls `run` for each program of one command, until a signal arrives.
@@ -329,6 +364,10 @@ impl<'a> Session<'a> {
         }
         conclude(&self.summaries, &mut notes(self.options.is_text(), out))?;
         let (code, execution) = (self.code(), &self.options.execution);
+        if let Some(failure) = &self.first_failure {
+            let wants_next = execution.reports.is_brief() && !self.shrink.is_wanted();
+            failure.remember(self.environment, &mut notes(wants_next, out))?;
+        }
         if let Some(file) = execution.pack.as_ref().filter(|_| code == code::WELL) {
             if self.packed.iter().all(|binary| binary.module.is_empty()) {
                 return Err(wrong("--pack: there are no tests"));
@@ -346,6 +385,15 @@ impl<'a> Session<'a> {
         )?;
         Ok(code)
     }
+}
+
+/// Says how to get the files that a failing run has written.
+fn note_unsaved_files(run: &Run, summary: &Summary, options: &Options, out: &mut dyn Write) -> Result<(), Error> {
+    if let (Some(file), Some(_), None) = (run.files.first(), summary.first(), &options.keep) {
+        let path = printable(&file.path[file.path.find('/').unwrap_or(0)..]);
+        writeln!(out, "note: the run wrote {path} only in memory; --keep FOLDER saves its files")?;
+    }
+    Ok(())
 }
 
 /// Runs a single seed. If it `is_live`, its output is printed while it runs.
@@ -420,6 +468,7 @@ pub(super) fn status(name: &str, conclusion: Conclusion, time: Micros) -> String
 
 /// Runs a WASI command.
 pub(super) fn test(
+    program: &Path,
     args: &Args,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
@@ -430,7 +479,7 @@ pub(super) fn test(
         return Err(wrong(format!("--for, --nodes, --without, --history, --out and --html are for clusters: {why}")));
     }
     let mut session = Session::new("test", &args.options, &args.shrink, environment, err)?;
-    let binaries = build::command(&args.program, &args.args, &args.env, &args.dir)?;
+    let binaries = build::command(program, &args.args, &args.env, &args.dir)?;
     if !args.dir.is_dir() {
         return Err(wrong(format!("--dir {}: there is no such folder", args.dir.display())));
     }
@@ -440,7 +489,7 @@ pub(super) fn test(
     }
     words.extend(args.env.iter().flat_map(|(name, value)| ["--env".into(), format!("{name}={value}")]));
     words.extend(args.args.first().map(|_| "--".into()).into_iter().chain(args.args.iter().cloned()));
-    let command = [format!("test {}", quoted(&args.program.to_string_lossy())), spaced(&words)];
+    let command = [format!("test {}", quoted(&program.to_string_lossy())), spaced(&words)];
     session.run_all(binaries, &command, out, err)?;
     session.finish(out)
 }

@@ -4,9 +4,10 @@ use super::account::{self, Explained};
 use super::json::Replayed;
 use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
 use super::programs::status;
+use super::report::Report;
 use super::run::{print_numbers, print_verdicts};
 use super::watch::{Watch, describer};
-use super::{Diff, Environment, Error, Replay, code, files, notes, plan, scope, wrong};
+use super::{Diff, Environment, Error, Replay, Show, brief, code, files, notes, plan, scope, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, Servers, with_engine};
 use crate::environment::quoted;
@@ -40,21 +41,22 @@ pub(super) const SAME: &str = "every event is the same";
 const CONTEXT: usize = 3;
 
 /// Replays a saved run of any release.
-pub(super) fn replay(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+pub(super) fn replay(path: &Path, args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     args.bug_report.check()?;
-    if files::starts_with(&args.run, files::CLUSTER_MARK) {
+    if files::starts_with(path, files::CLUSTER_MARK) {
         args.bug_report.write([].iter(), &mut notes(args.show.format.is_text(), out))?;
-        return of_0_1_1(args, environment, out);
+        return of_0_1_1(path, args, environment, out);
     }
-    of_run_file(&files::read_run(&args.run)?, args, environment, out)
+    of_run_file(path, args, environment, out)
 }
 
 /// Replays a run file, and compares the result with the recording.
-fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+fn of_run_file(path: &Path, args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let file = &files::read_run(path)?;
     let header = &file.header();
     let nodes = match args.current {
-        true => current(file, args, environment, &mut notes(args.show.format.is_text(), out))?,
-        false => Nodes::recorded(&args.run, file, args.guest.as_deref(), environment)?,
+        true => current(file, path, args, environment, &mut notes(args.show.format.is_text(), out))?,
+        false => Nodes::recorded(path, file, args.guest.as_deref(), environment)?,
     };
     let (engine, now) = (nodes.engine()?, args.current.then(|| nodes.header(header.plan.clone())));
     let mut watch = Watch::new(&nodes, now.as_ref().unwrap_or(header), &args.show, environment, out);
@@ -75,7 +77,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
     let accounts = &explain(file, diverged.is_some(), &report.record, &failures, &nodes, environment)?;
     let difference = match &now {
         None if let Some(diverged) = &diverged => Some(diverged.parting.clone()),
-        Some(_) => parting(&with_events(&args.run, file.clone(), None, environment)?, &report.record, &engine)?,
+        Some(_) => parting(&with_events(path, file.clone(), None, environment)?, &report.record, &engine)?,
         None if same => None,
         None => Some(first_difference(file, &report.record, &engine)?),
     };
@@ -93,11 +95,7 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
         });
         report.write_json(&json, out)?;
     } else {
-        print_verdicts(&report, &args.show, environment, out)?;
-        for explained in accounts {
-            explained.tell(&account::title(explained.seed), environment, out)?;
-        }
-        print_numbers(&report, accounts, out)?;
+        print_report(&report, accounts, &args.show, environment, out)?;
         let (verdict, style) = match recorded {
             _ if args.current && nodes.guests().is_none() => ("(run with the current programs)", FAINT),
             _ if args.current => ("(run with the current node)", FAINT),
@@ -118,15 +116,46 @@ fn of_run_file(file: &RunFile, args: &Replay, environment: &Environment, out: &m
             None => {}
         }
     }
-    write_report(args, accounts, out).map(|()| scope::exit_code(conclusion))
+    write_report(path, args, accounts, out)?;
+    print_ending(path, &report, conclusion, &mut notes(args.show.is_brief(), out))?;
+    Ok(scope::exit_code(conclusion))
 }
 
-fn write_report(args: &Replay, accounts: &[Explained], out: &mut dyn Write) -> Result<(), Error> {
-    let command = format!(
-        "raftbox replay {}{}",
-        quoted(&args.run.to_string_lossy()),
-        if args.current { " --current" } else { "" }
-    );
+/// Prints a replay from its story to its digest, without that.
+fn print_report(
+    report: &Report<'_>,
+    accounts: &[Explained],
+    show: &Show,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    if show.is_brief() {
+        return brief::run::print_replay(report, accounts, environment, out);
+    }
+    print_verdicts(report, show, environment, out)?;
+    for explained in accounts {
+        explained.tell(&account::title(explained.seed), environment, out)?;
+    }
+    print_numbers(report, accounts, out)
+}
+
+/// Prints the verdict, and the next commands for the file.
+fn print_ending(path: &Path, report: &Report<'_>, conclusion: Conclusion, out: &mut dyn Write) -> std::io::Result<()> {
+    brief::run::print_verdict(report, conclusion, out)?;
+
+    let name = quoted(&path.to_string_lossy());
+    let serve = format!("raftbox serve {name}");
+    let shrink = format!("raftbox shrink {name}");
+    let mut next = vec![(serve.as_str(), "shows it in your browser")];
+    if first_breach(&report.failures()).is_some() {
+        next.push((&shrink, "finds a smaller run that fails"));
+    }
+    brief::print_next(&next, out)
+}
+
+fn write_report(path: &Path, args: &Replay, accounts: &[Explained], out: &mut dyn Write) -> Result<(), Error> {
+    let command =
+        format!("raftbox replay {}{}", quoted(&path.to_string_lossy()), if args.current { " --current" } else { "" });
     let mut accounts = Vec::from_iter(accounts.iter().map(|one| one.account.clone()));
     accounts.iter_mut().for_each(|account| account.command = Some(command.clone()));
     args.bug_report.write(accounts.iter(), &mut notes(args.show.format.is_text(), out))
@@ -182,15 +211,15 @@ fn divergence(file: &RunFile, nodes: &Nodes) -> Result<Option<Divergence>, Error
 }
 
 /// Replays a cluster run that release 0.1.1 saved.
-fn of_0_1_1(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let name = args.run.to_string_lossy();
+fn of_0_1_1(path: &Path, args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
+    let name = path.to_string_lossy();
     if args.guest.is_some() || args.current || args.show.lists_events() {
         return Err(wrong(format!(
             "{name}: release 0.1.1 saved this run without its events; only --quiet and --format work here"
         )));
     }
     let compile = |module: &[u8]| environment.compile("a program", module).map_err(|error| Failure(error.to_string()));
-    let replayed = v0_1_1::replay(&files::read(&args.run, "run file")?, &compile);
+    let replayed = v0_1_1::replay(&files::read(path, "run file")?, &compile);
     let v0_1_1::Replayed { name, seed, recorded, run, failures } =
         replayed.map_err(|failure| wrong(format!("{name}: {failure}")))?;
     let (is_same, is_well) = (run.digest() == recorded, failures.is_empty());
@@ -214,7 +243,13 @@ fn of_0_1_1(args: &Replay, environment: &Environment, out: &mut dyn Write) -> Re
 
 /// Returns today's nodes for a recorded run: its programs from their sources, the built-in node, or the guest in the arguments. Other
 /// modules stay those of the run file.
-fn current(file: &RunFile, args: &Replay, environment: &Environment, warnings: &mut dyn Write) -> Result<Nodes, Error> {
+fn current(
+    file: &RunFile,
+    path: &Path,
+    args: &Replay,
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<Nodes, Error> {
     let Header { plan, guests, .. } = &file.header();
     if plan.scenario.has_programs() {
         if args.guest.is_some() {
@@ -238,7 +273,7 @@ fn current(file: &RunFile, args: &Replay, environment: &Environment, warnings: &
         let sha256 = names.iter().position(|known| *known == Some(name)).and_then(|place| guests.get(place));
         let packed = file.guests().iter().find(|packed| Some(&packed.sha256) == sha256);
         packed.and_then(PackedGuest::unpack).ok_or_else(|| {
-            wrong(format!("{}: this run file does not contain the module {}", args.run.display(), printable(name)))
+            wrong(format!("{}: this run file does not contain the module {}", path.display(), printable(name)))
         })
     };
     let guests = Guests::read_by(&plan.scenario, args.guest.as_deref(), environment, held)?;

@@ -313,6 +313,19 @@ impl Report<'_> {
 
     pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         self.properties(environment, out)?;
+        self.print_expectations(environment, out)?;
+        scope::tell(&self.scope, &|gap| self.is_relevant(gap), environment, out)?;
+        self.print_errors(environment, out)?;
+        self.states.iter().try_for_each(|state| state.print(environment, out))
+    }
+
+    /// Whether the report of this run needs a gap.
+    pub(super) fn is_relevant(&self, gap: &Gap) -> bool {
+        gap.is_observation() || self.is_test && self.failures().is_empty() && gap.concerns_one_run()
+    }
+
+    /// Prints the results of the scenario's expectations, and the remarks about its steps.
+    pub(super) fn print_expectations(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let Expectations { results, not_applicable } = self.expectations.clone().unwrap_or_default();
         if let Some(remark) = not_applicable {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
@@ -333,9 +346,11 @@ impl Report<'_> {
         for remark in remarks(self.remarks.as_deref().unwrap_or_default()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&printable(&remark), 2, environment.width))?;
         }
-        let tells_gaps = self.is_test && self.failures().is_empty();
-        let lacks = |gap: &Gap| gap.is_observation() || tells_gaps && gap.concerns_one_run();
-        scope::tell(&self.scope, &lacks, environment, out)?;
+        Ok(())
+    }
+
+    /// Prints the errors that guests have logged, and the way to debug a trap.
+    pub(super) fn print_errors(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         for error in self.errors() {
             writeln!(out, "{BAD}!{BAD:#} {}", wrap(&printable(&error), 2, environment.width))?;
         }
@@ -343,7 +358,7 @@ impl Report<'_> {
             let hint = native_hint(self.header.plan.seed);
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&hint, 2, environment.width))?;
         }
-        self.states.iter().try_for_each(|state| state.print(environment, out))
+        Ok(())
     }
 
     pub(super) fn numbers(&self, out: &mut dyn Write) -> Result<(), Error> {

@@ -2,12 +2,13 @@
 
 use super::account::{self, Explained, Inquirer};
 use super::deferred::DeferredErrors;
+use super::last_failure::LastFailure;
 use super::paint::{self, FAINT};
 use super::plan::{self, Opened, Source, reproduce};
 use super::replay::{Parting, SAME, compared_with_link};
 use super::report::Report;
 use super::watch::Watch;
-use super::{Environment, Error, Run, Show, files, json, notes, scope, wrong};
+use super::{Environment, Error, Run, Show, brief, files, json, notes, project, scope, wrong};
 use crate::Summary;
 use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
@@ -23,6 +24,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_sim::simulation::Record;
 use raftbox_tools::hunt::{Outcome, cores};
 use raftbox_tools::run_file::RunFile;
+use raftbox_tools::search::Conclusion;
 use raftbox_tools::share_link;
 use serde_json::Value;
 use std::fmt::Display;
@@ -87,13 +89,39 @@ pub(super) fn run(
             None if args.current => writeln!(out, "{SAME}")?,
             None => {}
         }
-        writeln!(out, "{FAINT}reproduce   {FAINT:#}{}", reproduce(args, header.plan.seed))?;
+        writeln!(
+            notes(!args.show.is_brief(), out),
+            "{FAINT}reproduce   {FAINT:#}{}",
+            reproduce(args, header.plan.seed)
+        )?;
         shared.map_or(Ok(()), |link| writeln!(out, "{FAINT}link        {FAINT:#}{link}"))?;
     }
     let reported =
         args.bug_report.write(drawn.iter().map(|one| &one.account), &mut notes(args.show.format.is_text(), out));
+    conclude(args, &report, conclusion, environment, out)?;
+    project::warn_of_untested_guest(nodes.guests().filter(|_| link.is_none()), err)?;
     files::all_written([written.map(drop), reported, out.finish()])?;
     Ok(scope::exit_code(conclusion))
+}
+
+/// Remembers the failure of a run. The short text ends with the verdict and the next commands.
+fn conclude(
+    args: &Run,
+    report: &Report<'_>,
+    conclusion: Conclusion,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> std::io::Result<()> {
+    let is_brief = args.show.is_brief();
+    brief::run::print_verdict(report, conclusion, &mut notes(is_brief, out))?;
+
+    let failures = report.failures();
+    let first = failures.iter().find(|failure| failure.breach.is_some()).or(failures.first());
+    let command = reproduce(args, report.header.plan.seed);
+    if let Some(failure) = first.and_then(|first| LastFailure::of_cluster(first, command)) {
+        failure.remember(environment, &mut notes(is_brief, out))?;
+    }
+    out.flush()
 }
 
 /// Returns the URL that opens a link in the site that `--site` names. Without that flag, returns the link.
@@ -122,9 +150,11 @@ pub(super) fn show_seed(
 ) -> Result<Shown, Error> {
     let (header, environment, mut held) = (&built.header(seed), inquirer.environment, Vec::new());
     let watch = Watch::new(&built.nodes, header, show, environment, if is_quiet { &mut held } else { &mut *out });
-    let report = watch.run(inquirer.nodes.engine()?, &header.bytes(), Keep::Nothing)?.asked_by(built);
+    let mut report = watch.run(inquirer.nodes.engine()?, &header.bytes(), Keep::Nothing)?.asked_by(built);
     if !report.is_well() {
         out.write_all(&held)?;
+    } else if is_quiet {
+        report.summary.outline.clear();
     }
     let accounts = explain(&report, show, false, questions, inquirer, out)?;
     if show.format.is_json() {
@@ -146,6 +176,10 @@ fn explain(
     out: &mut dyn Write,
 ) -> Result<Vec<Explained>, Error> {
     let is_wanted = show.has_account() || is_for_file || questions.likelihood;
+    if show.is_brief() {
+        return brief::run::explain(report, is_wanted.then_some(questions), inquirer, out);
+    }
+
     let failures = if is_wanted { report.failures() } else { Vec::new() };
     if !show.format.is_text() {
         return inquirer.explain(report.header, &failures, questions, &mut std::io::sink());
@@ -203,6 +237,13 @@ pub(super) struct Paths {
     /// Write the run as a trace for Perfetto
     #[arg(long, value_name = "JSON", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     perfetto: Option<PathBuf>,
+}
+
+impl Paths {
+    /// Returns the flags that write only a page.
+    pub(super) fn of_page(file: &Path) -> Self {
+        Self { out: None, history: None, html: Some(file.to_owned()), perfetto: None }
+    }
 }
 
 /// The files that a user wants of a run.

@@ -4,17 +4,19 @@ use super::account::{Explained, Inquirer, Questions};
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::findings::{Printer, code_of};
+use super::last_failure::LastFailure;
 use super::paint::{FAINT, grouped};
 use super::programs::status;
 use super::run::{Files, Paths, Shown, link_of_programs, show_seed};
 use super::seeds::Execution;
 use super::shrink::{self, Destination};
-use super::{Environment, Error, Sharing, Show, code, files, harm, json, kept, notes, plan, wrong};
+use super::{Environment, Error, Sharing, Show, brief, code, files, harm, json, kept, notes, plan, project, wrong};
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
 use crate::{Summary, pack};
 use raftbox_scenario::judgement::first_breach;
+use raftbox_scenario::plan::Header;
 use raftbox_tools::search::{About, examples};
 use std::io::{self, Write};
 use std::ops::Range;
@@ -124,48 +126,38 @@ impl ClusterSearch<'_> {
         if has_outcome {
             subject.reuse(shown.as_ref().map(|shown| shown.outcome.clone()));
         }
-        let about = &About { seeds: seeds.clone(), ..subject.about.clone() };
-        let printer = Printer {
-            title_end: execution.describe(),
-            warnings: plan::warnings(&built.scenario, self.changes, inquirer.environment),
-            is_quiet: self.is_quiet && is_hunt,
-            shows_run: shown.is_some(),
-            has_outcome,
-            ..Printer::new(about, &execution.reports, inquirer.environment)
-        };
+        let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..subject.about.clone() };
+        let printer =
+            Printer { shows_run: shown.is_some(), has_outcome, ..self.printer(about, built, inquirer.environment) };
         let (summary, ended) = execution.search(subject, seeds, &printer, out, inquirer.err)?;
         let (summaries, is_aborted) = (std::slice::from_ref(&summary), matches!(ended, Err(Error::Aborted(_))));
         let junit = execution.reports.write_junit(&about.tool, summaries);
 
-        let walk = examples::of_walks(&built.scenario, &summary);
-        let wants_accounts = !is_aborted && (self.questions.likelihood || walk.is_none() && !self.is_quiet);
-        let mut accounts = match shown {
-            Some(shown) => {
-                tell_result(&printer, &summary, &shown, out)?;
-                shown.accounts
-            }
-            None if wants_accounts => self.print_with_accounts(&printer, built, &summary, inquirer, out)?,
-            None => {
-                printer.summary(&summary, "", out)?;
-                Vec::new()
-            }
-        };
         // Only a hunt reports on the seeds before one that could not run.
         if is_aborted && !is_hunt {
+            printer.summary(&summary, "", out)?;
             return ended.map(|()| code::ABORTED);
         }
+
+        let walk = if is_aborted { None } else { self.walk_to_shrink(built, &summary) };
+        let mut accounts = match &shown {
+            Some(shown) if execution.reports.is_brief() => shown.accounts.clone(),
+            Some(shown) => tell_result(&printer, &summary, shown, out).map(|()| shown.accounts.clone())?,
+            None if walk.is_some() && execution.reports.is_brief() => Vec::new(),
+            None => self.print_causes(&printer, built, &summary, is_aborted, inquirer, out)?,
+        };
         tell_variables(built, &summary, &mut notes(is_text, out))?;
+
         let mut example = examples::to_save(&summary).map(|seed| built.header(seed));
         let shrunk = match self.shrink {
             _ if is_aborted => Ok(()),
             Some(destination) => destination.shrink(built, &summary, &mut accounts, is_text, inquirer, out),
-            None if let (Some(walk), None) = (walk, super::interrupts::received()) => {
-                shrink::print_walk(built, walk, is_text, inquirer, out).map(|short| {
-                    if let Some((header, explained)) = short {
-                        (example, accounts) = (Some(header), Vec::from_iter(explained));
-                    }
-                })
-            }
+            None if let Some(walk) = walk => print_walk(&printer, built, &summary, walk, inquirer, out).map(|short| {
+                if let Some((header, explained)) = short {
+                    example = Some(header);
+                    accounts = Vec::from_iter(explained);
+                }
+            }),
             None => Ok(()),
         };
         let harm = self.harm.filter(|_| !is_aborted);
@@ -176,11 +168,56 @@ impl ClusterSearch<'_> {
         let saved = files.save(built, example.as_ref(), &accounts, &mut notes(is_text, out));
         let kept = self.keep_files(built, &summary, out);
         let shared = share(built, examples::to_save(&summary), self.sharing, is_text, out);
+        conclude(&printer, &summary, shown.as_ref(), out)?;
+        project::warn_of_untested_guest(built.nodes.guests(), inquirer.err)?;
         files::all_written([ended, junit, shrunk, harm, reported, saved, kept, shared, out.finish()])?;
         Ok(code_of(summaries))
     }
 
-    /// Prints the result, and returns its accounts. Text has the verdict before the runs that the accounts need.
+    fn printer<'p>(&'p self, about: &'p About, built: &Built, environment: &'p Environment) -> Printer<'p> {
+        Printer {
+            subject: Some(built.nodes.describe()),
+            title_end: self.execution.describe(),
+            warnings: plan::warnings(&built.scenario, self.changes, environment),
+            is_quiet: self.is_quiet && matches!(self.layout, Layout::Hunt),
+            ..Printer::new(about, &self.execution.reports, environment)
+        }
+    }
+
+    /// Returns the seed and the property of a walk that is shrunk without being asked for.
+    fn walk_to_shrink<'s>(&self, built: &Built, summary: &'s Summary) -> Option<(u64, &'s str)> {
+        // The short text has each cause once, and `--likelihood` needs its account in place of its steps.
+        let has_account = self.questions.likelihood && self.execution.reports.is_brief();
+        if has_account || self.shrink.is_some() || super::interrupts::received().is_some() {
+            return None;
+        }
+        examples::of_walks(&built.scenario, summary)
+    }
+
+    /// Prints the causes, and returns their accounts. JSON and the verbose text also get the verdict here.
+    fn print_causes(
+        &self,
+        printer: &Printer<'_>,
+        built: &Built,
+        summary: &Summary,
+        is_aborted: bool,
+        inquirer: &mut Inquirer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<Vec<Explained>, Error> {
+        let has_walk = examples::of_walks(&built.scenario, summary).is_some();
+        let wants_accounts = !is_aborted && (self.questions.likelihood || !has_walk && !self.is_quiet);
+        match (printer.reports.is_brief(), wants_accounts) {
+            (true, true) => {
+                return brief::search::explain_causes(printer, built, summary, self.questions, inquirer, out);
+            }
+            (true, false) => brief::search::print_causes(printer, &summary.by_cause(), out)?,
+            (false, true) => return self.print_with_accounts(printer, built, summary, inquirer, out),
+            (false, false) => printer.summary(summary, "", out)?,
+        }
+        Ok(Vec::new())
+    }
+
+    /// Prints the whole result, and returns its accounts. Text has the verdict before the runs that the accounts need.
     fn print_with_accounts(
         &self,
         printer: &Printer<'_>,
@@ -245,6 +282,36 @@ impl ClusterSearch<'_> {
         let written = |seed| Ok(built.nodes.files(&built.header(seed), last(seed))?);
         kept::save(self.keep, summary.first(), &written, self.is_text(), out)
     }
+}
+
+/// Shrinks the example of a search of walks, and prints its steps. Returns the result, with its account.
+fn print_walk(
+    printer: &Printer<'_>,
+    built: &Built,
+    summary: &Summary,
+    walk: (u64, &str),
+    inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
+) -> Result<Option<(Header, Option<Explained>)>, Error> {
+    if !printer.reports.is_brief() {
+        return shrink::print_walk(built, walk, printer.reports.is_text(), inquirer, out);
+    }
+    let reduced = brief::search::explain_walk(printer, built, summary, walk, inquirer, out)?;
+    Ok(reduced.map(|reduced| reduced.into_example(built)))
+}
+
+/// Remembers the failure of a search. The short text ends with the verdict and the next commands.
+fn conclude(printer: &Printer<'_>, summary: &Summary, shown: Option<&Shown>, out: &mut dyn Write) -> io::Result<()> {
+    let is_brief = printer.reports.is_brief();
+    match shown {
+        _ if !is_brief => {}
+        Some(shown) => tell_result(printer, summary, shown, out)?,
+        None => brief::search::print_ending(printer, summary, "", out)?,
+    }
+    if let Some(failure) = LastFailure::of_search(summary) {
+        failure.remember(printer.environment, &mut notes(is_brief, out))?;
+    }
+    out.flush()
 }
 
 /// Prints the result, without the parts that the user has seen with a shown run.

@@ -3,7 +3,7 @@
 use super::deferred::DeferredErrors;
 use super::findings::{Printer, counted};
 use super::paint::grouped;
-use super::{Environment, Error, Format, files, interrupts, junit, quantity};
+use super::{Environment, Error, Format, VERBOSE, files, interrupts, junit, quantity};
 use crate::environment::ENDS_SEEDS;
 use crate::progress::LineSchedule;
 use crate::{Search, Summary, pack};
@@ -65,8 +65,7 @@ impl Jobs {
 /// The options for the reports of a search.
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Reports {
-    /// Print every seed that fails, not only the first one with each cause
-    #[arg(long, help_heading = "Output")]
+    #[arg(long, short, help = VERBOSE, help_heading = "Output")]
     pub(super) verbose: bool,
     #[command(flatten)]
     pub(super) format: Format,
@@ -79,6 +78,11 @@ impl Reports {
     /// Whether the output is text for people.
     pub(super) fn is_text(&self) -> bool {
         self.format.is_text()
+    }
+
+    /// Whether it is the short form of that text.
+    pub(super) fn is_brief(&self) -> bool {
+        self.is_text() && !self.verbose
     }
 
     /// Checks before the first seed whether the report can be written.
@@ -106,6 +110,11 @@ impl Execution {
         Ok(own)
     }
 
+    /// Returns the number of its shard, from 1, and the number of shards.
+    pub(super) fn shard(&self) -> (u64, u64) {
+        self.shard.unwrap_or((1, 1))
+    }
+
     /// Returns the number of threads.
     pub(super) fn threads(&self) -> usize {
         self.jobs.threads()
@@ -123,12 +132,12 @@ impl Execution {
 
     /// Returns the summary of a search that has no program to run, and adds it to the ledger.
     pub(super) fn without_program(&self, about: About) -> Result<Summary, Error> {
-        without_program(About { shard: self.shard.unwrap_or((1, 1)), ..about }, self.ledger.clone())
+        without_program(About { shard: self.shard(), ..about }, self.ledger.clone())
     }
 
     /// Returns the shard and the threads, as the end of a title.
     pub(super) fn describe(&self) -> String {
-        let ((shard, shards), jobs) = (self.shard.unwrap_or((1, 1)), self.threads());
+        let ((shard, shards), jobs) = (self.shard(), self.threads());
         let shard = if shards > 1 { format!(", shard {shard} of {shards}") } else { String::new() };
         format!("{shard}, on {jobs} thread{}", if jobs == 1 { "" } else { "s" })
     }
@@ -142,7 +151,7 @@ impl Execution {
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(Summary, Result<(), Error>), Error> {
-        let (index, count) = self.shard.unwrap_or((1, 1));
+        let (index, count) = self.shard();
         let mut search = Search::new(Ok(subject), seeds).shard(index, count).jobs(self.threads());
         search = if self.twice { search.twice() } else { search };
         search = if self.fail_fast { search.fail_fast() } else { search };
@@ -189,27 +198,29 @@ impl Observer for Progress<'_, '_> {
         interrupts::received();
         drop(self.printer.title(before, self.out));
         if self.printer.environment.progress {
-            let style = ProgressStyle::with_template("{bar:40} {pos} of {len} seeds, {msg}, {eta} left");
+            let style = ProgressStyle::with_template("{bar:20} {pos} of {len} seeds, {msg}, {eta} left");
             self.bar = ProgressBar::new(wanted).with_style(style.expect("the template is valid"));
         }
     }
 
-    fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool) {
-        drop(self.bar.suspend(|| self.printer.seed(seed, failures, is_new, self.out)));
+    fn fail(&mut self, seed: u64, failures: &[Failure], _is_new: bool) {
+        drop(self.bar.suspend(|| self.printer.seed(seed, failures, self.out)));
     }
 
     fn poll(&mut self, summary: &Summary, has_waited: bool) -> Option<Stop> {
         let Summary { seeds, wanted, failed, wall, .. } = summary;
         self.bar.set_position(*seeds);
         let compiling = if raftbox_programs::is_optimizing() { ", compiling faster code" } else { "" };
-        self.bar.set_message(format!("{} failed{compiling}", failed.len()));
+        // The short text has the causes only at the end. With this seed, a user need not wait for that.
+        let first = summary.first().map(|seed| format!(" (first: seed {seed})")).unwrap_or_default();
+        self.bar.set_message(format!("{} failed{first}{compiling}", failed.len()));
         if self.lines.take_due(*wall) {
             let Printer { reports, is_quiet, environment: Environment { progress, .. }, .. } = self.printer;
             if reports.is_text() && !is_quiet && !progress && *wanted > 1 {
                 let (ran, wanted, failed) = (grouped(*seeds), counted(*wanted), failed.len());
                 drop(writeln!(
                     self.err,
-                    "after {} s: {ran} of {wanted} ran, {failed} failed{compiling}",
+                    "after {} s: {ran} of {wanted} ran, {failed} failed{first}{compiling}",
                     wall.as_secs()
                 ));
             }

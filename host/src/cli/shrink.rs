@@ -1,10 +1,13 @@
 //! `shrink`: reduces a failing run to as few steps, nodes and clients as possible.
 
 use super::account::{Explained, Inquirer};
+use super::deferred::DeferredErrors;
 use super::json::Line;
+use super::last_failure::{FailureKind, LastFailure, PASSES_NOW};
 use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::seeds::Jobs;
 use super::waiting::Waiting;
+use super::words::Words;
 use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, plan, wrong};
 use crate::Summary;
 use crate::cluster::{Built, Nodes, with_engine};
@@ -25,6 +28,7 @@ use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
 Examples:
+  raftbox shrink                           reduce the last failure in this folder
   raftbox run chaos --seed 7 --guest my-node.wasm --out 7.run
   raftbox shrink 7.run --guest my-node.wasm --out small.run
   raftbox serve small.run                  watch the result
@@ -36,11 +40,11 @@ The output is a scenario file that includes the seed. With --out, raftbox also w
 #[derive(clap::Args, Debug)]
 #[command(after_help = format!("{EXAMPLES}\n\n{EXIT_CODES}"))]
 pub(super) struct Args {
-    /// Run file of a run that violates a property
+    /// Run file of a run that violates a property [default: the last failure in this folder]
     #[arg(value_name = "RUN", value_hint = ValueHint::FilePath)]
-    run: PathBuf,
+    run: Option<PathBuf>,
     /// Guest that made the run, if it was not the built-in one; the built-in guest must then pass the result
-    #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath)]
+    #[arg(long, requires = "run", value_name = "FILE", value_hint = ValueHint::FilePath)]
     guest: Option<PathBuf>,
     /// Property that the result must violate [default: the first one that the run violates]
     #[arg(long, value_name = "NAME")]
@@ -52,33 +56,90 @@ pub(super) struct Args {
     out: Option<PathBuf>,
 }
 
-/// Shrinks a run.
+/// A run to shrink.
+struct Original<'a> {
+    nodes: &'a Nodes,
+    header: &'a Header,
+    /// The property that the result must violate, if that is not the first violated one.
+    property: Option<&'a str>,
+    /// The guest in the printed command.
+    guest: Option<&'a Path>,
+    /// The error if it violates nothing.
+    if_passing: &'a str,
+}
+
+/// Shrinks a run file, or the last failure. A test shrinks by its own command, which gets the `flags`.
 pub(super) fn run(
+    args: &Args,
+    flags: &Words,
+    environment: &Environment,
+    out: &mut DeferredErrors<'_>,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
+    if let Some(path) = &args.run {
+        return shrink_file(path, args, environment, out, err);
+    }
+
+    let failure = LastFailure::recall(environment)?;
+    if matches!(failure.kind, FailureKind::Test | FailureKind::Lab) {
+        return failure.repeat(&Words::new(&["--shrink"]).with(flags), environment, out, err);
+    }
+
+    writeln!(err, "shrinking {}: {}", printable(&failure.property), failure.command)?;
+    let (built, header) = failure.build(environment, err)?;
+    let original = Original {
+        nodes: &built.nodes,
+        header: &header,
+        property: Some(args.property.as_ref().unwrap_or(&failure.property)),
+        guest: built.changes.guest.as_deref(),
+        if_passing: PASSES_NOW,
+    };
+    shrink_run(&original, args, environment, out, err)
+}
+
+fn shrink_file(
+    path: &Path,
     args: &Args,
     environment: &Environment,
     out: &mut dyn Write,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let file = files::read_run(&args.run)?;
+    let file = files::read_run(path)?;
+    let header = &file.header();
+    let nodes = &Nodes::recorded(path, &file, args.guest.as_deref(), environment)?;
+
+    // The guest can come from the run file instead of --guest.
+    let is_own = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
+    let guest = args.guest.as_deref().or((is_own && release::of(header).is_none()).then(|| Path::new("GUEST.wasm")));
+
+    let if_passing = &format!("{}: this run violates nothing, so there is nothing to shrink", path.display());
+    let original = Original { nodes, header, property: args.property.as_deref(), guest, if_passing };
+    shrink_run(&original, args, environment, out, err)
+}
+
+fn shrink_run(
+    original: &Original<'_>,
+    args: &Args,
+    environment: &Environment,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
+    let &Original { nodes, header, property, guest, if_passing } = original;
     if let Some(file) = &args.out {
         files::check_out(file)?;
     }
-    let (name, header) = (args.run.display(), file.header());
-    let nodes = Nodes::recorded(&args.run, &file, args.guest.as_deref(), environment)?;
     if let Some(property) = &args.property {
-        check_property(property, &nodes, &header)?;
+        check_property(property, nodes, header)?;
     }
-    // The guest can come from the run file instead of --guest.
-    let is_own = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
-    let guest = args.guest.as_deref().or((is_own && release::of(&header).is_none()).then(|| Path::new("GUEST.wasm")));
-    let inquirer = &mut Inquirer { nodes: &nodes, threads: args.jobs.threads(), environment, err };
-    let Some(reduced) = Reduced::find(inquirer, &header, args.property.as_deref(), guest, &mut |_| ())? else {
-        let nothing = || wrong(format!("{name}: this run violates nothing, so there is nothing to shrink"));
-        return interrupts::received().map(super::Signal::code).ok_or_else(nothing);
+
+    let inquirer = &mut Inquirer { nodes, threads: args.jobs.threads(), environment, err };
+    let Some(reduced) = Reduced::find(inquirer, header, property, guest, &mut |_| ())? else {
+        return interrupts::received().map(super::Signal::code).ok_or_else(|| wrong(if_passing));
     };
+
     reduced.tell(out)?;
     if let Some(file) = &args.out {
-        files::write_run(file, &nodes.record(&shrunk_header(&header, reduced.shrunk.plan), Keep::All)?)?;
+        files::write_run(file, &nodes.record(&shrunk_header(header, reduced.shrunk.plan), Keep::All)?)?;
         let serve = format!("raftbox serve {}", quoted(&file.to_string_lossy()));
         writeln!(out, "\n{FAINT}# The run is saved in {}; `{serve}` shows it.{FAINT:#}", file.display())?;
     }
@@ -161,19 +222,18 @@ fn print_each(
 /// Shrinks the walk of a seed that violates a property, and prints it. Returns the result, with its account.
 pub(super) fn print_walk(
     built: &Built,
-    (seed, property): (u64, &str),
+    walk: (u64, &str),
     is_text: bool,
     inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
 ) -> Result<Option<(Header, Option<Explained>)>, Error> {
-    let (header, guest) = (built.header(seed), built.changes.guest.as_deref());
-    let Some(reduced) = Reduced::find(inquirer, &header, Some(property), guest, &mut |_| ())? else { return Ok(None) };
+    let Some(reduced) = Reduced::of_walk(built, walk, inquirer)? else { return Ok(None) };
     match (is_text, reduced.rows.is_empty()) {
         (true, false) => reduced.tell_steps(inquirer.environment, out)?,
         (true, true) => reduced.tell(out)?,
         (false, _) => reduced.json().print(out)?,
     }
-    Ok(Some((shrunk_header(&header, reduced.shrunk.plan), reduced.explained)))
+    Ok(Some(reduced.into_example(built)))
 }
 
 /// Writes a run of programs as a cluster file, which finds them from its own folder.
@@ -224,10 +284,10 @@ fn write_one(
 }
 
 /// A reduced run, with everything that its text says.
-struct Reduced {
-    shrunk: Shrunk,
+pub(super) struct Reduced {
+    pub(super) shrunk: Shrunk,
     /// The seed of the original run.
-    seed: u64,
+    pub(super) seed: u64,
     /// The name of the original scenario.
     name: String,
     /// The flag that selects the guest, with a leading space, or nothing.
@@ -237,12 +297,26 @@ struct Reduced {
     /// Whether an interrupt ended the search early.
     is_interrupted: bool,
     /// The account of the result, with the faults that it needs.
-    explained: Option<Explained>,
+    pub(super) explained: Option<Explained>,
     /// Its large steps with the logs after each.
-    rows: Vec<Row>,
+    pub(super) rows: Vec<Row>,
 }
 
 impl Reduced {
+    /// Shrinks the walk of a seed that violates a property.
+    pub(super) fn of_walk(
+        built: &Built,
+        (seed, property): (u64, &str),
+        inquirer: &mut Inquirer<'_>,
+    ) -> Result<Option<Self>, Error> {
+        Self::find(inquirer, &built.header(seed), Some(property), built.changes.guest.as_deref(), &mut |_| ())
+    }
+
+    /// Returns the result with its account, for the files of a search.
+    pub(super) fn into_example(self, built: &Built) -> (Header, Option<Explained>) {
+        (shrunk_header(&built.header(self.seed), self.shrunk.plan), self.explained)
+    }
+
     /// Shrinks a run, and keeps its violation of `property`, or its first one. `guest` is only for the printed command. `save` gets each
     /// better result. Returns `None` if the run violates nothing, or a signal came before any result.
     fn find(

@@ -4,12 +4,12 @@ use super::events::{self, List};
 use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
 use super::state::{Place, State};
-use super::{Environment, Error, Show};
+use super::{Environment, Error, Show, brief};
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, with_engine};
 use raftbox_event::trace::{self, Keep};
 use raftbox_explain::event_lines::{Line, Text, printable};
-use raftbox_explain::summary::Summary;
+use raftbox_explain::summary::{KeptStory, Summary};
 use raftbox_explain::timeline::{Entry, seconds, with_violations};
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::{Header, Plan};
@@ -33,6 +33,8 @@ pub(super) fn describer<E: Engine<Turn>>(engine: &E) -> Result<impl FnMut(&[u8])
 /// Prints a run while it runs, and collects the data for the report.
 pub(super) struct Watch<'a, 'h> {
     header: &'h Header,
+    /// The code that runs, for the title.
+    subject: String,
     show: &'a Show,
     environment: &'a Environment,
     out: &'a mut dyn Write,
@@ -63,12 +65,18 @@ impl<'a, 'h> Watch<'a, 'h> {
         environment: &'a Environment,
         out: &'a mut dyn Write,
     ) -> Self {
+        let kept = match (show.has_timeline(), show.is_brief()) {
+            (false, _) => KeptStory::Nothing,
+            (true, true) => KeptStory::Outline,
+            (true, false) => KeptStory::Whole,
+        };
         Self {
             header,
+            subject: nodes.describe(),
             show,
             environment,
             out,
-            summary: Summary::new(&header.plan.scenario, show.has_timeline()),
+            summary: Summary::keeping(&header.plan.scenario, kept),
             started: Instant::now(),
             list: (show.lists_events() && show.format.is_json()).then(List::default),
             remarks: None,
@@ -83,12 +91,17 @@ impl<'a, 'h> Watch<'a, 'h> {
 
     /// Prints a title with the scenario, the seed and the nodes.
     pub(super) fn title(&mut self) -> Result<(), Error> {
-        if !self.show.has_text() {
+        if !self.show.has_text() && !self.show.is_brief() {
             return Ok(());
         }
         let Plan { scenario, seed, interventions } = &self.header.plan;
         let (name, profile) = (printable(&scenario.name), printable(&scenario.profile));
         let nodes = if scenario.nodes == 1 { "1 node".into() } else { format!("{} nodes", scenario.nodes) };
+        if self.show.is_brief() {
+            let title = format!("{} with {name}, seed {seed}", self.subject);
+            return Ok(brief::print_title(&title, self.environment, self.out)?);
+        }
+
         let more =
             if interventions.is_empty() { String::new() } else { format!(", {} interventions", interventions.len()) };
         writeln!(
@@ -96,6 +109,9 @@ impl<'a, 'h> Watch<'a, 'h> {
             "{BOLD}{name}{BOLD:#}: {nodes}, seed {seed}, profile {profile}, for {}{more}",
             scenario.duration
         )?;
+        if !scenario.has_programs() {
+            brief::print_title(&self.subject, self.environment, self.out)?;
+        }
         if !scenario.about.is_empty() {
             writeln!(self.out, "{}", paint::wrap(&printable(&scenario.about), 0, self.environment.width))?;
         }
@@ -113,7 +129,11 @@ impl<'a, 'h> Watch<'a, 'h> {
     /// Prints a whole run, from its title to its end.
     pub(super) fn run(mut self, engine: cluster::Engine, identity: &[u8], keep: Keep) -> Result<Report<'h>, Error> {
         self.title()?;
+        // A short story must know the end of its run, so it shows no progress by itself.
+        let phase = format!("running seed {}", self.header.plan.seed);
+        let shown = self.show.is_brief().then(|| self.environment.show_progress(&phase));
         let (record, turns) = with_engine!(engine, |engine| self.live(engine, identity, keep))?;
+        drop(shown);
         self.end(record, turns)
     }
 
@@ -133,6 +153,8 @@ impl<'a, 'h> Watch<'a, 'h> {
                 Ok(false) => break,
                 Err(abort) => {
                     self.print_entries();
+                    let outline = Vec::from_iter(&self.summary.outline);
+                    brief::run::print_end_of_story(&outline, usize::MAX, self.environment, self.out)?;
                     return Err(abort.into());
                 }
             }
@@ -150,7 +172,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         let turns = simulation.world().turns();
         self.remarks = Some(simulation.remarks().to_vec());
         self.script = Some(ScriptResults::of(&simulation));
-        let violation = violation.flatten().filter(|_| !self.show.quiet);
+        let violation = violation.flatten().filter(|_| !self.show.quiet && !self.show.is_brief());
         let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
         if let Some(place) = place {
             self.states = place.in_plan(engine, self.header, identity)?;
@@ -233,7 +255,7 @@ impl<'a, 'h> Watch<'a, 'h> {
     }
 
     fn print(&mut self, entry: &Entry) {
-        if !self.show.has_timeline() {
+        if !self.show.has_timeline() || self.show.is_brief() {
             return;
         }
         let Entry { at, mark, tone, text, .. } = entry;
@@ -260,7 +282,7 @@ impl<'a, 'h> Watch<'a, 'h> {
             self.print(&entry);
         }
         let hidden = self.summary.timeline.hidden_lines();
-        if hidden > 0 && self.has_own_guest && self.show.has_timeline() {
+        if hidden > 0 && self.has_own_guest && self.show.has_timeline() && !self.show.is_brief() {
             let lines = if hidden == 1 { "log line" } else { "log lines" };
             writeln!(
                 self.out,

@@ -121,6 +121,21 @@ impl Guests {
         )
     }
 
+    /// Names them. A crate has the name of its folder, also if the user has called that `.`.
+    #[cfg(feature = "cli")]
+    pub(crate) fn describe(&self) -> String {
+        let mut names = Vec::new();
+        for guest in &self.all {
+            let real_path = guest.path.as_ref().and_then(|path| path.canonicalize().ok());
+            names.push(match real_path.as_deref().and_then(Path::file_name) {
+                Some(name) => format!("the guest {}", name.display()),
+                None => guest.from.clone().unwrap_or_else(|| "the built-in node".into()),
+            });
+        }
+        names.dedup();
+        names.join(" and ")
+    }
+
     /// Returns the module of each guest.
     pub(crate) fn modules(&self) -> Vec<&[u8]> {
         self.all.iter().map(|guest| guest.bytes.as_slice()).collect()

@@ -1,4 +1,4 @@
-//! The command `raftbox`, in the process of a test.
+//! The command `raftbox`, in the process of a test. Most tests look at details, so it runs with `--verbose`.
 
 use raftbox::cli::{Environment, main_with};
 
@@ -32,6 +32,15 @@ pub fn environment() -> Environment {
 /// If the output is not UTF-8.
 #[must_use]
 pub fn streams(environment: &Environment, args: &[&str]) -> (String, String, u8) {
+    brief_streams(environment, &[&["--verbose"], args].concat())
+}
+
+/// Does the same without `--verbose`.
+///
+/// # Panics
+/// If the output is not UTF-8.
+#[must_use]
+pub fn brief_streams(environment: &Environment, args: &[&str]) -> (String, String, u8) {
     let (mut out, mut err) = (anstream::StripStream::new(Vec::new()), anstream::StripStream::new(Vec::new()));
     let code = main_with([&["raftbox"], args].concat(), environment, &mut out, &mut err);
     let [out, err] = [out, err].map(|stream| String::from_utf8(stream.into_inner()).expect("the output is UTF-8"));

@@ -1,0 +1,91 @@
+//! Prints each cause once: its message, the command that repeats it, and its account.
+
+use super::screen::{Detail, Screen};
+use crate::cli::Environment;
+use crate::cli::account::{self, Explained};
+use crate::cli::findings::{Printer, counted};
+use crate::cli::paint::{BAD, BOLD, DOUBT, FAINT};
+use anstyle::Style;
+use raftbox_explain::failure::{BriefRow, Line, RowKind};
+use raftbox_tools::hunt::causes::Cause;
+use std::io::{self, Write};
+
+/// The lines that an account leaves for the results of its trials.
+pub(super) const TRIAL_LINES: usize = 3;
+
+/// Returns the heading of a cause in a search, with the command that repeats its example.
+pub(super) fn heading_in_search(cause: &Cause, message: &str, printer: &Printer<'_>) -> Screen {
+    let seeds = if cause.seeds == 1 { format!("seed {}", cause.seed) } else { counted(cause.seeds) };
+    let mut screen = heading(cause, &format!("{seeds}: {message}"), printer.environment);
+    if let Some(command) = printer.about.command(cause.seed) {
+        screen.add(format!("  {FAINT}{command}{FAINT:#}\n"));
+    }
+    screen
+}
+
+/// Returns the message of a cause, with the properties that failed after it.
+pub(super) fn heading(cause: &Cause, message: &str, environment: &Environment) -> Screen {
+    let mut screen = Screen::new(environment.width);
+    let (mark, style) = if cause.first.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
+    screen.add("\n".into());
+    screen.add(screen.marked(mark, style, message));
+
+    let later = Vec::from_iter(cause.later.keys().map(String::as_str));
+    if !later.is_empty() {
+        let names = screen.marked(' ', Style::new(), &format!("failed later: {}", later.join(", ")));
+        screen.add_either(names, Detail::Statistics, format!("  failed later: {} other properties\n", later.len()));
+        screen.fit(0);
+    }
+    screen
+}
+
+/// Returns an account in this height, if leaving out its details suffices.
+pub(super) fn account(explained: &Explained, height: usize, environment: &Environment) -> Screen {
+    let legend = match explained.account.chain.iter().any(Line::is_wrong) {
+        true => "! marks the wrong step",
+        false => "raftbox cannot identify the wrong step",
+    };
+    let mut screen = Screen::new(environment.width);
+    screen.add(format!("\n{BOLD}{}{BOLD:#} ({legend})\n", account::title(explained.seed)));
+    add_rows(&mut screen, explained.account.brief_rows());
+    screen.fit(height);
+    screen
+}
+
+/// Prints the results of the trials of an account. They name their failure, unless they stand right below it.
+pub(super) fn print_trials(
+    explained: &Explained,
+    is_only_cause: bool,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let rows = explained.account.brief_rows_of_trials();
+    let mut screen = Screen::new(environment.width);
+    if !is_only_cause && !rows.is_empty() {
+        screen.add(format!("\n{BOLD}Trials of seed {}{BOLD:#} ({})\n", explained.seed, explained.account.property));
+    }
+    add_rows(&mut screen, rows);
+    screen.print(out)
+}
+
+fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
+    let mut previous_label = String::new();
+    for BriefRow { label, mark, text, kind } in rows {
+        // Only the wrong step and the harm are red.
+        let style = match kind {
+            RowKind::MarkedStep => BAD,
+            RowKind::MarkedSource => BOLD,
+            RowKind::Source => FAINT,
+            RowKind::Step(_) if mark == '✗' => DOUBT,
+            RowKind::Step(_) | RowKind::Finding => Style::new(),
+        };
+        let row = screen.row(&label, mark, style, &text);
+        match kind {
+            RowKind::Step(clause) => screen.add_either(row, Detail::Clauses, screen.row(&label, mark, style, &clause)),
+            RowKind::Source => screen.add_optional(row, Detail::Source),
+            RowKind::Finding if label == previous_label => screen.add_optional(row, Detail::Repetition),
+            RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Finding => screen.add(row),
+        }
+        previous_label = label;
+    }
+}

@@ -1,0 +1,207 @@
+//! Prints one seed: the outline of its story, its causes, its limits, and its verdict.
+
+use super::causes::{self, TRIAL_LINES};
+use super::screen::Screen;
+use super::{FAILURE_LINES, add_limits};
+use crate::Summary;
+use crate::cli::account::{Explained, Inquirer, Questions, cases_of_run};
+use crate::cli::paint::{self, DOUBT, FAINT, grouped, wrap};
+use crate::cli::report::Report;
+use crate::cli::scope::Sign;
+use crate::cli::{Environment, Error};
+use raftbox_check::{Ruling, Status};
+use raftbox_event::printable;
+use raftbox_explain::timeline::{Entry, FAULT, seconds};
+use raftbox_scenario::judgement::{EXPECTATION, first_breach};
+use raftbox_tools::hunt::causes::{Cause, Tested};
+use raftbox_tools::search::{About, Conclusion};
+use std::io::{self, Write};
+
+/// The lines of the title, the digest, the verdict and the next commands.
+const FRAME_LINES: usize = 6;
+
+/// Prints a new run from its story to its limits, and returns its accounts if they are wanted.
+pub(in crate::cli) fn explain(
+    report: &Report<'_>,
+    questions: Option<&Questions>,
+    inquirer: &mut Inquirer<'_>,
+    out: &mut dyn Write,
+) -> Result<Vec<Explained>, Error> {
+    let environment = inquirer.environment;
+    let failures = report.failures();
+    let cases = questions.map(|questions| cases_of_run(report.header, &failures, questions)).unwrap_or_default();
+
+    let mut accounts = Vec::new();
+    for case in &cases {
+        let Some(explained) = inquirer.account(case)? else { break };
+        accounts.push(explained);
+    }
+    print_body(report, &accounts, environment, out)?;
+
+    let is_only_cause = causes_of(report).len() == 1;
+    for (explained, case) in accounts.iter_mut().zip(&cases) {
+        inquirer.run_trials(explained, case)?;
+        causes::print_trials(explained, is_only_cause, environment, out)?;
+    }
+    limits(report, environment)?.print(out)?;
+    Ok(accounts)
+}
+
+/// Does the same for the replay of a run file, which has no trials. Without a failure, it needs no story.
+pub(in crate::cli) fn print_replay(
+    report: &Report<'_>,
+    accounts: &[Explained],
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    if !report.failures().is_empty() {
+        print_body(report, accounts, environment, out)?;
+    }
+    Ok(limits(report, environment)?.print(out)?)
+}
+
+/// Returns the causes of a run, the earliest first. An unmet expectation has its own line among the limits.
+fn causes_of(report: &Report<'_>) -> Vec<Cause> {
+    let plan = &report.header.plan;
+    let mut failures = report.failures();
+    failures.retain(|failure| failure.property != EXPECTATION);
+
+    let about = About { tested: Tested::of(&plan.scenario), ..About::default() };
+    Summary::of(about, 1, [(plan.seed, failures)]).by_length().into_iter().cloned().collect()
+}
+
+/// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
+fn print_body(
+    report: &Report<'_>,
+    accounts: &[Explained],
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<(), Error> {
+    let room = FAILURE_LINES.saturating_sub(FRAME_LINES + TRIAL_LINES + limits(report, environment)?.height());
+
+    let mut screens = Vec::new();
+    for cause in causes_of(report) {
+        let heading = causes::heading(&cause, &cause.first.to_string(), environment);
+        let height = room.saturating_sub(heading.height());
+        let explained =
+            accounts.iter().find(|explained| cause.first.breach.as_ref() == Some(&explained.account.breach));
+        screens.push(heading);
+        screens.extend(explained.map(|explained| causes::account(explained, height, environment)));
+    }
+
+    let outline = &report.summary.outline;
+    if let Some(breach) = first_breach(&report.failures()) {
+        // Only the end of a run shows that an answer was wrong. The account knows the time of that answer.
+        let shown_at = accounts.first().map_or(breach.at, |explained| explained.account.shown_at());
+        let before = Vec::from_iter(outline.iter().filter(|entry| entry.event <= breach.event && entry.at <= shown_at));
+        let height = room.saturating_sub(screens.iter().map(Screen::height).sum());
+        print_end_of_story(&before, height, environment, out)?;
+    } else if !outline.is_empty() {
+        let about = &report.header.plan.scenario.about;
+        if !about.is_empty() {
+            writeln!(out, "{}", wrap(&printable(about), 0, environment.width))?;
+        }
+        print_end_of_story(&Vec::from_iter(outline), usize::MAX, environment, out)?;
+    }
+    Ok(screens.iter().try_for_each(|screen| screen.print(out))?)
+}
+
+/// Prints as many of the last entries of a story as fit a height.
+pub(in crate::cli) fn print_end_of_story(
+    entries: &[&Entry],
+    height: usize,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let screen = Screen::new(environment.width);
+    let mut rows = Vec::new();
+    // An empty line and the count of the earlier entries come before the rows.
+    let mut used = 2;
+    for entry in entries.iter().rev() {
+        let style = if entry.mark == FAULT { DOUBT } else { paint::tone(entry.tone) };
+        let row = screen.row(&seconds(entry.at), entry.mark, style, &entry.text);
+        used += row.lines().count();
+        if used > height {
+            break;
+        }
+        rows.push(row);
+    }
+    if rows.is_empty() {
+        return Ok(());
+    }
+
+    writeln!(out)?;
+    if rows.len() < entries.len() {
+        write!(out, "{}", screen.row("", '…', FAINT, "--verbose prints the earlier events"))?;
+    }
+    rows.iter().rev().try_for_each(|row| write!(out, "{row}"))
+}
+
+/// Returns everything between the causes and the digest: expectations, remarks, and what was not judged.
+fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Error> {
+    let has_failed = !report.failures().is_empty();
+    let mut screen = Screen::new(environment.width);
+    screen.add("\n".into());
+
+    let mut expectations = Vec::new();
+    report.print_expectations(environment, &mut expectations)?;
+    screen.add(String::from_utf8_lossy(&expectations).into_owned());
+
+    if !has_failed {
+        // The scenario expects these violations, or lists them as known.
+        if let Some(breach) = report.rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event) {
+            let sentence = format!("{} is violated at {}: {breach}", breach.property, seconds(breach.at));
+            screen.add(screen.marked('·', DOUBT, &sentence));
+        }
+        let unobserved = report.rulings.iter().filter(|ruling| matches!(ruling.status, Status::Unobserved(_)));
+        let mut names = Vec::from_iter(unobserved.map(|ruling| ruling.property));
+        names.retain(|name| report.scope.off().all(|(property, _)| property != *name));
+        if !names.is_empty() {
+            screen.add(screen.marked('·', DOUBT, &format!("inconclusive: {}", names.join(", "))));
+        }
+    }
+    add_limits(&mut screen, &report.scope, &|gap| report.is_relevant(gap));
+
+    let mut errors = Vec::new();
+    report.print_errors(environment, &mut errors)?;
+    screen.add(String::from_utf8_lossy(&errors).into_owned());
+
+    if has_failed {
+        screen.fit(0);
+    }
+    Ok(screen)
+}
+
+/// Prints the verdict. `conclusion` also covers the comparison with a recording.
+pub(in crate::cli) fn print_verdict(
+    report: &Report<'_>,
+    conclusion: Conclusion,
+    out: &mut dyn Write,
+) -> io::Result<()> {
+    let seed = report.header.plan.seed;
+    let sentence = match conclusion {
+        Conclusion::Pass => describe_pass(report),
+        Conclusion::Failure if report.failures().is_empty() => "the run differs from its recording".into(),
+        Conclusion::Failure | Conclusion::FailedBuild => format!("seed {seed} failed"),
+        Conclusion::NoResult | Conclusion::Interrupted => format!("seed {seed} has no result"),
+    };
+    let Sign { mark, style, .. } = Sign::of(conclusion);
+    writeln!(out, "{style}{mark} {sentence}{style:#}")
+}
+
+fn describe_pass(report: &Report<'_>) -> String {
+    if report.rulings.iter().any(Ruling::is_violated) {
+        return "the run has only expected or known violations".into();
+    }
+
+    let held = Vec::from_iter(report.rulings.iter().filter(|ruling| ruling.status == Status::Held));
+    let judged = held.iter().filter(|ruling| ruling.is_judged()).count();
+    let mut sentence = if judged == 1 { "1 property held".to_owned() } else { format!("{judged} properties held") };
+    if let operations @ 2.. = report.summary.timeline.tally().acknowledged {
+        sentence += &format!(" over {} operations", grouped(operations));
+    }
+    if judged < held.len() {
+        sentence += &format!("; {} had nothing to examine", held.len() - judged);
+    }
+    sentence
+}

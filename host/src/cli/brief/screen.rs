@@ -1,0 +1,116 @@
+//! Paragraphs that should fit a number of lines. The screen leaves out details until they do, the least important ones first.
+
+use crate::cli::paint::{FAINT, wrap};
+use anstyle::Style;
+use raftbox_event::printable;
+use std::io::{self, Write};
+
+/// A kind of text that a full screen leaves out. The kind that is declared first goes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Detail {
+    /// Counts and lists that do not limit the result.
+    Statistics,
+    /// The way to close a gap.
+    Remedy,
+    /// The states of the nodes after a step.
+    States,
+    /// The further clauses of a step that is not marked.
+    Clauses,
+    /// The source line of such a step.
+    Source,
+    /// A further row of the same kind as the one before it.
+    Repetition,
+}
+
+struct Paragraph {
+    /// Whole lines, with styles.
+    text: String,
+    /// The same without a detail. It can be empty.
+    shorter: Option<(Detail, String)>,
+}
+
+/// The paragraphs of a part of the output.
+pub(super) struct Screen {
+    width: Option<usize>,
+    paragraphs: Vec<Paragraph>,
+}
+
+impl Screen {
+    pub(super) fn new(width: Option<usize>) -> Self {
+        Self { width, paragraphs: Vec::new() }
+    }
+
+    /// Returns a sentence behind a coloured mark.
+    pub(super) fn marked(&self, mark: char, style: Style, sentence: &str) -> String {
+        format!("{style}{mark}{style:#} {}\n", wrap(&printable(sentence), 2, self.width))
+    }
+
+    /// Returns a row of a story or an account. `label` is a time or a word.
+    pub(super) fn row(&self, label: &str, mark: char, style: Style, sentence: &str) -> String {
+        format!("{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}\n", wrap(&printable(sentence), 14, self.width))
+    }
+
+    /// Adds lines that always stay.
+    pub(super) fn add(&mut self, text: String) {
+        self.paragraphs.push(Paragraph { text, shorter: None });
+    }
+
+    /// Adds lines that a full screen replaces.
+    pub(super) fn add_either(&mut self, text: String, detail: Detail, shorter: String) {
+        self.paragraphs.push(Paragraph { text, shorter: Some((detail, shorter)) });
+    }
+
+    /// Adds lines that a full screen leaves out.
+    pub(super) fn add_optional(&mut self, text: String, detail: Detail) {
+        self.add_either(text, detail, String::new());
+    }
+
+    pub(super) fn height(&self) -> usize {
+        self.paragraphs.iter().map(|paragraph| paragraph.text.lines().count()).sum()
+    }
+
+    /// Leaves out details until it has at most this height, or has none left. Of one kind, the earliest goes first.
+    pub(super) fn fit(&mut self, height: usize) {
+        let mut excess = self.height().saturating_sub(height);
+        let mut paragraphs = Vec::from_iter(&mut self.paragraphs);
+        paragraphs.sort_by_key(|paragraph| paragraph.shorter.as_ref().map(|(detail, _)| *detail));
+
+        for paragraph in paragraphs {
+            let Some((_, shorter)) = &paragraph.shorter else { continue };
+            let saved = paragraph.text.lines().count().saturating_sub(shorter.lines().count());
+            if excess > 0 && saved > 0 {
+                paragraph.text.clone_from(shorter);
+                excess = excess.saturating_sub(saved);
+            }
+        }
+    }
+
+    pub(super) fn print(&self, out: &mut dyn Write) -> io::Result<()> {
+        self.paragraphs.iter().try_for_each(|paragraph| out.write_all(paragraph.text.as_bytes()))?;
+        out.flush()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn fitted(height: usize) -> String {
+        let mut screen = Screen::new(None);
+        screen.add_either("gap,\nand its remedy\n".into(), Detail::Remedy, "gap\n".into());
+        screen.add_optional("count\n".into(), Detail::Statistics);
+        screen.add("verdict\n".into());
+        screen.fit(height);
+
+        let mut out = Vec::new();
+        screen.print(&mut out).unwrap();
+        String::from_utf8(out).unwrap()
+    }
+
+    #[test]
+    fn details_go_in_their_order_and_only_as_far_as_needed() {
+        assert_eq!(fitted(4), "gap,\nand its remedy\ncount\nverdict\n");
+        assert_eq!(fitted(3), "gap,\nand its remedy\nverdict\n");
+        assert_eq!(fitted(0), "gap\nverdict\n");
+    }
+}

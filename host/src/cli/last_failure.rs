@@ -1,0 +1,135 @@
+//! Remembers the last failure in each folder, for a bare `show`, `shrink` and `replay`.
+//!
+//! The record is the command that repeats the failure, as raftbox has printed it. So it costs a search nothing, and it runs today's
+//! code. It lies in the cache, because programs see their own folder: a file there could change their runs.
+
+use super::brief::print_next;
+use super::deferred::DeferredErrors;
+use super::plan::Source;
+use super::words::Words;
+use super::{Cli, Command, Environment, Error, code, execute_in_place, wrong};
+use crate::Summary;
+use crate::cluster::Built;
+use clap::Parser as _;
+use raftbox_scenario::judgement::Failure;
+use raftbox_scenario::plan::Header;
+use raftbox_sim::cache;
+use raftbox_tools::hunt::ledger::short_hash;
+use serde::{Deserialize, Serialize};
+use std::fs;
+use std::io::{self, Write};
+use std::path::PathBuf;
+
+/// The advice if the seed of the last failure passes.
+pub(super) const PASSES_NOW: &str =
+    "the last failure does not repeat. Changed code gives a seed another run, so repeat the whole search";
+
+/// The kind of a failure, which decides how raftbox shrinks and draws it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) enum FailureKind {
+    /// A cluster violates a property.
+    Violation,
+    /// A cluster fails in a way that has no account, such as an unmet expectation.
+    Unexplained,
+    /// A Go, Rust or WASI test fails.
+    Test,
+    /// A test of a course's Raft lab fails.
+    Lab,
+}
+
+/// A failure that the next command can take.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct LastFailure {
+    pub(super) kind: FailureKind,
+    /// The command that repeats it.
+    pub(super) command: String,
+    /// Its property or its test.
+    pub(super) property: String,
+}
+
+/// Returns a name for the current folder, for files in the cache.
+pub(super) fn folder_hash() -> String {
+    short_hash(std::env::current_dir().unwrap_or_default().as_os_str().as_encoded_bytes())
+}
+
+fn file(environment: &Environment) -> Option<PathBuf> {
+    Some(environment.cache.as_ref()?.join(format!("failure-{}.memo", folder_hash())))
+}
+
+impl LastFailure {
+    /// Returns the record of a cluster's failure. An undecided property is none.
+    pub(super) fn of_cluster(failure: &Failure, command: String) -> Option<Self> {
+        failure.event?;
+        let kind = if failure.breach.is_some() { FailureKind::Violation } else { FailureKind::Unexplained };
+        Some(Self { kind, command, property: failure.property.clone() })
+    }
+
+    /// Returns the example of the commonest cause of a search, which the output has first.
+    pub(super) fn of_search(summary: &Summary) -> Option<Self> {
+        let cause = *summary.by_cause().first()?;
+        Self::of_cluster(&cause.first, summary.about.command(cause.seed)?)
+    }
+
+    /// Stores it, and prints the commands that take it.
+    pub(super) fn remember(&self, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+        if let Some(file) = file(environment) {
+            cache::keep(&file, &serde_json::to_vec(self)?);
+        }
+
+        // The cache can be missing or read-only. A bare command would then take nothing, or an older failure.
+        if !Self::recall(environment).is_ok_and(|stored| stored.command == self.command) {
+            return print_next(&[(&self.command, "repeats the failure")], out);
+        }
+        if self.kind == FailureKind::Unexplained {
+            return print_next(&[("raftbox replay --verbose", "prints the whole run")], out);
+        }
+        print_next(&[("raftbox show", "opens its picture"), ("raftbox shrink", "finds a smaller run that fails")], out)
+    }
+
+    /// Reads the one of the current folder.
+    pub(super) fn recall(environment: &Environment) -> Result<Self, Error> {
+        let bytes = file(environment).and_then(|file| fs::read(file).ok()).unwrap_or_default();
+        let stored = cache::intact(&bytes).and_then(|json| serde_json::from_slice(json).ok());
+        stored.ok_or_else(|| wrong("raftbox knows no failure in this folder; `raftbox test` searches for one"))
+    }
+
+    pub(super) fn words(&self) -> Words {
+        Words::of_printed(&self.command)
+    }
+
+    /// Builds the cluster of a violation, and returns it with the plan that has failed.
+    pub(super) fn build(&self, environment: &Environment, err: &mut dyn Write) -> Result<(Built, Header), Error> {
+        let command = Cli::try_parse_from(self.words().arguments()).ok().and_then(|cli| cli.command);
+        match (self.kind, command) {
+            (FailureKind::Violation, Some(Command::Run(args))) => {
+                let (built, header, _) = Source::of(&args)?.build(&args, environment, err)?;
+                Ok((built, header))
+            }
+            (FailureKind::Violation, Some(Command::Cluster(args))) => {
+                let built = args.recipe()?.build(environment, err)?;
+                let header = built.header(args.options.single().unwrap_or(built.usual_seed()));
+                Ok((built, header))
+            }
+            _ => Err(wrong(format!(
+                "the last failure ({}) violates no property, so it has no account; this repeats it:\n  {}",
+                self.property, self.command
+            ))),
+        }
+    }
+
+    /// Runs its command with more flags.
+    pub(super) fn repeat(
+        &self,
+        flags: &Words,
+        environment: &Environment,
+        out: &mut DeferredErrors<'_>,
+        err: &mut dyn Write,
+    ) -> Result<u8, Error> {
+        let exit_code = execute_in_place(&self.words().with(flags), environment, out, err)?;
+        if exit_code == code::WELL {
+            out.flush()?;
+            writeln!(err, "note: {PASSES_NOW}")?;
+        }
+        Ok(exit_code)
+    }
+}

@@ -1,0 +1,175 @@
+//! A bare `test`: finds the user's project in the current folder or above it, and chooses its searches.
+
+use super::deferred::DeferredErrors;
+use super::words::Words;
+use super::{Environment, Error, code, execute_in_place, files, wrong};
+use crate::cluster::guests::Guests;
+use crate::environment::quoted;
+use std::fs;
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+use toml::{Table, Value};
+
+/// The name of the cluster file that `raftbox new` writes.
+const CLUSTER_FILE: &str = "cluster.toml";
+
+/// The code that a folder has to test. The paths are relative to the current folder.
+enum Project {
+    Cluster(PathBuf),
+    Guest(PathBuf),
+    GoTests,
+    RustTests,
+}
+
+impl Project {
+    /// Finds the nearest project, as cargo and Go do.
+    fn find() -> Result<Self, Error> {
+        for folder in enclosing_folders() {
+            if let Some(project) = Self::in_folder(&folder)? {
+                return Ok(project);
+            }
+        }
+        Err(wrong(
+            "there is nothing to test here: expected cluster.toml, Cargo.toml or go.mod in this folder or above it\n  \
+             `raftbox new my-raft` creates a Raft node, and `raftbox test FILE.wasm` runs a program",
+        ))
+    }
+
+    fn in_folder(folder: &Path) -> Result<Option<Self>, Error> {
+        if let Some(file) = cluster_file(folder)? {
+            return Ok(Some(Self::Cluster(file)));
+        }
+
+        let has_go = ["go.mod", "go.work"].iter().any(|name| folder.join(name).is_file());
+        match (folder.join("Cargo.toml").is_file(), has_go) {
+            (true, _) if is_guest_crate(folder) => Ok(Some(Self::Guest(folder.to_owned()))),
+            (true, true) => Err(wrong("this project has Go and Rust; run `raftbox go test` or `raftbox cargo test`")),
+            (true, false) => Ok(Some(Self::RustTests)),
+            (false, true) => Ok(Some(Self::GoTests)),
+            (false, false) => Ok(None),
+        }
+    }
+
+    /// Returns its searches with the user's flags, which replace the choices made here.
+    fn searches(&self, flags: &Words) -> Vec<Words> {
+        let has_seeds = ["--seed", "--seeds", "-count"].iter().any(|flag| flags.has_flag(flag));
+        let search = |command: &[&str], defaults: &[[&str; 2]]| {
+            let defaults = defaults.iter().filter(|[flag, _]| !has_seeds && !flags.has_flag(flag));
+            defaults.fold(Words::new(command), |words, pair| words.with(&Words::new(pair))).with(flags)
+        };
+
+        // One seed of a test suite takes anything from a millisecond to minutes, so tests also get a budget.
+        let of_tests = [["--seeds", "0..100"], ["--budget", "1m"]];
+        match self {
+            Self::Cluster(file) => vec![search(&["cluster", &file.to_string_lossy()], &[["--seeds", "0..20"]])],
+            Self::Guest(folder) => {
+                // `deep` comes first, because its failures have few steps. Only `chaos` has timers that race, and bad networks.
+                let guest = &folder.to_string_lossy();
+                vec![
+                    search(&["hunt", "deep", "--guest", guest], &[["--seeds", "0..200"]]),
+                    search(&["hunt", "chaos", "--guest", guest], &[["--seeds", "0..100"]]),
+                ]
+            }
+            Self::GoTests => vec![search(&["go", "test", "./..."], &of_tests)],
+            Self::RustTests => vec![search(&["cargo", "test"], &of_tests)],
+        }
+    }
+}
+
+/// Returns `.`, `..`, `../..` and so on, up to the root.
+fn enclosing_folders() -> impl Iterator<Item = PathBuf> {
+    let depth = std::env::current_dir().map_or(1, |folder| folder.ancestors().count());
+    (0..depth).map(|levels| if levels == 0 { ".".into() } else { PathBuf::from_iter(vec![".."; levels]) })
+}
+
+fn read_toml(file: &Path) -> Option<Table> {
+    files::read_scenario(file).ok()?.parse().ok()
+}
+
+/// Returns the cluster file of a folder. In the current folder, that can have any name if it is the only one.
+fn cluster_file(folder: &Path) -> Result<Option<PathBuf>, Error> {
+    if folder != Path::new(".") {
+        return Ok(Some(folder.join(CLUSTER_FILE)).filter(|file| file.is_file()));
+    }
+    if Path::new(CLUSTER_FILE).is_file() {
+        return Ok(Some(CLUSTER_FILE.into()));
+    }
+
+    let mut found = Vec::new();
+    for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
+        let file = PathBuf::from(entry.file_name());
+        let is_toml = file.extension().is_some_and(|extension| extension == "toml") && file.is_file();
+        if is_toml && read_toml(&file).is_some_and(|table| table.contains_key("program")) {
+            found.push(file);
+        }
+    }
+    found.sort();
+    if found.len() > 1 {
+        let names = Vec::from_iter(found.iter().map(|file| quoted(&file.to_string_lossy())));
+        let example = format!("raftbox test {}", names[0]);
+        return Err(wrong(format!(
+            "this folder has several cluster files: {}\n  choose one: {example}",
+            names.join(", ")
+        )));
+    }
+    Ok(found.pop())
+}
+
+/// Whether a folder has a crate that builds a WebAssembly module on `raftbox-abi`.
+fn is_guest_crate(folder: &Path) -> bool {
+    let Some(manifest) = read_toml(&folder.join("Cargo.toml")).map(Value::Table) else { return false };
+
+    let crate_types = manifest.get("lib").and_then(|lib| lib.get("crate-type")?.as_array());
+    let is_module = crate_types.is_some_and(|types| types.contains(&"cdylib".into()));
+
+    // A dependency can be for one target only, and can have another name.
+    let targets = manifest.get("target").and_then(Value::as_table).into_iter().flat_map(Table::values);
+    let mut dependencies =
+        targets.chain([&manifest]).filter_map(|table| table.get("dependencies")?.as_table()).flatten();
+    is_module
+        && dependencies.any(|(name, keys)| keys.get("package").and_then(Value::as_str).unwrap_or(name) == "raftbox-abi")
+}
+
+/// Whether the argument of `test` names a project, and not a program or a pack.
+pub(super) fn is_project(path: &Path) -> bool {
+    path.is_dir() || path.extension().is_some_and(|extension| extension == "toml")
+}
+
+/// Runs the searches of a project, up to the first one that does not pass. `path` is a folder or a cluster file.
+pub(super) fn test(
+    path: Option<&Path>,
+    flags: &Words,
+    environment: &Environment,
+    out: &mut DeferredErrors<'_>,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
+    let project = match path.filter(|path| *path != Path::new(".")) {
+        None => Project::find()?,
+        Some(file) if !file.is_dir() => Project::Cluster(file.to_owned()),
+        Some(folder) => match Project::in_folder(folder)? {
+            Some(project @ (Project::Cluster(_) | Project::Guest(_))) => project,
+            _ => {
+                let what =
+                    "this folder has no cluster.toml and no guest; for Go or Rust tests, run `raftbox test` in it";
+                return Err(wrong(format!("{}: {what}", folder.display())));
+            }
+        },
+    };
+
+    for search in project.searches(flags) {
+        let exit_code = execute_in_place(&search, environment, out, err)?;
+        if exit_code != code::WELL {
+            return Ok(exit_code);
+        }
+    }
+    Ok(code::WELL)
+}
+
+/// Warns a user who works in the crate of a guest, and runs only the built-in node.
+pub(super) fn warn_of_untested_guest(guests: Option<&Guests>, err: &mut dyn Write) -> io::Result<()> {
+    if guests.is_none_or(|guests| guests.foreign().next().is_some()) {
+        return Ok(());
+    }
+    let Some(folder) = enclosing_folders().find(|folder| is_guest_crate(folder)) else { return Ok(()) };
+    writeln!(err, "warning: this runs the built-in node, not your guest; add `--guest {}`", folder.display())
+}

@@ -1,0 +1,152 @@
+//! `show`: draws the last failure in this folder, and opens it in a browser.
+//!
+//! It writes the page if this raftbox has one. Otherwise it writes only the picture, because the page takes minutes to build.
+
+use super::account::{Explained, Inquirer};
+use super::bug_report::BugReport;
+use super::deferred::DeferredErrors;
+use super::last_failure::{FailureKind, LastFailure, PASSES_NOW, folder_hash};
+use super::run::{Files, Paths};
+use super::shrink::Reduced;
+use super::words::Words;
+use super::{Environment, Error, code, execute, files, wrong};
+use crate::cluster::{Built, with_engine};
+use crate::site;
+use raftbox_explain::failure::PICTURE_WIDTH;
+use raftbox_scenario::plan::Header;
+use raftbox_tools::hunt::{cores, judge};
+use std::ffi::OsString;
+use std::fs;
+use std::io::{self, ErrorKind, Write};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+const DETAILS: &str = "\
+raftbox runs the failure again, with your current code. It prints the path of
+the file, and opens it with $BROWSER or, in a terminal, with your usual browser.
+For a bug report with that picture, run `raftbox replay --report bug.md`.";
+
+#[derive(clap::Args, Debug)]
+#[command(after_help = DETAILS)]
+pub(super) struct Args {
+    /// Print the path of the picture, but start no browser
+    #[arg(long)]
+    no_open: bool,
+}
+
+/// Draws the last failure, and opens it.
+pub(super) fn run(
+    args: &Args,
+    environment: &Environment,
+    out: &mut dyn Write,
+    err: &mut dyn Write,
+) -> Result<u8, Error> {
+    let failure = LastFailure::recall(environment)?;
+    writeln!(out, "drawing {}: {}", raftbox_event::printable(&failure.property), failure.command)?;
+    out.flush()?;
+
+    let has_page = failure.kind != FailureKind::Test && site::has_page(environment);
+    let file = empty_folder(environment)?.join(if has_page { "failure.html" } else { "failure.svg" });
+    match failure.kind {
+        FailureKind::Test => draw_test(&failure, "--svg", &file, environment, err)?,
+        FailureKind::Lab if has_page => draw_test(&failure, "--html", &file, environment, err)?,
+        FailureKind::Lab => draw_test(&failure, "--report", &file.with_extension("md"), environment, err)?,
+        FailureKind::Violation | FailureKind::Unexplained => draw_cluster(&failure, &file, has_page, environment, err)?,
+    }
+    if !file.is_file() {
+        return Err(wrong("this failure has no picture; `raftbox replay` prints it"));
+    }
+
+    writeln!(out, "{}", file.display())?;
+    out.flush()?;
+    if !args.no_open && !open(&file, environment) {
+        writeln!(out, "Open this file in a browser.")?;
+    }
+    Ok(code::WELL)
+}
+
+/// Returns the folder in the cache for the picture, without that of an earlier failure.
+fn empty_folder(environment: &Environment) -> Result<PathBuf, Error> {
+    let folder = environment.builds().join(format!("site-failure-{}", folder_hash()));
+    let emptied = match fs::remove_dir_all(&folder) {
+        Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
+        _ => fs::create_dir_all(&folder),
+    };
+    emptied.map_err(|error| Error::File(format!("cannot create {}: {error}", folder.display())))?;
+    Ok(folder)
+}
+
+/// Runs a test again, with the flag that draws it. The user has seen its output, so that appears only if there is no file.
+fn draw_test(
+    failure: &LastFailure,
+    flag: &str,
+    file: &Path,
+    environment: &Environment,
+    err: &mut dyn Write,
+) -> Result<(), Error> {
+    let words = failure.words().with(&Words(vec![flag.into(), file.into()]));
+    let mut output = Vec::new();
+    if execute(&words, environment, &mut DeferredErrors::new(&mut output), err)? == code::WELL {
+        return Err(wrong(PASSES_NOW));
+    }
+    if !file.is_file() {
+        err.write_all(&output)?;
+    }
+    Ok(())
+}
+
+fn draw_cluster(
+    failure: &LastFailure,
+    file: &Path,
+    has_page: bool,
+    environment: &Environment,
+    err: &mut dyn Write,
+) -> Result<(), Error> {
+    let (built, header) = failure.build(environment, err)?;
+    let inquirer = &mut Inquirer { nodes: &built.nodes, threads: cores(), environment, err };
+    let (header, explained) = explain(&built, header, &failure.property, inquirer)?;
+    let accounts = BugReport::default().complete(&[explained], &built, &|_| Some(failure.command.clone()));
+
+    if has_page {
+        let paths = Paths::of_page(file);
+        return Files::prepare(&paths, environment)?.save(&built, Some(&header), &accounts, &mut io::sink());
+    }
+    files::write_new("show", file, accounts[0].account.picture(PICTURE_WIDTH, false).as_bytes()).map(drop)
+}
+
+/// Returns the run to draw, with its account. A search prints a walk in its shrunk form, so the picture has that too.
+fn explain(
+    built: &Built,
+    header: Header,
+    property: &str,
+    inquirer: &mut Inquirer<'_>,
+) -> Result<(Header, Explained), Error> {
+    let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &header))?.failures;
+    let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
+    let breach = breaches.find(|breach| breach.property == property).ok_or_else(|| wrong(PASSES_NOW))?;
+
+    if built.scenario.faults.walk
+        && let Some(reduced) = Reduced::of_walk(built, (header.plan.seed, property), inquirer)?
+        && let (shrunk_header, Some(explained)) = reduced.into_example(built)
+    {
+        return Ok((shrunk_header, explained));
+    }
+    let explained = inquirer.explain_one(header.clone(), breach, &failures)?;
+    Ok((header, explained.ok_or_else(|| Error::File("interrupted before the picture was drawn".into()))?))
+}
+
+/// Opens a file in the user's browser. Returns whether that has worked.
+fn open(file: &Path, environment: &Environment) -> bool {
+    let chosen = std::env::var_os("BROWSER").filter(|name| !name.is_empty());
+    if chosen.is_none() && environment.width.is_none() {
+        return false;
+    }
+
+    let usual = match std::env::consts::OS {
+        "macos" => "open",
+        "windows" => "explorer",
+        _ => "xdg-open",
+    };
+    let mut browser = Command::new(chosen.unwrap_or_else(|| OsString::from(usual)));
+    browser.arg(file).stderr(Stdio::null()).status().is_ok_and(|status| status.success())
+}

@@ -1,0 +1,109 @@
+//! Command lines as words. Some commands stand for other ones, and pass their own flags on.
+
+use crate::environment::quoted;
+use std::ffi::OsString;
+use std::fmt;
+
+/// The words of a command line, after the name of the program.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(super) struct Words(pub(super) Vec<OsString>);
+
+impl Words {
+    pub(super) fn new(words: &[&str]) -> Self {
+        Self(words.iter().map(OsString::from).collect())
+    }
+
+    /// Splits a command that raftbox has printed, as a shell would. It undoes [`quoted`], and drops the name of the program.
+    pub(super) fn of_printed(command: &str) -> Self {
+        let mut words = vec![String::new()];
+        let mut is_quoted = false;
+        let mut letters = command.chars();
+        while let Some(letter) = letters.next() {
+            let word = words.last_mut().expect("there is a first word");
+            match letter {
+                '\'' => is_quoted = !is_quoted,
+                '\\' if !is_quoted => word.extend(letters.next()),
+                ' ' if !is_quoted => words.push(String::new()),
+                _ => word.push(letter),
+            }
+        }
+        Self(words.into_iter().skip(1).map(OsString::from).collect())
+    }
+
+    /// Returns the index of the subcommand. Only switches can stand before it.
+    fn verb_index(&self) -> Option<usize> {
+        self.0.iter().position(|word| !is_flag(word))
+    }
+
+    /// Whether it has this subcommand.
+    pub(super) fn has_verb(&self, verb: &str) -> bool {
+        self.verb_index().is_some_and(|index| self.0[index] == verb)
+    }
+
+    /// Returns the word right after the subcommand, unless that is a flag.
+    pub(super) fn first_argument(&self) -> Option<&OsString> {
+        self.0.get(self.verb_index()? + 1).filter(|word| !is_flag(word))
+    }
+
+    /// Returns all words but the subcommand.
+    pub(super) fn without_verb(&self) -> Self {
+        let mut words = self.0.clone();
+        if let Some(index) = self.verb_index() {
+            words.remove(index);
+        }
+        Self(words)
+    }
+
+    /// Whether it has a long flag, with or without `=`.
+    pub(super) fn has_flag(&self, flag: &str) -> bool {
+        self.0.iter().any(|word| word.to_string_lossy().split('=').next() == Some(flag))
+    }
+
+    /// Adds more words. They come before the arguments of a test program, which take the rest of the line.
+    pub(super) fn with(mut self, more: &Self) -> Self {
+        let end = self.0.iter().position(|word| ["--", "-args", "--args"].iter().any(|mark| word == mark));
+        let end = end.unwrap_or(self.0.len());
+        self.0.splice(end..end, more.0.iter().cloned());
+        self
+    }
+
+    /// Returns the arguments for the parser, which begin with the name of the program.
+    pub(super) fn arguments(&self) -> impl Iterator<Item = OsString> {
+        ["raftbox".into()].into_iter().chain(self.0.clone())
+    }
+}
+
+fn is_flag(word: &OsString) -> bool {
+    word.as_encoded_bytes().starts_with(b"-")
+}
+
+impl fmt::Display for Words {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("raftbox")?;
+        self.0.iter().try_for_each(|word| write!(f, " {}", quoted(&word.to_string_lossy())))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_short_word_of_difficult_letters_survives_printing() {
+        let letters = ["", "a", " ", "'", "\\", "\"", "\n", "$", "ä"];
+        for first in letters {
+            for second in letters {
+                for third in letters {
+                    let words = Words::new(&["run", &[first, second, third].concat(), "--seed"]);
+                    assert_eq!(Words::of_printed(&words.to_string()), words);
+                }
+            }
+        }
+    }
+
+    #[test]
+    fn added_flags_do_not_reach_the_test_program() {
+        let words = Words::new(&["cargo", "test", "--", "--exact"]).with(&Words::new(&["--shrink"]));
+        assert_eq!(words.to_string(), "raftbox cargo test --shrink -- --exact");
+    }
+}

@@ -1,0 +1,73 @@
+//! Generates the words of `raftbox help` from the tables of the manual. `UPDATE_GOLDENFILES=1` rewrites their file.
+
+use crate::docs::read;
+use crate::generated::part;
+use std::fs;
+
+const FILE: &str = "host/src/cli/help/words.tsv";
+
+/// The generated references: the name of each, the kind of its words, and its page.
+const REFERENCES: [[&str; 3]; 14] = [
+    ["properties of guests", "a property", "docs/checkers.md"],
+    ["properties of single steps", "a rule for each step", "docs/checkers.md"],
+    ["properties of servers", "a property of servers", "docs/checkers.md"],
+    ["lab-rules", "a rule of the lab", "docs/lab.md"],
+    ["keys faults for all nodes", "a random fault", "docs/scenarios.md"],
+    ["keys faults for programs", "a random fault of servers", "docs/scenarios.md"],
+    ["keys faults", "a key of [faults]", "docs/scenarios.md"],
+    ["keys faults.KIND", "a key of a random fault", "docs/scenarios.md"],
+    ["keys network", "a key of [network]", "docs/scenarios.md"],
+    ["keys node", "a setting of the built-in node", "docs/scenarios.md"],
+    ["profiles", "a profile", "docs/scenarios.md"],
+    ["keys verbs", "a step", "raftbox scenarios --guide"],
+    ["keys verbs for large steps", "a large step", "raftbox scenarios --guide"],
+    ["keys verbs for programs", "a step for servers", "raftbox scenarios --guide"],
+];
+
+/// Returns Markdown without its emphasis, and without the targets of its reference links.
+fn plain(markdown: &str) -> String {
+    let mut text = markdown.replace(" *", " ").replace("* ", " ");
+    while let Some((before, after)) = text.split_once("][") {
+        let (start, label) = before.rsplit_once('[').expect("a link has a label");
+        let (_, rest) = after.split_once(']').expect("a link has a target");
+        text = [start, label, rest].concat();
+    }
+    text
+}
+
+fn cells(row: &str) -> Vec<String> {
+    row.replace("\\|", "\0").trim_matches('|').split('|').map(|cell| plain(&cell.trim().replace('\0', "|"))).collect()
+}
+
+/// Returns a line for each word in the first column of the first table of a text.
+fn lines(text: &str, kind: &str, page: &str) -> String {
+    let table = text.lines().skip_while(|line| !line.starts_with('|')).take_while(|line| line.starts_with('|'));
+    let rows = Vec::from_iter(table.map(cells));
+    let titles = &rows[0];
+    let last = titles.len() - 1;
+
+    let mut lines = String::new();
+    for row in &rows[2..] {
+        let mut meaning = row[last].clone();
+        for column in (1..last).filter(|column| !row[*column].is_empty()) {
+            meaning += &format!(" ({}: {})", titles[column], row[column]);
+        }
+        for word in row[0].split(", ") {
+            lines += &format!("{}\t{kind}\t{page}\t{meaning}\n", word.trim_matches('`'));
+        }
+    }
+    lines
+}
+
+#[test]
+fn the_generated_words_of_the_help_are_current() {
+    let concepts = read("docs/concepts.md");
+    let (_, glossary) = concepts.split_once("## Glossary").expect("the page has a glossary");
+    let mut words = lines(glossary, "a term", "docs/concepts.md");
+    words.extend(REFERENCES.map(|[name, kind, page]| lines(&part(name), kind, page)));
+
+    if std::env::var_os("UPDATE_GOLDENFILES").is_some() && read(FILE) != words {
+        fs::write(raftbox_mutants::here().join(FILE), &words).unwrap();
+    }
+    assert!(read(FILE) == words, "{FILE} differs from the manual; run this test with UPDATE_GOLDENFILES=1");
+}
