@@ -2,6 +2,7 @@
 
 mod accounts;
 mod aimed;
+mod answer;
 mod bugs;
 mod builds;
 mod cli;

@@ -1,0 +1,151 @@
+//! The output without `--verbose`, in a terminal of 80 columns. `tests/system/answer.rs` has the commands that depend on their folder.
+
+use raftbox::cli::Environment;
+use raftbox_test_support::command::{brief_streams, environment};
+use raftbox_test_support::folder::Folder;
+
+const COLUMNS: usize = 80;
+
+/// Runs a command, in which `@` stands for the folder. Returns its output and its errors, and checks its exit code.
+fn screen(folder: &Folder, line: &str, expected_code: u8) -> String {
+    let words = Vec::from_iter(line.split_whitespace().map(|word| word.replace('@', &folder.path(""))));
+    let environment = Environment { width: Some(COLUMNS), ..environment() };
+    let (out, err, code) = brief_streams(&environment, &Vec::from_iter(words.iter().map(String::as_str)));
+    let text = (out + &err).replace(&folder.path(""), "@");
+    assert_eq!(code, expected_code, "{line}\n{text}");
+    text
+}
+
+fn assert_fits(text: &str, height: usize) {
+    assert!(text.lines().count() <= height, "more than {height} lines:\n{text}");
+    assert!(text.lines().all(|line| line.chars().count() <= COLUMNS), "a line is too wide:\n{text}");
+}
+
+/// Returns the line before the next commands.
+fn verdict(text: &str) -> &str {
+    text.lines().take_while(|line| !line.starts_with("next  ")).last().unwrap()
+}
+
+#[test]
+fn the_tour_is_a_short_story_in_which_no_fault_looks_like_a_failure() {
+    let folder = Folder::new();
+    let tour = screen(&folder, "", 0);
+    assert_fits(&tour, 30);
+    assert!(tour.starts_with("testing the built-in node with tour, seed 1\n"), "{tour}");
+    assert_eq!(['↯', '✗'].map(|mark| tour.matches(mark).count()), [3, 0], "{tour}");
+    assert!(verdict(&tour).starts_with("✓ 26 properties held"), "{tour}");
+
+    let digest = tour.lines().find(|line| line.starts_with("digest ")).unwrap();
+    for line in ["--verbose", "run -v"] {
+        let whole = screen(&folder, line, 0);
+        assert!(whole.contains(digest) && whole.contains("pre-vote") && whole.contains("log-matching"), "{whole}");
+    }
+}
+
+#[test]
+fn the_help_fits_one_screen_and_its_long_form_names_the_guides() {
+    let folder = Folder::new();
+    assert_fits(&screen(&folder, "-h", 0), 40);
+
+    let help = screen(&folder, "--help", 0);
+    let guides = help.split_once("Your Raft").unwrap().1.split_once("Exit codes").unwrap().0;
+    assert_fits(guides, 15);
+    assert_eq!(guides.matches("docs/").count(), 5, "{help}");
+}
+
+#[test]
+fn a_passing_search_names_its_subject_and_its_gaps() {
+    let folder = Folder::new();
+    let text = screen(&folder, "hunt chaos --seeds 0..3", 0);
+    assert_fits(&text, 8);
+    assert!(text.starts_with("testing the built-in node with chaos, seeds 0 to 2\n"), "{text}");
+    assert_eq!(verdict(&text), "✓ 3 seeds, no violations");
+
+    folder.write("rare.toml", "for = '300ms'\nnetwork = { loss = '1/10', duplicate = '1/1000000' }\n");
+    let text = screen(&folder, "hunt @rare.toml --seeds 0..2", 0);
+    assert!(text.contains("· warning: `network.duplicate`"), "{text}");
+    let text = screen(&folder, "hunt @rare.toml --seeds 0..20", 3);
+    assert!(text.contains("? not tested: ") && verdict(&text) == "? 20 seeds, no result", "{text}");
+}
+
+#[test]
+fn a_failure_has_its_cause_once_and_its_verdict_last() {
+    let folder = Folder::new();
+    for (line, expected) in [
+        ("hunt @guests.toml --seeds 0..3", "✗ 3 of 3 seeds failed"),
+        ("run @guests.toml --seed 2 --out @a.run", "✗ seed 2 failed"),
+        ("replay @a.run", "✗ seed 2 failed"),
+        ("cluster @servers.toml --seeds 0..3 --ledger @a.jsonl", "FAIL\t@servers.toml\t3 of 3 seeds failed"),
+        ("merge @a.jsonl", "FAIL\t@servers.toml\t3 of 3 seeds failed"),
+        ("cluster @servers.toml", "FAIL\t@servers.toml\t"),
+    ] {
+        let text = screen(&folder, line, 1);
+        assert_fits(&text, 40);
+        assert!(text.starts_with("testing ") && verdict(&text).starts_with(expected), "{text}");
+        assert_eq!(text.matches(" by event ").count(), 1, "{text}");
+        assert_eq!(text.contains("\nnext "), !line.starts_with("merge"), "{text}");
+    }
+}
+
+#[test]
+fn each_of_two_causes_has_its_own_count_and_account() {
+    let folder = Folder::new();
+    folder.server(&["panic: apples\n", "panic: pears\n"]);
+    let text = screen(&folder, "cluster @servers.toml --seeds 0..8 --nodes 1", 1);
+    assert_eq!([" by event ", "Account of seed"].map(|part| text.matches(part).count()), [2, 2], "{text}");
+}
+
+#[test]
+fn a_story_stops_at_its_failure() {
+    let folder = Folder::new();
+    let step = |at: &str, verb: &str, node: &str| format!("[[step]]\nat = '{at}'\ndo = '{verb}'\nnode = '{node}'\n");
+    let steps = [
+        step("1s", "crash", "S1"),
+        step("1100ms", "wipe", "S1"),
+        step("1200ms", "restart", "S1"),
+        step("3s", "pause", "S1"),
+    ];
+    folder.write("wiped.toml", format!("nodes = 1\nfor = '4s'\n{}", steps.concat()));
+
+    let text = screen(&folder, "run @wiped.toml", 1);
+    assert!(text.contains("↯ S1, the leader, crashes") && !text.contains("pauses"), "{text}");
+    assert!(screen(&folder, "run @wiped.toml --verbose", 1).contains("pauses"));
+}
+
+#[test]
+fn seed_and_seeds_mean_the_same_and_one_number_is_one_seed() {
+    let folder = Folder::new();
+    for command in ["run calm --for 300ms", "hunt calm --for 300ms"] {
+        for flag in ["--seed", "--seeds"] {
+            let text = screen(&folder, &format!("{command} {flag} 0..2"), 0);
+            assert!(text.contains("✓ 2 seeds, no violations") && !text.contains("only seed"), "{text}");
+        }
+        let text = screen(&folder, &format!("{command} --seeds 1000"), 0);
+        assert!(text.contains("only seed 1000 ran; --seeds 0..1000 runs 1000 seeds"), "{text}");
+    }
+    assert!(screen(&folder, "run --seeds 0..2", 0).contains("with tour, seeds 0 to 1"));
+    assert!(screen(&folder, "conformance --only chaos --seed 3", 0).contains("passed: 1"));
+}
+
+#[test]
+fn help_explains_commands_properties_faults_and_terms() {
+    let folder = Folder::new();
+    for (word, expected) in [
+        ("hunt", "Usage: raftbox hunt"),
+        ("go test", "Usage: raftbox go test"),
+        ("commit-rule", "quorum"),
+        ("faults.swizzle", "swizzle: a random fault"),
+        ("Fault Window", "fault window: a term"),
+        ("ledgers", "ledger: a term"),
+    ] {
+        let text = screen(&folder, &format!("help {word}"), 0);
+        assert!(text.contains(expected), "{text}");
+    }
+    assert!(screen(&folder, "help comit-rule", 2).contains("did you mean commit-rule?"));
+
+    let report: serde_json::Value =
+        serde_json::from_str(&screen(&folder, "run calm --for 300ms --format json", 0)).unwrap();
+    for property in report["verdicts"].as_object().unwrap().keys() {
+        assert!(screen(&folder, &format!("help {property}"), 0).contains(&format!("{property}: a ")));
+    }
+}
