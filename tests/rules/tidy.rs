@@ -294,6 +294,17 @@ fn longest_function(lines: &[&str]) -> Option<(String, usize)> {
     longest
 }
 
+/// Returns the lines that count towards the limits. Blank lines and comments help a reader, so they cost nothing.
+fn counted_lines(text: &str) -> Vec<&str> {
+    code(text).into_iter().map(|(_, line)| line).filter(|line| !line.trim().is_empty()).collect()
+}
+
+#[test]
+fn blank_lines_and_comments_do_not_count() {
+    let text = "/// Doc.\nfn a() {\n    1;\n\n    // Reason.\n    2; // More.\n}\n";
+    assert_eq!(counted_lines(text), ["fn a() {", "    1;", "    2; ", "}"]);
+}
+
 #[test]
 fn files_and_functions_stay_small() {
     let mut places = Vec::new();
@@ -311,7 +322,7 @@ fn files_and_functions_stay_small() {
         for (path, text) in sources(folder) {
             // A table of one line for each kind of event or note is long, and no harder to read for it.
             let table = ["host/event/src/codec.rs", "node-guest/abi/src/note.rs"].contains(&path.as_str());
-            let code: Vec<&str> = code(&text).into_iter().map(|(_, line)| line).collect();
+            let code = counted_lines(&text);
             let lines = code.len();
             if lines > FILE_LINES_MAX && !table {
                 places.push(format!("{path}: {lines} lines"));
