@@ -98,10 +98,26 @@ fn a_failure_counts_more_than_an_interrupt() {
     let folder = tempfile::tempdir().unwrap();
     let scenario = folder.path().join("unmet.toml");
     fs::write(&scenario, "for = '1s'\nexpect.facts = ['elections = 9']").unwrap();
-    let mut hunt = Hunt::start(&[scenario.to_str().unwrap(), "--seeds", "0..1000000"]);
+    let mut hunt = Hunt::start(&[scenario.to_str().unwrap(), "--seeds", "0..1000000", "--verbose"]);
     hunt.signal_after("✗ seed 0", "INT");
     let (text, code) = hunt.end();
     assert!(code == 1 && text.contains("failed; interrupted after "), "{code}: {text}");
+}
+
+#[test]
+fn an_interrupted_search_prints_the_causes_that_it_has_held_back() {
+    let folder = tempfile::tempdir().unwrap();
+    let [scenario, ledger] = ["unmet.toml", "a.jsonl"].map(|name| folder.path().join(name).display().to_string());
+    fs::write(&scenario, "for = '1s'\nexpect.facts = ['elections = 9']").unwrap();
+
+    let mut hunt = Hunt::start(&[&scenario, "--seeds", "0..1000000", "--ledger", &ledger]);
+    while fs::read_to_string(&ledger).unwrap_or_default().is_empty() && hunt.process.try_wait().unwrap().is_none() {
+        std::thread::yield_now();
+    }
+    hunt.signal_after("testing", "INT");
+
+    let (text, code) = hunt.end();
+    assert!(code == 1 && text.contains("elections = 9") && text.contains("failed; interrupted after "), "{text}");
 }
 
 #[test]

@@ -66,7 +66,11 @@ impl DurableStateMonotonic {
                 model.tree.log_name(log),
                 model.tree.name(snapshot)
             );
-            step.breach(NAME, what).wrong_step(true).entry(model.tree.index(log)).clues(&[Clue::ReturnedEntries]).section("figure 13, step 7")
+            step.breach(NAME, what)
+                .wrong_step(true)
+                .entry(model.tree.index(log))
+                .clues(&[Clue::ReturnedEntries])
+                .section("figure 13, step 7")
         });
     }
 

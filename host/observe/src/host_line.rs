@@ -26,7 +26,9 @@ impl<'a> HostLine<'a> {
     pub fn parse(line: &'a str) -> Option<Self> {
         match line {
             _ if let Some(place) = line.strip_prefix(LOOP) => Some(Self::Loop(place)),
-            _ if let Some(call) = line.strip_prefix(UNSUPPORTED) => Some(Self::Unsupported(UnsupportedCall::parse(call))),
+            _ if let Some(call) = line.strip_prefix(UNSUPPORTED) => {
+                Some(Self::Unsupported(UnsupportedCall::parse(call)))
+            }
             _ => line.strip_prefix(PREFIX).map(Self::Other),
         }
     }

@@ -300,7 +300,7 @@ impl<'a> Printer<'a> {
         };
         match self.is_hunt() {
             true => format!("{style}{mark} {}{style:#}", self.wrapped(&result, 2)),
-            false => format!("{style}{word}{style:#}\t{name}\t{result}"),
+            false => format!("{style}{word}\t{name}\t{result}{style:#}"),
         }
     }
 

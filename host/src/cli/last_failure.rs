@@ -64,8 +64,11 @@ impl LastFailure {
         Some(Self { kind, command, property: failure.property.clone() })
     }
 
-    /// Returns the example of the commonest cause of a search, which the output has first.
-    pub(super) fn of_search(summary: &Summary) -> Option<Self> {
+    /// Returns the failure of a chosen seed. Without one, returns the example of the commonest cause, which the output has first.
+    pub(super) fn of_search(summary: &Summary, chosen: Option<u64>) -> Option<Self> {
+        if let Some(seed) = chosen {
+            return Self::of_cluster(summary.failures.get(&seed)?.first()?, summary.about.command(seed)?);
+        }
         let cause = *summary.by_cause().first()?;
         Self::of_cluster(&cause.first, summary.about.command(cause.seed)?)
     }

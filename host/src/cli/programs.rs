@@ -315,7 +315,7 @@ impl<'a> Session<'a> {
     fn keep_first_failure(&mut self, runner: &Runner, summary: &Summary) {
         if self.first_failure.is_none() {
             let kind = if runner.is_watched() { FailureKind::Lab } else { FailureKind::Test };
-            self.first_failure = LastFailure::of_search(summary).map(|failure| LastFailure { kind, ..failure });
+            self.first_failure = LastFailure::of_search(summary, None).map(|failure| LastFailure { kind, ..failure });
         }
     }
 

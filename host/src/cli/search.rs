@@ -168,7 +168,7 @@ impl ClusterSearch<'_> {
         let saved = files.save(built, example.as_ref(), &accounts, &mut notes(is_text, out));
         let kept = self.keep_files(built, &summary, out);
         let shared = share(built, examples::to_save(&summary), self.sharing, is_text, out);
-        conclude(&printer, &summary, shown.as_ref(), out)?;
+        conclude(&printer, &summary, shown.as_ref(), walk.map(|(seed, _)| seed), out)?;
         project::warn_of_untested_guest(built.nodes.guests(), inquirer.err)?;
         files::all_written([ended, junit, shrunk, harm, reported, saved, kept, shared, out.finish()])?;
         Ok(code_of(summaries))
@@ -300,15 +300,21 @@ fn print_walk(
     Ok(reduced.map(|reduced| reduced.into_example(built)))
 }
 
-/// Remembers the failure of a search. The short text ends with the verdict and the next commands.
-fn conclude(printer: &Printer<'_>, summary: &Summary, shown: Option<&Shown>, out: &mut dyn Write) -> io::Result<()> {
+/// Remembers the failure of a search, or the seed of its printed `walk`. The short text ends with the verdict and the next commands.
+fn conclude(
+    printer: &Printer<'_>,
+    summary: &Summary,
+    shown: Option<&Shown>,
+    walk: Option<u64>,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     let is_brief = printer.reports.is_brief();
     match shown {
         _ if !is_brief => {}
         Some(shown) => tell_result(printer, summary, shown, out)?,
         None => brief::search::print_ending(printer, summary, "", out)?,
     }
-    if let Some(failure) = LastFailure::of_search(summary) {
+    if let Some(failure) = LastFailure::of_search(summary, walk) {
         failure.remember(printer.environment, &mut notes(is_brief, out))?;
     }
     out.flush()

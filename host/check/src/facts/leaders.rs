@@ -53,7 +53,9 @@ impl<'a> GroupState<'a> {
                     let node = RunningNode { start: step, role: None, term: 0, members: Configuration::default() };
                     nodes.insert(step.life.id, node);
                 }
-                (Change::Members { voters, outgoing }, Some(node)) => node.members = group.configuration(voters, outgoing),
+                (Change::Members { voters, outgoing }, Some(node)) => {
+                    node.members = group.configuration(voters, outgoing)
+                }
                 (Change::Role { role, term, .. }, Some(node)) => {
                     node.term = term;
                     node.role = Some(role);

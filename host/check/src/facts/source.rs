@@ -125,7 +125,8 @@ impl FactSource<'_> {
             Change::Snapshot { index, term } => self.snapshot(index, term),
             Change::Install { index, term, is_saved } => self.install(index, term, is_saved),
             Change::Members { voters, outgoing } => {
-                let (members, node) = (self.group.configuration(voters, outgoing), self.judge.model.node_mut(self.node));
+                let (members, node) =
+                    (self.group.configuration(voters, outgoing), self.judge.model.node_mut(self.node));
                 let earlier = (node.last(), std::mem::replace(&mut node.configuration, members));
                 self.state().earlier_members.push(earlier);
                 self.check_first_members(life, &rest[1..]);

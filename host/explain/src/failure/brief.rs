@@ -44,7 +44,7 @@ impl BriefRow {
             None => (RowKind::Step(step.label().to_owned()), RowKind::Source),
         };
         let mut rows = vec![Self { label: seconds(step.at), mark: step.mark, text: step.text.clone(), kind }];
-        rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.text.clone())));
+        rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.brief())));
         rows
     }
 }

@@ -195,8 +195,10 @@ impl Upgrade {
         let compiled = catch_unwind(AssertUnwindSafe(|| {
             let places = Places::of(module);
             let source = Source::new(module, places.as_ref());
-            let plan =
-                match self.tier { Tier::Optimized => source.plan(Compiler::Optimizing, cache), Tier::Whole => source.plan_fastest(cache) };
+            let plan = match self.tier {
+                Tier::Optimized => source.plan(Compiler::Optimizing, cache),
+                Tier::Whole => source.plan_fastest(cache),
+            };
             plan?.compile()
         }));
         self.result.get_or_init(|| compiled.ok()?.ok());

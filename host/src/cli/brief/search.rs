@@ -94,10 +94,10 @@ pub(in crate::cli) fn explain_walk(
     };
 
     let (own, others): (Vec<&Cause>, Vec<&Cause>) =
-        summary.by_cause().into_iter().partition(|cause| cause.seed == seed);
+        summary.by_cause().into_iter().partition(|cause| cause.first.cause == summary.failures[&seed][0].cause);
     for cause in own {
         // The steps end with the message of the shrunk run, so the heading needs none.
-        let heading = causes::heading_in_search(cause, property, printer);
+        let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
         heading.print(out)?;
         let height = room_for_cause(printer, summary).saturating_sub(heading.height());
         walk::print(&reduced, height, printer.environment, out)?;

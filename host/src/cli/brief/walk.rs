@@ -28,19 +28,32 @@ pub(super) fn print(
     screen.add(format!("\n{BOLD}Seed {seed}, shrunk from {} steps to {}{BOLD:#}\n", shrunk.before, shrunk.len()));
     screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(LEGEND, 0, width)));
 
-    for (row, number) in rows.iter().zip(1..) {
-        screen.add(format!("{number:>2}. {}\n", wrap(&printable(&row.sentence()), 4, width)));
-        let states = String::from_iter(row.lines().iter().map(|line| format!("      {line}\n")));
-        if number == rows.len() { screen.add(states) } else { screen.add_optional(states, Detail::States) }
-    }
+    // A run without harm ends with its violation. Otherwise its steps have the wrong step, and then the harm.
+    let wrong_step = explained.iter().flat_map(|explained| &explained.account.chain).find(|step| step.is_wrong());
+    let first_violated = rows.iter().position(|row| !row.violations.is_empty());
+    for (index, row) in rows.iter().enumerate() {
+        screen.add(format!("{:>2}. {}\n", index + 1, wrap(&printable(&row.sentence()), 4, width)));
 
-    for step in explained.iter().flat_map(|explained| &explained.account.chain).filter(|step| step.is_wrong()) {
-        screen.add(screen.marked(step.mark, BAD, &step.text));
-        for source in &step.source {
-            screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(&source.text, 2, width)));
+        let has_cause = index == first_violated.unwrap_or(rows.len() - 1);
+        let states = String::from_iter(row.lines().iter().map(|line| format!("      {line}\n")));
+        if has_cause || !row.violations.is_empty() {
+            screen.add(states);
+        } else {
+            screen.add_optional(states, Detail::States);
+        }
+
+        if has_cause {
+            let mark = wrong_step.map_or('✗', |step| step.mark);
+            screen.add(screen.marked(mark, BAD, &format!("{}: {}", shrunk.property, shrunk.what)));
+            for source in wrong_step.iter().flat_map(|step| &step.source) {
+                screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(&source.brief(), 2, width)));
+            }
+        }
+        for other in row.violations.iter().filter(|breach| breach.property != shrunk.property) {
+            screen.add(screen.marked('✗', BAD, &format!("{}: {other}", other.property)));
         }
     }
-    screen.add(screen.marked('✗', BAD, &format!("{}: {}", shrunk.property, shrunk.what)));
+
     screen.fit(height);
     screen.print(out)
 }
