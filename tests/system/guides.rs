@@ -99,6 +99,10 @@ impl Session {
                 fs::create_dir_all(self.folder.join(folder)).unwrap();
                 return (String::new(), 0);
             }
+            // A reader of the README works in the checkout.
+            ["cp", "-R", source, target] => {
+                return output(Command::new("cp").arg("-R").arg(in_checkout(source)).arg(self.folder.join(target)));
+            }
             ["go", ..] => with_caches(Command::new("go")),
             ["raftbox", ..] => brief_raftbox(&[]),
             _ => panic!("a session cannot run {words:?}"),
@@ -142,6 +146,17 @@ fn merged_output(mut command: Command) -> (String, i32) {
     read.unwrap();
     let code = status.code().unwrap_or_else(|| panic!("{status}: {output}"));
     (output, code)
+}
+
+#[test]
+fn readme() {
+    needs_go();
+    let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
+    let mut session = Session::new();
+    session.follow(&readme);
+
+    let cluster_file = fs::read_to_string(session.folder.join("cluster.toml")).unwrap();
+    assert!(readme.contains(&cluster_file), "the README shows another cluster file");
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! The tap of a Raft library reports each step of a node, in a cluster and in a test.
 
 use crate::tools::{command_in, folder_with, needs_go, on_cluster, output, raftbox};
-use raftbox_test_support::manual::block_with;
 use raftbox_test_support::shown::missing_line;
 use raftbox_test_support::{cache, in_checkout};
 use raftbox_toolchain::go::Toolchain;
@@ -22,7 +21,7 @@ fn cluster(way: &str, keys: &str, flag: &str) -> (String, i32) {
 }
 
 #[test]
-fn the_readme_shows_the_line_that_sends_too_early() {
+fn an_account_shows_the_line_that_sends_too_early() {
     let folder = tempfile::tempdir().unwrap();
     let run = |flag| {
         let mut command =
@@ -39,13 +38,13 @@ fn the_readme_shows_the_line_that_sends_too_early() {
         }
         result
     });
-    let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
-    assert_eq!(
-        (code, missing_line(block_with(&readme, "loop=send-first").split_once('\n').unwrap().1, &said)),
-        (1, None),
-        "{said}"
-    );
-    assert!(readme.contains(&fs::read_to_string(in_checkout("tests/programs/ready/cluster.toml")).unwrap()));
+    let account = "\
+        ... broken    S2 sent S1 its vote in term 2 before it had saved that vote (figure 2, persistent state); ...\n\
+        ... 0.250 s  · S2 begins its next sync, which the reply does not wait for\n\
+        ... sync in main.(*server).save (main.go:60) ← main.(*server).run (main.go:82) ← ...\n\
+        ... 0.250 s  ! S2 has sent that reply by now\n\
+        ... send in ... ← main.(*server).send (main.go:66) ← main.(*server).run (main.go:81) ← ...";
+    assert_eq!((code, missing_line(account, &said)), (1, None), "{said}");
 }
 
 #[test]

@@ -1,10 +1,7 @@
 //! `hunt deep` finds a bug of a user's node, and the short file that it prints is a scenario like any other.
 
 use raftbox_test_support::folder::Folder;
-use raftbox_test_support::in_checkout;
-use raftbox_test_support::manual::block_with;
 use raftbox_test_support::shown::missing_line;
-use std::fs;
 
 /// Returns a folder with the node of `raftbox new`, after one change of a file.
 fn new_node(file: &str, old: &str, new: &str) -> Folder {
@@ -21,13 +18,17 @@ fn the_counterexample_of_the_readme_is_found_and_repeats() {
     let hunt = "hunt deep --seeds 0..200 --guest @my-raft";
     let (text, code) = folder.command(&format!("{hunt} --out @short.run"));
     assert_eq!(code, 1, "{text}");
-    let readme = fs::read_to_string(in_checkout("README.md")).unwrap();
-    assert_eq!(missing_line(&block_with(&readme, ", shrunk from "), &text), None, "{text}");
+    let harm = "Seed 176, shrunk ...\n 5. ...\n    ! commit-rule: S2 committed 3@1 ...\n 6. ...\n    ✗ leader-completeness: ... without 3@1, ...";
+    assert_eq!(missing_line(harm, &text), None, "{text}");
+
+    // Without harm in any seed, the example ends at the wrong step.
+    let harmless = folder.command("hunt deep --seeds 85..86 --guest @my-raft").0;
+    assert!(harmless.contains("Seed 85, shrunk from 4 steps to 3"), "{harmless}");
 
     let shrunk = folder.command(&format!("{hunt} --format json")).0;
     let shrunk = shrunk.lines().find(|line| line.contains("\"shrunk\"")).unwrap();
     let shrunk: serde_json::Value = serde_json::from_str(shrunk).unwrap();
-    assert_eq!(shrunk["rows"].as_array().unwrap().len(), 3);
+    assert_eq!(shrunk["rows"].as_array().unwrap().len(), 6);
     assert!(text.contains(shrunk["toml"].as_str().unwrap()));
     folder.write("short.toml", shrunk["toml"].as_str().unwrap());
     let run = folder.command("run @short.toml --guest @my-raft --format json").0;
