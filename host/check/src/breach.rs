@@ -55,6 +55,8 @@ pub enum BreachKind {
     WrongAnswer {
         /// The operation without its key, such as `put "7"`.
         call: String,
+        /// Its answer, shortened so that it differs from the possible ones. A released verdict does not have it.
+        answer: Option<String>,
     },
     /// A guest has trapped.
     Trap,

@@ -17,10 +17,13 @@
 //! | `pairing` | entries joined to operations |
 //! | `first_values` | values that keys held before the first operation |
 //! | `judgement` | whether a history shows anything, and the result of its check |
+//! | `contrast` | a wrong answer and the possible ones as texts that keep their difference |
 //! | `stale` | the reads that a weaker promise allows |
 //! | `scope` | the parts of a history that are judged, and those that are left out |
 
 mod collections;
+#[doc(hidden)]
+pub mod contrast;
 pub mod edn;
 pub(crate) mod entry;
 pub(crate) mod first_values;
@@ -108,10 +111,14 @@ pub const REGISTER: &[u8] = b"register";
 /// The longest value that messages show in full.
 const SHOWN: usize = 40;
 
+fn escaped(bytes: &[u8]) -> Vec<char> {
+    String::from_utf8_lossy(bytes).chars().flat_map(char::escape_debug).collect()
+}
+
 /// A value as text. Long values are cut in the middle.
 #[must_use]
 pub fn shown(bytes: &[u8]) -> String {
-    let text: String = String::from_utf8_lossy(bytes).chars().flat_map(char::escape_debug).collect();
+    let text = String::from_iter(escaped(bytes));
     match text.chars().count() {
         0..=SHOWN => format!("\"{text}\""),
         count => {

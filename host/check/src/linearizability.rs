@@ -8,6 +8,7 @@
 
 use super::{Breach, BreachKind, Missing, Ruling, Status};
 use crate::history::History;
+use crate::history::contrast::Contrast;
 use crate::history::judgement::{Doubt, missing};
 use crate::history::linearizability::{self, Counterexample, Options, check, explain, in_one_line};
 use crate::history::recorder::Recorder;
@@ -36,7 +37,7 @@ impl Contradiction {
         let asked = |place: &usize| event(history.operations[*place].asked);
         Self {
             culprit: asked(&found.culprit),
-            instead: found.instead.iter().map(ToString::to_string).collect(),
+            instead: Contrast::of(history, found).possible,
             conflict: found.conflict.iter().map(asked).collect(),
             seen: found.seen.iter().map(asked).collect(),
         }
@@ -93,5 +94,7 @@ pub(super) fn wrong_answer(
     place: impl Fn(u64) -> String,
 ) -> Breach {
     let call = history.operations[found.culprit].call.to_string();
-    Breach::new(NAME, moment, in_one_line(&explain(history, found, place))).kind(BreachKind::WrongAnswer { call })
+    let answer = Some(Contrast::of(history, found).wrong);
+    Breach::new(NAME, moment, in_one_line(&explain(history, found, place)))
+        .kind(BreachKind::WrongAnswer { call, answer })
 }

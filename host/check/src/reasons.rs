@@ -1,5 +1,6 @@
 //! Finds the reason of a failure in the output of a Go or Rust program.
 
+use raftbox_event::abridged;
 use raftbox_observe::host_line;
 
 /// The starts of the lines by which Go or the host ends a program.
@@ -31,8 +32,8 @@ const DEFECTS: [&str; 22] = [
 ];
 /// The number of those at the start that are panics of Go, from which a program can recover.
 const OF_RECOVERED: usize = 8;
-/// The most bytes of a reason.
-const BYTES_MAX: usize = 500;
+/// The most characters of a reason.
+const REASON_MAX: usize = 500;
 /// Go's own packages, by their first name. A failure is not in their frames.
 const LIBRARY: &str = "archive bufio bytes cmp compress container context crypto database encoding errors fmt hash html internal io iter \
     log maps math mime net os panic path reflect regexp runtime slices sort strconv strings sync syscall testing text time unicode";
@@ -85,8 +86,7 @@ pub(crate) fn recovered_defect(line: &str) -> Option<String> {
 }
 
 fn short(text: &str) -> String {
-    let (text, end) = (text.trim(), text.trim().floor_char_boundary(BYTES_MAX));
-    if end < text.len() { format!("{}…", &text[..end]) } else { text.to_owned() }
+    abridged(text.trim(), REASON_MAX)
 }
 
 /// Returns the place and the message of the first panic of a Rust program.

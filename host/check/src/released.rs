@@ -151,7 +151,7 @@ impl Breach {
             LINEARIZABILITY if let Some((answer, _)) = what.split_once(", but no order") => {
                 let operation = answer.split_once(": ").map_or(answer, |(_times, operation)| operation);
                 let call = operation.split_once(" of \"").map_or(operation, |(call, _key)| call);
-                breach.kind(BreachKind::WrongAnswer { call: call.to_owned() })
+                breach.kind(BreachKind::WrongAnswer { call: call.to_owned(), answer: None })
             }
             LIVENESS => breach.kind(BreachKind::Standstill),
             _ => breach,

@@ -31,6 +31,19 @@ pub fn one_line(text: &str) -> String {
     whole
 }
 
+/// Returns at most `most` characters of a message, with `…` in place of its middle. The reason of a wrapped error is at its end.
+#[must_use]
+pub fn abridged(text: &str, most: usize) -> String {
+    let count = text.chars().count();
+    if count <= most {
+        return text.into();
+    }
+
+    let head = text.chars().take(most / 2);
+    let tail = text.chars().skip(count - most.div_ceil(2));
+    head.chain(['…']).chain(tail).collect()
+}
+
 /// Returns the first `most` characters of a text, with one space in place of each run of white space.
 #[must_use]
 pub fn excerpt(text: &str, most: usize) -> String {

@@ -21,7 +21,7 @@ use crate::trail::{Trail, Turns};
 use crate::view;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
-use raftbox_check::{Breach, Clue, Contradiction, LINEARIZABILITY};
+use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY};
 use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, MessageName, Micros, NodeId};
 use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
@@ -79,6 +79,8 @@ pub struct Evidence {
     /// The operations, in the order of their requests.
     pub(crate) operations: Vec<TimedOperation>,
     pub(crate) contradiction: Option<Contradiction>,
+    /// The wrong answer, as the violation shows it.
+    wrong_answer_text: Option<String>,
     /// The turns of guests to which the failure leads.
     pub(crate) trail: Trail,
     /// The ends of programs, with their exit codes.
@@ -166,6 +168,9 @@ impl Evidence {
                 recorder.observe(index, at, &event);
                 replies.observe(&observed);
             }
+        }
+        if let Some(Breach { kind: BreachKind::WrongAnswer { answer, .. }, .. }) = breach {
+            all.wrong_answer_text.clone_from(answer);
         }
         all.answerers = replies.received;
         all.incidents.sort_by_key(|incident| incident.entry.event);

@@ -17,6 +17,7 @@
 //! | `reports` | those for servers that report a wrong state |
 //! | `standstill` | those for programs that make no progress |
 //! | `members` | the last changes of the members, and the versions of the servers |
+//! | `quotation` | the part of a program's line that is quoted |
 //! | `source` | the places in the source |
 //! | `lanes` | the spans and the messages around the lines |
 //! | `brief` | its rows for one screen |
@@ -32,6 +33,7 @@ mod lanes;
 mod losses;
 mod members;
 mod picture;
+mod quotation;
 mod reports;
 mod source;
 mod standstill;

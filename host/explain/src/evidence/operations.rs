@@ -38,6 +38,12 @@ impl Evidence {
         format!("{}'s {}", self.client(op), call(&op.operation))
     }
 
+    /// Returns its answer as text. A long wrong answer keeps the part that differs from the possible ones.
+    pub(crate) fn answer(&self, op: &TimedOperation) -> Option<String> {
+        let is_wrong = self.wrong_answer().is_some_and(|wrong| wrong.operation == op.operation);
+        self.wrong_answer_text.clone().filter(|_| is_wrong).or_else(|| op.operation.words().1)
+    }
+
     /// Returns the name of its client: a process of a printed history, or a client of guests.
     pub(crate) fn client(&self, op: &TimedOperation) -> String {
         format!("{}{}", if self.has_programs { 'P' } else { 'C' }, op.operation.process)
@@ -76,7 +82,7 @@ impl Evidence {
 
     /// Returns the mark and the main clause for the result of the operation with this name.
     fn result(&self, op: &TimedOperation, exchange: &Exchange<'_>, name: &str) -> (char, String) {
-        let (_, answer) = op.operation.words();
+        let answer = self.answer(op);
         let server = match self.answerers(op).as_slice() {
             [] => {
                 return match answer {

@@ -1,9 +1,8 @@
 //! The account of a failure as data. The terminal, JSON, Markdown and the picture only show these fields.
 
 use crate::account_line::{LABEL_MAX, Lane, Line};
-use crate::phrases::shortened;
 use raftbox_check::{Breach, BreachKind, is_seen_by_clients};
-use raftbox_event::{Endpoint, Micros, NodeId, printable};
+use raftbox_event::{Endpoint, Micros, NodeId, abridged, printable};
 use raftbox_observe::source::Frame;
 use raftbox_scenario::judgement::Failure;
 use serde::{Deserialize, Serialize};
@@ -258,7 +257,7 @@ impl FailureAccount {
 fn ending(breach: &Breach) -> Line {
     let label = match breach.kind {
         BreachKind::WrongAnswer { .. } => "a client gets a wrong answer".into(),
-        _ => shortened(&breach.sentence, LABEL_MAX),
+        _ => abridged(&breach.sentence, LABEL_MAX),
     };
     let line = Line::new(breach.moment(), ' ', &breach.sentence).labelled(&label).showing(false);
     Line { lane: Some(breach.culprit.map_or(Lane::Clients, Lane::from)), ..line }

@@ -125,7 +125,7 @@ fn violation(evidence: &Evidence, culprit: &TimedOperation, server: Option<NodeI
         let place = server.map(|server| format!(" at S{server}")).unwrap_or_default();
         return format!("{name} succeeded{place}, but {reason}");
     }
-    let answer = culprit.operation.words().1.unwrap_or_default();
+    let answer = evidence.answer(culprit).unwrap_or_default();
     let instead = evidence.contradiction.as_ref().map(|found| found.instead.join(" or ")).unwrap_or_default();
     let why = match culprit.finds() {
         Some(_) if is_unwritten && culprit.writes().is_none() && !instead.is_empty() => {

@@ -3,23 +3,19 @@
 //! A chain ignores new lines once it is full, so each rule adds its most important lines first.
 
 use super::account::{Phase, Samples, Span};
+use super::quotation::gist;
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Output, TimedOperation, within};
 use crate::incident::{Category, Incident};
 use crate::phrases::shortened;
 use crate::timeline::Topic;
 use raftbox_check::programs::entry_in;
-use raftbox_check::reasons::last_line;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::EventRef;
-
-use serde_json::Value;
 use std::ops::Range;
 
 /// The most lines of a chain.
 const LINES_MAX: usize = 9;
-/// The most characters of a program's line.
-const OUTPUT_MAX: usize = 120;
 /// The words of lines that report a problem, in lower case.
 const PROBLEMS: [&str; 9] = ["warn", "[wrn]", "error", "[err]", "fatal", "panic", "corrupt", "torn", "repair"];
 /// A line with `snapshot` and one of these words says that a server takes its state from a snapshot.
@@ -46,14 +42,7 @@ fn has_word(line: &Output, words: &[&str]) -> bool {
 
 /// Returns a line of a program or a guest as a line of an account.
 pub(super) fn quoted(Output { moment, node, text }: &Output) -> Line {
-    let fields = serde_json::from_str::<Value>(text).unwrap_or_default();
-    // Of a line in JSON, only the message matters. A single field is enough only if it has a cause behind a colon.
-    let known =
-        Vec::from_iter(["level", "msg", "message", "@message", "error"].iter().filter_map(|key| fields[key].as_str()));
-    let is_enough = known.len() > 1 || known.iter().any(|field| field.contains(": "));
-    let text = if is_enough { known.join(": ") } else { last_line(text).unwrap_or_default() };
-    let text = shortened(&text.replace('\t', " "), OUTPUT_MAX);
-    Line::new(*moment, '·', &format!("{}: {text}", Endpoint::of_node(*node)))
+    Line::new(*moment, '·', &format!("{}: {}", Endpoint::of_node(*node), gist(text)))
 }
 
 impl<'a> Chain<'a> {

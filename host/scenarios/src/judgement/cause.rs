@@ -20,7 +20,7 @@ impl CauseKey {
             .retain(|caveat| !matches!(caveat, Caveat::PosixNames | Caveat::Names(_) | Caveat::DamagedDisk(_)));
         match &breach.kind {
             // The operations around a wrong answer differ in each run, so only its kind counts.
-            BreachKind::WrongAnswer { call } => Self::of_message(&breach.property, call),
+            BreachKind::WrongAnswer { call, .. } => Self::of_message(&breach.property, call),
             BreachKind::Exit { test, message, .. } => {
                 Self::new(&breach.property, test.as_deref(), &breach.with_caveats(message))
             }

@@ -3,6 +3,7 @@
 use super::{HistoryScope, Source};
 use raftbox_check::LINEARIZABILITY;
 use raftbox_check::history::Operation;
+use raftbox_check::history::contrast::Contrast;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::{Verdict, explain, in_one_line};
 use serde::Serialize;
@@ -128,10 +129,15 @@ pub(super) fn object(
     match &report.verdict {
         Verdict::Not(found) => {
             let all = |places: &[usize]| places.iter().map(|place| shown(source, &operations[*place])).collect();
+            let contrast = Contrast::of(&source.recorded.history, found);
+            let mut culprit = shown(source, &operations[found.culprit]);
+            if operations[found.culprit].on_collection().is_none() {
+                culprit.answer = Some(contrast.wrong);
+            }
             checked.violation = Some(Violation {
                 what: in_one_line(&explain(&source.recorded.history, found, |place| source.place(place))),
-                culprit: shown(source, &operations[found.culprit]),
-                possible: found.instead.iter().map(ToString::to_string).collect(),
+                culprit,
+                possible: contrast.possible,
                 conflict: all(&found.conflict),
                 written_by: all(&found.seen),
             });

@@ -91,7 +91,7 @@ impl Run<'_> {
         let is = |who: &str, what: &str, detail: &str| self.find(place..place + 1, who, what, detail).is_some();
         Some(match () {
             () if let Some(parts) = fits(text, "*: *").filter(|parts| parts[0].len() == 2) => {
-                is(parts[0], "prints", parts[1].trim_end_matches('…'))
+                parts[1].split('…').all(|piece| is(parts[0], "prints", piece))
             }
             () if let Some(parts) = fits(text, "* gets the request of * from *") => {
                 is(&format!("{}→{}", &parts[2][..2], parts[0]), "arrives", "bytes")

@@ -1,7 +1,8 @@
 //! A counterexample as text.
 
 use super::Counterexample;
-use crate::history::{History, Operation};
+use crate::history::contrast::Contrast;
+use crate::history::{History, Operation, shown};
 
 /// The most operations of one kind that are listed.
 const SHOWN_MAX: usize = 8;
@@ -17,8 +18,11 @@ pub fn explain(history: &History, found: &Counterexample, place: impl Fn(u64) ->
         Some((answered, _)) => format!("{} to {}", place(operation.asked), place(*answered)),
         None => format!("from {} on", place(operation.asked)),
     };
-    let mut lines = vec![format!("{}: {culprit}, but no order of the operations explains this answer", when(culprit))];
-    lines.extend(culprit.on_collection().map_or_else(|| possible(found), |(_, reason)| Some(reason.into())));
+    let contrast = Contrast::of(history, found);
+    let wrong = format!("{} of {} → {}", culprit.words().0, shown(&culprit.key), contrast.wrong);
+    let mut lines = vec![format!("{}: {wrong}, but no order of the operations explains this answer", when(culprit))];
+    lines
+        .extend(culprit.on_collection().map_or_else(|| possible(contrast.possible), |(_, reason)| Some(reason.into())));
     let mut list = |title: &str, places: &[usize]| {
         if !places.is_empty() {
             lines.push(title.to_owned());
@@ -51,9 +55,9 @@ pub fn in_one_line(lines: &[String]) -> String {
 }
 
 /// The answers that would have been possible, if any are known.
-fn possible(found: &Counterexample) -> Option<String> {
-    let mut answers: Vec<String> = found.instead.iter().take(ANSWERS_MAX).map(ToString::to_string).collect();
-    let more = found.instead.len() - answers.len();
+fn possible(mut answers: Vec<String>) -> Option<String> {
+    let more = answers.len().saturating_sub(ANSWERS_MAX);
+    answers.truncate(ANSWERS_MAX);
     if more > 0 {
         answers.push(if more == 1 { "another one".into() } else { format!("{more} others") });
     }
