@@ -1,5 +1,6 @@
 //! Call stacks with source locations, which show where a node's code caused an event or is blocked.
 
+use raftbox_event::NodeId;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -44,6 +45,17 @@ pub struct Waiter {
     pub frames: Vec<Frame>,
 }
 
+/// An attempt of a program to read a file. Events do not record these.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum FileRead {
+    /// It reads or maps the file with this number.
+    Content(u32),
+    /// It asks for the status of this path, or opens it for reading. The path can be relative, and need not exist.
+    Lookup(String),
+    /// It lists the folder with this path.
+    Listing(String),
+}
+
 /// The stacks in some events of a run.
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
@@ -51,4 +63,6 @@ pub struct Sources {
     pub stacks: BTreeMap<u64, Stack>,
     /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
     pub waiters: BTreeMap<u64, Vec<Waiter>>,
+    /// The reads up to the last of those events, in order. Each has the cause of its turn, and its machine.
+    pub reads: Vec<(u64, NodeId, FileRead)>,
 }

@@ -5,7 +5,7 @@ use crate::simulation::recorded_world;
 use crate::world::turn::Turn;
 use raftbox_event::datagram::Packet;
 use raftbox_event::{Cause, Effect, Event, Micros, trace};
-use raftbox_observe::source::{Frame, Sources, Stack, Waiter};
+use raftbox_observe::source::{FileRead, Frame, Sources, Stack, Waiter};
 use raftbox_scenario::plan::Header;
 use std::collections::BTreeSet;
 use std::rc::Rc;
@@ -41,6 +41,7 @@ pub struct Stacks {
     calls: Arc<Mutex<Vec<Call>>>,
     /// The goroutines or threads that are blocked after the step, if they are wanted.
     waiters: Arc<Mutex<Option<Vec<Waiter>>>>,
+    reads: Arc<Mutex<Vec<FileRead>>>,
 }
 
 /// The events of a run, from its start.
@@ -85,6 +86,18 @@ impl Stacks {
         self.calls().last_mut().into_iter().for_each(|call| call.kind = CallKind::Send(bytes.to_vec()));
     }
 
+    fn reads(&self) -> MutexGuard<'_, Vec<FileRead>> {
+        self.reads.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that the program tries to read a file.
+    pub fn note_read(&self, read: FileRead) {
+        let mut reads = self.reads();
+        if reads.last() != Some(&read) {
+            reads.push(read);
+        }
+    }
+
     /// Repeats a run on the engine that fills these stacks.
     ///
     /// # Errors
@@ -118,6 +131,9 @@ impl Stacks {
                     .extend(stack(&calls, place, event, header.plan.scenario.has_programs()).map(|it| (number, it)));
             }
             found.waiters.extend(self.waiters().take().map(|waiters| (first, waiters)));
+            if let Some(node) = Event::Cause(cause).node() {
+                found.reads.extend(self.reads().drain(..).map(|read| (first, node, read)));
+            }
             first += step.len() as u64 + 1;
         }
         Ok(Some(found))

@@ -270,7 +270,7 @@ fn read(process: &mut Process, memory: &mut Memory<'_>, inode: InodeId, at: u64,
     process.write_back(memory, Part::File(inode, at, at.saturating_add(len)))?;
     let now = process.kernel.date();
     process.kernel.files.note_access(inode, now);
-    process.kernel.note_read(inode, at..at.saturating_add(len));
+    process.note_read(inode, at..at.saturating_add(len));
     let bytes = process.kernel.files.bytes(inode)?;
     let rest = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default();
     let count = memory.scatter(buffers, rest)?;
@@ -458,8 +458,10 @@ pub(super) fn fd_readdir(
     if cookie == 0 {
         open.names = process.kernel.files.names(open.inode)?;
         process.kernel.unusual.shuffle(&mut open.names);
-        process.kernel.note_read(open.inode, 0..0);
+        let folder = open.inode;
+        process.note_read(folder, 0..0);
     }
+    let open = process.descriptors.open(fd)?;
     let names = std::mem::take(&mut open.names);
     let mut bytes = Vec::new();
     for (number, (name, inode)) in (1_u64..).zip(&names).skip(usize::try_from(cookie).map_err(|_| Errno::Invalid)?) {

@@ -6,6 +6,7 @@ use crate::errno::{Answer, Errno};
 use crate::files::{Content, Descriptor, Device, End, InodeId, Last, Place};
 use crate::memory::{Buffer, Memory};
 use crate::process::Process;
+use raftbox_observe::source::FileRead;
 
 /// The flag of a lookup that follows a symbolic link at the end of a path.
 const FOLLOW: u32 = 1;
@@ -45,6 +46,15 @@ fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, la
         return Err(Errno::NameTooLong.into());
     }
     process.kernel.files.look_up(base, path, last)
+}
+
+/// Notes that the program looks for a file, if the explanation of a failure needs that.
+fn note_lookup(process: &Process, memory: &Memory<'_>, path: Buffer) {
+    if let Some(witness) = &process.witness
+        && let Ok(path) = memory.text(path.at, path.len)
+    {
+        witness.stacks.note_read(FileRead::Lookup(path.to_owned()));
+    }
 }
 
 /// Returns the place of an inode that must exist. `lookup` has the flags of WASI.
@@ -108,6 +118,7 @@ pub(super) fn path_filestat_get(
     len: u32,
     out: u32,
 ) -> Answer {
+    note_lookup(process, memory, Buffer { at, len });
     let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
     put_status(process, memory, Ok(inode), out)
 }
@@ -195,8 +206,11 @@ pub(super) fn path_open(
     let (follows, is_exclusive) = (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.kernel.is_released_0_1_1);
     let last =
         if how & how::CREATE == 0 { Last::Inode { follows } } else { Last::File { follows: follows && !is_exclusive } };
-    let place = look_up(process, memory, fd, Buffer { at, len }, last)?.place;
     let [can_read, can_write] = RIGHTS.map(|right| rights & right != 0);
+    if can_read && how & how::EMPTY == 0 {
+        note_lookup(process, memory, Buffer { at, len });
+    }
+    let place = look_up(process, memory, fd, Buffer { at, len }, last)?.place;
     let inode = inode_to_open(process, &place, how, can_read, can_write)?;
     if let Content::Device(Device::Pipe) = process.kernel.files.inode(inode).content {
         let end = process.kernel.files.pipes.open(inode, can_read, can_write);

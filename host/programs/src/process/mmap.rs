@@ -48,7 +48,7 @@ impl Process {
     }
 
     fn load(&mut self, memory: &mut Memory<'_>, mapping: &Mapping) {
-        self.kernel.note_read(mapping.inode, mapping.bytes().start as u64..mapping.bytes().end as u64);
+        self.note_read(mapping.inode, mapping.bytes().start as u64..mapping.bytes().end as u64);
         let bytes = self.kernel.files.bytes(mapping.inode).expect("only files are mapped");
         copy(bytes.get(mapping.offset..).unwrap_or_default(), &mut memory.0[mapping.addresses.clone()]);
     }
