@@ -168,6 +168,31 @@ fn a_suspect_fault_is_needed_only_if_its_exact_time_is_not() {
 }
 
 #[test]
+fn the_faults_in_force_come_before_the_steps_and_a_kill_is_named() {
+    let cluster = |repairs: &str| {
+        format!(
+            "nodes = 4\nfor = '3s'\nprogram.wasm = 'server.wasm'\nstep = [{{ at = '0s', do = 'stall', node = 'S1' }},
+            {{ at = '500ms', do = 'cut', from = ['S3'], to = ['S1'] }}, {{ at = '600ms', do = 'pause', node = 'S3' }},
+            {{ at = '700ms', do = 'kill', node = 'S4' }}, {{ at = '1s', do = 'kill', node = 'S2' }}, {repairs}
+            {{ at = '2s', do = 'restart', node = 'S2' }}]"
+        )
+    };
+    let folder = folder(&cluster(""));
+    let said = folder.command("run @c.toml --report @bug.md").0;
+    let faults = "cut: S3→S1; disk stalls: S1; killed: S4; paused: S3";
+    for text in [said.split_once("Account of").unwrap().1, &folder.read("bug.md"), &folder.read("bug.svg")] {
+        assert!(text.contains(faults) && text.find(faults) < text.find("S2 gets SIGKILL"), "{text}");
+    }
+
+    let repairs = "{ at = '1500ms', do = 'heal' }, { at = '1500ms', do = 'complete', node = 'S1' },
+        { at = '1500ms', do = 'resume', node = 'S3' },";
+    folder.write("c.toml", cluster(repairs));
+    let found = account(&folder.command("run @c.toml --format json").0);
+    assert_eq!(found["faults"], serde_json::json!(["killed: S4"]));
+    assert!(lines(&folder, "run @c.toml").0.iter().all(|line| !line.contains("137")));
+}
+
+#[test]
 fn a_run_that_passes_has_no_account() {
     let folder = folder(&ONE_CRASH.replace("'crash'", "'pause'").replace("'restart'", "'resume'"));
     let (said, code) = folder.command("cluster @c.toml --likelihood --keep @kept");

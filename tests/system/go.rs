@@ -1,5 +1,6 @@
 //! Go tests, and clusters of Go programs.
 
+mod accounts;
 mod assertions;
 mod children;
 mod clusters;

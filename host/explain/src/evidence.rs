@@ -3,9 +3,11 @@
 //! | file | concept |
 //! |---|---|
 //! | `traffic` | the messages and turns of programs, and those of one operation |
+//! | `faults` | the faults that are in force at an event |
 //! | `timed` | an operation with its events |
 //! | `operations` | sentences about operations: who answered, and after what |
 
+mod faults;
 mod operations;
 mod timed;
 mod traffic;
@@ -16,15 +18,17 @@ pub(crate) use traffic::{Traffic, Write, within};
 
 use crate::account_line::Line;
 use crate::incident::Incident;
-use crate::timeline::Timeline;
+use crate::timeline::{Timeline, Topic};
 use crate::trail::{Trail, Turns};
 use crate::view;
+use faults::LastingFaults;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY};
 use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, MessageName, Micros, NodeId};
 use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
+use raftbox_observe::source::FileRead;
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Plan;
 use serde::Serialize;
@@ -69,9 +73,14 @@ pub struct Evidence {
     pub(crate) stale_reads: Option<bool>,
     /// The faults and the changes of state, in order.
     pub(crate) incidents: Vec<Incident>,
+    pub(crate) faults: LastingFaults,
     pub(crate) output: Vec<Output>,
     /// The events that the clues of the failure name. The text is the fact that the program reported there, or empty.
     pub(crate) facts: Vec<Output>,
+    /// The facts up to the failure in which a node starts, takes a snapshot or installs one.
+    pub(crate) state_facts: Vec<Output>,
+    /// The reads of files, if the caller has [added](Self::add_reads) them.
+    pub(crate) reads: Vec<(u64, NodeId, FileRead)>,
     /// The machine of each node ID in the facts up to the failure.
     pub(crate) machines: BTreeMap<String, NodeId>,
     pub(crate) restarts: Vec<Restart>,
@@ -134,6 +143,7 @@ impl Evidence {
         let scenario = &plan.scenario;
         let mut all = Self {
             servers: scenario.nodes,
+            faults: LastingFaults::new(scenario.nodes),
             has_programs: scenario.has_programs(),
             has_versions: !scenario.version_names().is_empty(),
             stale_reads: scenario.stale_reads(),
@@ -154,7 +164,12 @@ impl Evidence {
             let note = view::note(&event);
             let observed = Observed { index, at, event: &event, note: note.as_ref() };
             timeline.observe(&observed);
-            all.incidents.extend(timeline.take_sentences().into_iter().filter_map(Incident::of));
+            all.faults.observe(&observed, &timeline);
+            timeline
+                .take_sentences()
+                .into_iter()
+                .filter_map(Incident::of)
+                .for_each(|incident| all.add_incident(incident));
             all.observe(&observed, breach);
             if let Some(programs) = &mut programs {
                 programs.observe(&observed);
@@ -182,6 +197,29 @@ impl Evidence {
             };
         }
         all
+    }
+
+    fn add_incident(&mut self, incident: Incident) {
+        // A killed program has an exit code too, but it has not ended by itself.
+        if incident.topic == Topic::Exits && self.faults.is_killed(incident.node) {
+            return;
+        }
+        self.faults.observe_incident(&incident);
+        self.incidents.push(incident);
+    }
+
+    /// Describes the faults that were in force at a violation. A wrong answer is noticed only when it reaches its client, so there
+    /// the time counts in which the server worked on it.
+    pub(crate) fn faults_at(&self, breach: &Breach) -> Vec<String> {
+        let events = match self.wrong_answer().filter(|_| breach.property == LINEARIZABILITY) {
+            Some(op) if let Some((_, sent)) = self.reply_of_guest(op) => sent..=sent,
+            Some(op) => {
+                let work = self.at_server(op);
+                work.start..=work.end
+            }
+            None => breach.event..=breach.event,
+        };
+        self.faults.during(&events)
     }
 
     /// Keeps the event of the failure, the output, the exits, and the faults whose numbers the story does not have.
@@ -218,7 +256,15 @@ impl Evidence {
         if observed.index > breach.event {
             return;
         }
-        match RaftFact::of(observed.event) {
+
+        let fact = RaftFact::of(observed.event);
+        if let Some((_, RaftFact { change: Change::Start(_) | Change::Snapshot { .. } | Change::Install { .. }, .. })) =
+            fact
+            && let Some((node, text)) = facts::text(observed.event)
+        {
+            self.state_facts.push(Output { moment: observed.moment(), node, text: text.into() });
+        }
+        match fact {
             Some((machine, RaftFact { node: name, change: Change::Start(_), .. }))
             | Some((machine, RaftFact { change: Change::Role { alias: Some(name), .. }, .. })) => {
                 self.machines.insert(name.into(), machine);
@@ -271,6 +317,30 @@ impl Evidence {
     /// Adds a line that a guest has logged right after an event. The lines must come in order.
     pub fn add_logged(&mut self, moment: EventRef, node: NodeId, text: String) {
         self.output.push(Output { moment, node, text });
+    }
+
+    /// Whether the account depends on the files that were read: after a loss, a server has ended, or its start is the failure.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn wants_reads(&self, breach: &Breach) -> bool {
+        let can_be_exit = matches!(breach.kind, BreachKind::Exit { .. } | BreachKind::Standstill);
+        let exits = self.incidents.iter().filter(|incident| can_be_exit && incident.topic == Topic::Exits);
+        let is_start = |fact: RaftFact<'_>| matches!(fact.change, Change::Start(_));
+        let own = self.state_facts.last().filter(|fact| fact.moment.event == breach.event);
+        let start = own.filter(|fact| RaftFact::read(&fact.text).is_ok_and(is_start));
+        let mut failures =
+            exits.map(|exit| (exit.node, exit.entry.event)).chain(start.map(|fact| (fact.node, breach.event)));
+        failures.any(|(node, event)| {
+            self.restarts
+                .iter()
+                .any(|restart| restart.node == node && restart.event.0 < event && !restart.losses.is_empty())
+        })
+    }
+
+    /// Adds the reads that a repetition of the run has recorded.
+    #[doc(hidden)]
+    pub fn add_reads(&mut self, reads: Vec<(u64, NodeId, FileRead)>) {
+        self.reads = reads;
     }
 
     /// Returns all printed lines, in order.

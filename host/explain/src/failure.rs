@@ -12,10 +12,13 @@
 //! | `chain` | the lines so far, and the searches that several rules share |
 //! | `answers` | the rules for an answer that no order explains |
 //! | `losses` | those for an acknowledged write that a crash has lost |
+//! | `reads` | the damaged files that a server has read |
+//! | `snapshots` | the way of a snapshot from the server that took it |
 //! | `ends` | those for a server that ends |
 //! | `facts` | those for a rule of Raft that the facts of a program show |
 //! | `reports` | those for servers that report a wrong state |
 //! | `standstill` | those for programs that make no progress |
+//! | `waits` | the goroutines and threads that wait during a standstill |
 //! | `members` | the last changes of the members, and the versions of the servers |
 //! | `quotation` | the part of a program's line that is quoted |
 //! | `source` | the places in the source |
@@ -34,10 +37,13 @@ mod losses;
 mod members;
 mod picture;
 mod quotation;
+mod reads;
 mod reports;
+mod snapshots;
 mod source;
 mod standstill;
 mod text;
+mod waits;
 
 pub use crate::account_line::Line;
 pub use account::{FailureAccount, LabHints};
@@ -71,7 +77,14 @@ impl FailureAccount {
             Some(last) if machines.contains(&last) => Some(last),
             _ => machines.first().copied(),
         };
-        let (mut broken, mut headline) = (breach.to_string(), breach.sentence.clone());
+
+        // The rule for file names gets a row of its own, because a trial can show that it does not matter.
+        let mut plain = breach.clone();
+        plain.caveats.retain(|caveat| *caveat != Caveat::PosixNames);
+        let is_posix = breach.caveats.contains(&Caveat::PosixNames);
+        let mut broken = plain.to_string();
+        let mut headline = breach.sentence.clone();
+
         members::add(&mut chain, &machines);
         if property == LINEARIZABILITY
             && let Some(wrong) = answers::add(&mut chain)
@@ -93,6 +106,8 @@ impl FailureAccount {
             server: server.map(|node| Endpoint::of_node(node).to_string()),
             broken: printable(&broken).into_owned(),
             headline: printable(&headline).into_owned(),
+            faults: evidence.faults_at(breach),
+            disk: is_posix.then(|| "this run has disk.names = \"posix\"; \"ext4\" was not tried".into()),
             spans,
             samples,
             hint: hint.map(str::to_owned),
@@ -107,6 +122,9 @@ impl FailureAccount {
 fn add_lines(chain: &mut Chain<'_>, breach: &Breach, server: Option<NodeId>) {
     if let (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) = (&breach.kind, server) {
         return ends::add(chain, node);
+    }
+    if let (BreachKind::Exit { .. }, Some(client)) = (&breach.kind, server) {
+        ends::add_client(chain, client);
     }
     if !chain.evidence.has_programs {
         return add_trail(chain);

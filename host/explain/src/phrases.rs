@@ -9,6 +9,7 @@ use raftbox_check::history;
 use raftbox_event::units::Span;
 use raftbox_event::{Endpoint, Micros, NodeId, one_line};
 pub use raftbox_event::{names, printable};
+use raftbox_observe::links::Cuts;
 
 /// Describes a message between guests, as the guest does.
 pub type Describe<'a> = &'a mut dyn FnMut(&[u8]) -> Option<String>;
@@ -201,6 +202,30 @@ pub(super) fn members(voters: &[NodeId], outgoing: &[NodeId], learners: &[NodeId
         if ids.is_empty() { String::new() } else { format!("; {kind} {}", node_names(ids)) }
     };
     format!("voters {}{}{}", node_names(voters), some("old voters", outgoing), some("learners", learners))
+}
+
+/// The most cut links that a text names.
+const LINKS_MAX: usize = 4;
+
+/// Describes the cut links, if there are any. Those between servers come first.
+pub(crate) fn cut_links(cuts: &Cuts) -> Option<String> {
+    let mut links = Vec::from_iter(cuts.iter());
+    links.sort_by_key(|link| !matches!(link, (Endpoint::Node(_), Endpoint::Node(_))));
+    let name = |(from, to)| {
+        // A link that is cut in both directions is named once.
+        if cuts.is_cut(to, from) {
+            (from < to).then(|| format!("{from}–{to}"))
+        } else {
+            Some(format!("{from}→{to}"))
+        }
+    };
+    let links = Vec::from_iter(links.into_iter().filter_map(name));
+    Some(match links.len() {
+        0 => return None,
+        2.. if let Some(sides) = cuts.sides() => format!("split: {sides}"),
+        1..=LINKS_MAX => format!("cut: {}", links.join(", ")),
+        count => format!("cut: {} and {} more", links[..LINKS_MAX].join(", "), count - LINKS_MAX),
+    })
 }
 
 /// A span in milliseconds.

@@ -196,6 +196,11 @@ impl Timeline {
         std::mem::take(&mut self.story.sentences)
     }
 
+    /// Whether the disk of a node stalls now.
+    pub(crate) fn is_stalled(&self, node: NodeId) -> bool {
+        self.disks.is_stalled(node)
+    }
+
     /// The current state of the nodes.
     #[must_use]
     pub fn nodes(&self) -> &Nodes {

@@ -1,5 +1,6 @@
 //! Runs a failing plan again, with all its events, for the account of the failure.
 
+use super::inquiry::unless_ended;
 use super::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_check::{Breach, LINEARIZABILITY};
@@ -13,7 +14,7 @@ use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
-use raftbox_sim::stacks::Events;
+use raftbox_sim::stacks::{Events, Wanted};
 use std::collections::BTreeSet;
 use std::sync::atomic::Ordering;
 
@@ -52,6 +53,14 @@ impl Nodes {
         let describe = &mut |message: &[u8]| guest.as_mut()?.describe(message);
         let mut evidence = Evidence::collect(&header.plan, events(), Some(breach), describe);
         logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
+        if let Self::Programs(servers) = self
+            && evidence.wants_reads(breach)
+        {
+            let wanted = Wanted { header, events, numbers: [breach.event].into() };
+            let found = unless_ended(servers.engine(&servers.disk).stacks(&wanted), &ENDS_SEEDS)?;
+            evidence.add_reads(found.unwrap_or_default().reads);
+        }
+
         let mut account = FailureAccount::new(&evidence, breach);
         if header.plan.scenario.client_count() > 0 {
             account.add_sequel(failures);
@@ -93,6 +102,10 @@ impl Nodes {
             }
             run.record().clone()
         });
-        self.account_of(header, &|| Box::new(record.trace.iter()), breach, failures, logged, environment).map(Some)
+
+        let mut account =
+            self.account_of(header, &|| Box::new(record.trace.iter()), breach, failures, logged, environment)?;
+        self.try_ext4(header, &mut account, &ENDS_SEEDS)?;
+        Ok(Some(account))
     }
 }

@@ -1,7 +1,7 @@
 //! Runs a plan again to learn more: the faults that its failure needs, its likelihood, a trace, and the files of its machines.
 
 use super::{Nodes, with_engine};
-use raftbox_check::Breach;
+use raftbox_check::{Breach, Caveat};
 use raftbox_event::Endpoint;
 use raftbox_event::trace::Keep;
 use raftbox_explain::evidence::Evidence;
@@ -9,10 +9,10 @@ use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::perfetto;
 use raftbox_observe::files::Files;
 use raftbox_programs::{Schedule, WrittenFile};
-use raftbox_scenario::Setting;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::schedule::{Variation, Variations};
 use raftbox_scenario::swarm::mix;
+use raftbox_scenario::{NameRule, Setting};
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::engine::{Engine as _, Node as _};
@@ -42,7 +42,7 @@ macro_rules! on_engines {
 }
 
 /// Discards the result after an interrupt, which can abort a program in the middle of its turn. That abort is no error.
-fn unless_ended<T>(result: Result<Option<T>, Abort>, ends: &AtomicBool) -> Result<Option<T>, Abort> {
+pub(super) fn unless_ended<T>(result: Result<Option<T>, Abort>, ends: &AtomicBool) -> Result<Option<T>, Abort> {
     if ends.load(Ordering::Relaxed) { Ok(None) } else { result }
 }
 
@@ -65,6 +65,26 @@ impl Nodes {
         let tried =
             on_engines!(self, |start| suspects::try_out(threads, start, header, (&account.breach, &scene), ends));
         Ok(unless_ended(tried, ends)?.map(|tried| tried.words(account.shrink_command())))
+    }
+
+    /// Runs the plan with the rules of ext4, if a crash before the failure can have lost file names that ext4 keeps.
+    pub(super) fn try_ext4(
+        &self,
+        header: &Header,
+        account: &mut FailureAccount,
+        ends: &AtomicBool,
+    ) -> Result<(), Abort> {
+        if !account.breach.caveats.contains(&Caveat::PosixNames) {
+            return Ok(());
+        }
+
+        let mut changed = header.clone();
+        changed.plan.scenario.disk.names = Some(NameRule::Ext4);
+        let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &changed, ends)));
+        if let Some(outcome) = unless_ended(outcome, ends)? {
+            account.add_ext4_trial(&outcome.failures);
+        }
+        Ok(())
     }
 
     /// Runs the plan without each unusual choice of its seed. Adds the choices that its failure needs to `faults`, the text of its needs.

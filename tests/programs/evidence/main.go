@@ -44,6 +44,19 @@ func play(verb, text string) {
 		if data, _ := os.ReadFile("/tmp/data"); len(data) > 0 {
 			panic("cannot load " + string(data))
 		}
+	case "read":
+		os.ReadFile(text)
+	case "scribble":
+		scribble(text)
+	case "refuse-empty":
+		if data, err := os.ReadFile(text); err == nil && len(data) == 0 {
+			panic("no content")
+		}
+	case "start-from-data":
+		data, _ := os.ReadFile("/tmp/data")
+		fmt.Printf("@raft g 1 start term=%d vote=%s index=0 log-term=0\n", len(data), data)
+	case "dial-forever":
+		dialForever(text)
 	case "send":
 		send(must(strconv.Atoi(text)))
 	case "read-once":
@@ -73,6 +86,19 @@ func operation(text string) {
 	words := strings.Fields(text)
 	for _, kind := range []string{"invoke", words[2]} {
 		play("slog", fmt.Sprintf(`{"client":0,"type":%q,"op":%q,"value":%s}`, kind, words[0], words[1]))
+	}
+}
+
+// scribble saves the name of a new file, but not its content.
+func scribble(path string) {
+	file := must(os.Create(path))
+	must(0, must(os.Open("/tmp")).Sync())
+	must(file.WriteString("text"))
+}
+
+func dialForever(address string) {
+	for {
+		net.DialTimeout("tcp", address, time.Second)
 	}
 }
 

@@ -4,7 +4,7 @@ use crate::tools::{needs_go, on_cluster};
 use raftbox_test_support::in_checkout;
 
 /// Returns the keys of a program that plays a script. Its lines end with `;`.
-fn playing(script: &str) -> String {
+pub(super) fn playing(script: &str) -> String {
     let lines = Vec::from_iter(script.split(';').map(str::trim).filter(|line| !line.is_empty()));
     format!("go = {:?}, args = {lines:?}", in_checkout("tests/programs/evidence"))
 }
@@ -21,7 +21,7 @@ fn check(cluster: &str, flags: &str, right_code: i32, text: &str) {
 }
 
 /// Returns the script of a node that starts in a group, and takes a role in term 1.
-fn node(group: &str, voters: &str, role: &str) -> String {
+pub(super) fn node(group: &str, voters: &str, role: &str) -> String {
     let facts =
         ["start term=0 index=0 log-term=0".into(), format!("members voters={voters}"), format!("{role} term=1")];
     facts.map(|fact: String| format!("slog @raft {group} {{node}} {fact};")).concat()

@@ -23,14 +23,13 @@ impl Evidence {
         self.traffic.exchange(op.began.event).hops.iter().map(|(_, reply)| reply.from).chain(of_guests).collect()
     }
 
-    /// Returns the write whose value a read has found.
+    /// Returns the write whose value a read has found, or the last delete before a read that has found nothing.
     pub(crate) fn source(&self, read: &TimedOperation) -> Option<&TimedOperation> {
         if read.writes().is_some() {
             return None;
         }
-        let value = read.finds()?;
         let mut earlier = self.operations.iter().rev().filter(|one| one.began < read.last());
-        earlier.find(|one| one.operation.key == read.operation.key && one.writes() == Some(value))
+        earlier.find(|one| one.operation.key == read.operation.key && one.explains(read))
     }
 
     /// Returns the name of an operation, such as `P2's put "7" of "k1"`.
@@ -130,7 +129,7 @@ impl Evidence {
         let is_inside =
             |other: &&TimedOperation| other.began != op.began && (op.began..op.last()).contains(&other.last());
         let mut inside = self.operations.iter().filter(is_inside);
-        inside.any(|other| other.operation.key == op.operation.key && other.writes().is_some())
+        inside.any(|other| other.operation.key == op.operation.key && other.changes_key())
     }
 
     /// Returns a line if the server answered in a turn that began with another server's message.

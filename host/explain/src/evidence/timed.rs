@@ -22,6 +22,24 @@ impl TimedOperation {
         }
     }
 
+    /// Whether it is a delete that can have taken effect.
+    pub(crate) fn deletes(&self) -> bool {
+        self.operation.call == Call::Delete && !self.has_failed
+    }
+
+    /// Whether it writes or deletes its key.
+    pub(crate) fn changes_key(&self) -> bool {
+        self.writes().is_some() || self.deletes()
+    }
+
+    /// Whether it leaves its key as another operation has found it: with that value, or absent.
+    pub(crate) fn explains(&self, read: &Self) -> bool {
+        match read.finds() {
+            Some(value) => self.writes() == Some(value),
+            None => self.deletes() && matches!(read.operation.answered, Some((_, Answer::Value(None)))),
+        }
+    }
+
     /// Returns the value that it has found.
     pub(crate) fn finds(&self) -> Option<&[u8]> {
         match (&self.operation.call, &self.operation.answered) {
@@ -31,9 +49,9 @@ impl TimedOperation {
         }
     }
 
-    /// Whether it is a write that a server has acknowledged.
+    /// Whether it is a write or a delete that a server has acknowledged.
     pub(crate) fn is_acknowledged_write(&self) -> bool {
-        self.writes().is_some() && self.operation.answered.is_some()
+        self.changes_key() && self.operation.answered.is_some()
     }
 
     /// Returns its end, or its start if it has not ended.

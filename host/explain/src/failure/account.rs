@@ -1,10 +1,10 @@
 //! The account of a failure as data. The terminal, JSON, Markdown and the picture only show these fields.
 
 use crate::account_line::{LABEL_MAX, Lane, Line};
-use raftbox_check::{Breach, BreachKind, is_seen_by_clients};
+use raftbox_check::{Breach, BreachKind, STATE_MACHINE_SAFETY, is_seen_by_clients};
 use raftbox_event::{Endpoint, Micros, NodeId, abridged, printable};
 use raftbox_observe::source::Frame;
-use raftbox_scenario::judgement::Failure;
+use raftbox_scenario::judgement::{CauseKey, Failure};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 
@@ -20,6 +20,10 @@ pub struct FailureAccount {
     pub server: Option<String>,
     /// The violation.
     pub broken: String,
+    /// The faults that were in force at the failure, one text for each kind. The failure need not depend on them.
+    #[doc(hidden)]
+    #[serde(default)]
+    pub faults: Vec<String>,
     /// The events that concern it, in order.
     pub chain: Vec<Line>,
     /// The violation without its circumstances. It is for the picture, and can change in any release.
@@ -30,7 +34,7 @@ pub struct FailureAccount {
     pub(super) spans: Vec<Span>,
     /// The arrows between nodes. It is for the picture, and can change in any release.
     pub(super) messages: Vec<Arrow>,
-    /// In a standstill, each `stack` that does not move, with its `servers`, its `call` and its `text`.
+    /// In a standstill, each `stack` that does not move or keeps returning, with its `servers`, its `call` and its `text`.
     pub(super) waits: Vec<Wait>,
     #[serde(skip)]
     pub(super) samples: Samples,
@@ -55,6 +59,9 @@ pub struct FailureAccount {
     /// After a stale read: the advice to set `stale_reads`, or the reason why the read is wrong even with that key.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) hint: Option<String>,
+    /// After a crash with `disk.names = "posix"`: whether the seed also fails with `"ext4"`, as text.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) disk: Option<String>,
     /// If raftbox has repeated the run with one fault removed at a time: the faults that the failure needs, as text.
     pub needed: Option<String>,
     /// The events between which the failure became certain, if that was measured.
@@ -129,7 +136,7 @@ pub(super) struct Arrow {
     pub(super) text: String,
 }
 
-/// The goroutines or threads that have one stack, and do not move.
+/// The goroutines or threads that have one stack, and do not move or keep returning to it.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Wait {
     pub(super) servers: BTreeSet<NodeId>,
@@ -192,7 +199,7 @@ impl FailureAccount {
             return None;
         }
         let mut all = failures.iter().filter_map(|failure| failure.breach.as_ref());
-        all.find(|harm| harm.event > breach.event && is_seen_by_clients(&harm.property))
+        all.find(|harm| harm.event > breach.event && is_harm(harm))
     }
 
     /// Ends its picture with a later violation.
@@ -210,13 +217,21 @@ impl FailureAccount {
         let others = failures.iter().filter(is_later).filter(|failure| failure.property != self.property);
         self.later = others.map(|failure| failure.property.clone()).collect();
         self.later.dedup();
-        if is_seen_by_clients(&self.property) {
+
+        // Old values are no excuse for replicas that differ.
+        if failures.iter().any(|failure| failure.property == STATE_MACHINE_SAFETY && failure.breach.is_some()) {
+            self.hint = None;
+        }
+
+        if is_harm(&self.breach) {
             return;
         }
         if let Some(harm) = Self::harm_of(&self.breach, failures) {
             self.end_with(harm);
         }
-        self.harm = Some(match failures.iter().find(|failure| is_seen_by_clients(&failure.property)) {
+        let concerns_clients =
+            |failure: &&Failure| failure.breach.as_ref().map_or(is_seen_by_clients(&failure.property), is_harm);
+        self.harm = Some(match failures.iter().find(concerns_clients) {
             Some(Failure { breach: Some(earlier), .. }) if earlier.event < self.breach.event => {
                 format!("not known, because {} has failed before", earlier.property)
             }
@@ -226,6 +241,24 @@ impl FailureAccount {
             Some(Failure { property, .. }) => format!("not known, because {property} is undecided"),
             None => "no client saw any in this run".into(),
         });
+    }
+
+    /// Adds the result of its seed with the rules of ext4 for file names. `failures` are those of that run.
+    #[doc(hidden)]
+    pub fn add_ext4_trial(&mut self, failures: &[Failure]) {
+        // Programs end for many reasons, which all violate one property.
+        let is_same = |other: &Breach| match self.breach.kind {
+            BreachKind::Exit { .. } => CauseKey::of(other) == CauseKey::of(&self.breach),
+            _ => other.property == self.breach.property,
+        };
+        let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
+        let result = match breaches.clone().next() {
+            Some(_) if breaches.any(is_same) => "also fails".into(),
+            Some(other) => format!("has another failure ({})", other.property),
+            None if failures.is_empty() => "passes".into(),
+            None => "has no result".into(),
+        };
+        self.disk = Some(format!("this seed {result} with disk.names = \"ext4\""));
     }
 
     /// Returns the time at which the violation first showed.
@@ -251,6 +284,11 @@ impl FailureAccount {
         let place = place.map(|place| format!(" ({place})")).unwrap_or_default();
         format!("{}: {}{place}", self.property, self.broken)
     }
+}
+
+/// Whether a client has seen a violation. Its own exit or assertion counts too.
+fn is_harm(breach: &Breach) -> bool {
+    is_seen_by_clients(&breach.property) || matches!(breach.culprit, Some(Endpoint::Client(_)))
 }
 
 /// Returns a violation as the last step of a picture.

@@ -4,7 +4,7 @@
 //! answer has, and the state of the server that answered.
 
 use super::chain::Chain;
-use super::losses;
+use super::{losses, snapshots};
 use crate::evidence::{Evidence, TimedOperation};
 use crate::incident::Category;
 use raftbox_check::history::{Call, shown};
@@ -45,6 +45,11 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     let seen = conflicts.iter().filter_map(|read| evidence.source(read));
     let mut missed = conflicts.clone();
     missed.extend(seen.filter(|write| source.is_none_or(|source| source.began != write.began)));
+    // If a deleted value has returned, the delete belongs to the account, even if other operations contradict the answer too.
+    if let Some(source) = source {
+        let is_between = |one: &&TimedOperation| source.last() < one.began && one.last() < culprit.began;
+        missed.extend(of_key.clone().filter(is_between).rfind(|one| one.deletes() && one.is_acknowledged_write()));
+    }
 
     chain.add([evidence.sentence(culprit, None).showing(false)]);
     chain.add_span(culprit);
@@ -89,11 +94,13 @@ fn stale_reads_hint(are_allowed: bool) -> &'static str {
 
 /// Adds the loss of the last missed write that a crash has taken before the event `end`. Returns whether there is one.
 fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: u64) -> bool {
-    for write in missed.iter().rev().filter(|op| op.writes().is_some()) {
+    for write in missed.iter().rev().filter(|op| op.changes_key()) {
         // A write must be durable once it is acknowledged, or once a read has seen it.
         let promise = match write.operation.answered {
             Some(_) => Some(write),
-            None => missed.iter().find(|read| read.finds() == write.writes()),
+            // An absent key does not show which delete a read has seen.
+            None if write.deletes() => None,
+            None => missed.iter().find(|read| write.explains(read)),
         };
         let Some(promise) = promise else { continue };
         let evidence = chain.evidence;
@@ -107,6 +114,7 @@ fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: u64) -> bool
 
 /// Adds the role of the server that has answered, the source of its state since an event, and the reasons why it can have missed operations.
 fn add_server(chain: &mut Chain<'_>, server: NodeId, since: u64, missed: &[&TimedOperation], end: u64) {
+    snapshots::add(chain, server, &(since..end));
     chain.add_incident(chain.role(server, end));
     chain.add_incident(chain.election(end));
     chain.add_state(server, &(since..end));

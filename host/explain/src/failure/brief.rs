@@ -60,6 +60,7 @@ impl FailureAccount {
         if self.headline != self.breach.sentence {
             rows.push(BriefRow::unmarked(RowKind::Finding, "broken", self.headline.clone()));
         }
+        rows.extend(self.faults_in_force().map(|faults| BriefRow::unmarked(RowKind::Finding, "faults", faults)));
         rows.extend(self.chain.iter().flat_map(BriefRow::of_step));
         for (label, text) in self.findings_of_run(&[]) {
             rows.push(BriefRow::unmarked(RowKind::Finding, label, text));

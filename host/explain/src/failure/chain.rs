@@ -4,6 +4,7 @@
 
 use super::account::{Phase, Samples, Span};
 use super::quotation::gist;
+use super::snapshots;
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Output, TimedOperation, within};
 use crate::incident::{Category, Incident};
@@ -12,6 +13,7 @@ use crate::timeline::Topic;
 use raftbox_check::programs::entry_in;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::EventRef;
+use raftbox_observe::facts::{Change, RaftFact};
 use std::ops::Range;
 
 /// The most lines of a chain.
@@ -159,12 +161,13 @@ impl<'a> Chain<'a> {
         self.output(node, events).rfind(|line| has_word(line, &PROBLEMS)).map(quoted)
     }
 
-    /// Returns the stop before a restart, and the last line of a program that has ended by itself.
+    /// Returns the stop before a restart, a signal that led to it, and the last line of a program that has ended by itself.
     pub(super) fn stop_before(&self, node: NodeId, restart: u64) -> Vec<Line> {
         let Some(stop) = self.last(node, &[Category::Stop], restart) else { return Vec::new() };
         let life = self.life_start(node, stop.entry.event)..stop.entry.event;
         let words = if stop.topic == Topic::Exits { self.output(node, &life).next_back() } else { None };
-        [stop.line()].into_iter().chain(words.map(quoted)).collect()
+        let signal = self.incidents(life).rfind(|one| one.node == node && matches!(one.topic, Topic::Signal(_)));
+        [stop.line()].into_iter().chain(signal.map(Incident::line)).chain(words.map(quoted)).collect()
     }
 
     /// Returns the last step in some events that has given a server a new state: a restart, or a later snapshot that it logs.
@@ -185,10 +188,23 @@ impl<'a> Chain<'a> {
             .map(|line| quoted(line).by(ActionKind::Log))
     }
 
-    /// Adds the step of [`new_state`](Self::new_state), and the server's last restart in these events with its stop.
+    /// Adds the step of [`new_state`](Self::new_state), the origin of its snapshot, and the server's last restart in these events with its stop.
     pub(super) fn add_state(&mut self, node: NodeId, events: &Range<u64>) {
-        self.add(self.new_state(node, events));
+        snapshots::add(self, node, events);
+
+        // A library with a tap also logs its snapshot, in the same instant as its fact.
+        let is_reported = |line: &Line| {
+            self.evidence.state_facts.iter().any(|fact| {
+                let is_install =
+                    RaftFact::read(&fact.text).is_ok_and(|fact| matches!(fact.change, Change::Install { .. }));
+                is_install && fact.node == node && fact.moment.at == line.at
+            })
+        };
+        let state = self.new_state(node, events).filter(|line| !is_reported(line));
+        let logged = state.as_ref().and_then(|line| self.printed(node, line.event));
+        self.add(state);
         self.add_restart(self.restart(node, events));
+        self.add(logged.and_then(|line| snapshots::logged_origin(self, node, line.moment.event)));
     }
 
     /// Adds a restart with its stop.

@@ -1,7 +1,8 @@
-//! Chooses the lines for a server that exits or panics: its last output, the file that its error names, and its earlier faults.
+//! Chooses the lines for a server that exits or panics: its last output, the damaged file that it names or has read, and its earlier faults.
 
 use super::chain::{Chain, quoted};
 use super::losses::{self, Loss};
+use super::{reads, snapshots};
 use crate::account_line::{ActionKind, Line};
 use crate::incident::Category;
 use crate::phrases::{clock, ordinal};
@@ -39,10 +40,13 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     if let Some(loss) = &loss {
         // The server may have to survive that loss, so it is no wrong step.
         losses::add(chain, loss, &[], false);
+    } else {
+        reads::add(chain, &reads::losses_read(chain, node));
     }
     let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
     chain.add(lines.next());
     chain.add_incident(chain.restart(node, &(0..end)));
+    snapshots::add(chain, node, &(from..end));
     chain.add(chain.new_state(node, &(from + 1..end)));
     chain.add(chain.snapshot(node, &(from..end)));
     let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.event < end);
@@ -54,6 +58,18 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     }
     chain.add(chain.stop_before(node, from));
     chain.add(lines);
+}
+
+/// Adds the end of a client that has failed by itself, and the last restart of a server before it.
+pub(super) fn add_client(chain: &mut Chain<'_>, client: NodeId) {
+    let Some(exit) = chain.last(client, &[Category::Stop], u64::MAX) else { return };
+    if exit.entry.event != chain.end.event {
+        return;
+    }
+
+    chain.add([chain.with_input(exit.line().by(ActionKind::Exit)).showing(false)]);
+    let restarts = (1..=chain.evidence.servers).filter_map(|node| chain.restart(node, &(0..exit.entry.event)));
+    chain.add_restart(restarts.max_by_key(|restart| restart.entry.event));
 }
 
 /// Returns the last ends of a server that have the code and the last line of its failure, the latest first. Numbers can differ.

@@ -4,8 +4,10 @@
 
 use super::account::{Phase, Span};
 use super::chain::Chain;
+use super::{losses, reads, snapshots};
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::Output;
+use crate::incident::Category;
 use crate::phrases::{appends, becomes, commits, deletes, installs, takes_snapshot};
 use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
@@ -82,8 +84,35 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
         let phase = Phase::Unsaved("vote".into());
         chain.spans.push(Span { lane: Lane::Server(*node), phase, from: saved.moment.event, to: Some(own.event) });
     }
+    add_lost_file(chain, breach, *node);
     let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
     chain.add_restart(chain.restart(*node, &(since..breach.event)));
     chain.add(chain.damage(*node, breach.event).filter(|line| line.event > since));
+    snapshots::add(chain, *node, &(breach.event..breach.event + 1));
     chain.add_incident(chain.election(breach.event));
+}
+
+/// If the violation is the state that a server starts with, adds the damaged file that it has read.
+///
+/// The change that the crash has undone is the wrong step if no other file comes into question, and the server had synced the missing
+/// data to this one.
+fn add_lost_file(chain: &mut Chain<'_>, breach: &Breach, node: NodeId) {
+    let evidence = chain.evidence;
+    let read = reads::losses_read(chain, node);
+    let saves = |fact: RaftFact<'_>| {
+        matches!(fact.change, Change::Term { .. } | Change::Append { .. } | Change::Install { .. })
+    };
+    let saved = evidence.facts.iter().rfind(|fact| fact.node == node && RaftFact::read(&fact.text).is_ok_and(saves));
+
+    if !breach.is_wrong_step
+        && let Some(saved) = saved
+        && let Some(loss) = read.iter().find_map(|one| {
+            losses::of_fact(evidence, saved.moment.event, one.restart).filter(|loss| loss.path == one.path)
+        })
+    {
+        let has_other_cause = read.len() > 1 || chain.last(node, &[Category::Disk], breach.event).is_some();
+        losses::add(chain, &loss, &[], !has_other_cause);
+    } else {
+        reads::add(chain, &read);
+    }
 }

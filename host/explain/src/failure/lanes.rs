@@ -4,7 +4,7 @@
 
 use super::account::{Arrow, FailureAccount, Phase, Span};
 use crate::account_line::{Lane, Line};
-use crate::phrases::{Describe, members, shortened};
+use crate::phrases::{Describe, cut_links, members, shortened};
 use crate::view;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::datagram::Packet;
@@ -19,9 +19,8 @@ use raftbox_scenario::Scenario;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most characters of a message's description, and the most cut links that a span names.
+/// The most characters of a message's description.
 const MESSAGE_MAX: usize = 40;
-const LINKS_MAX: usize = 4;
 
 /// The two things that a lane can show at once.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -100,7 +99,7 @@ impl<'a> Phases<'a> {
         match *observed.event {
             Event::Cause(Cause::Link { from, to, up }) => {
                 self.cuts.set(from, to, up);
-                self.set((Lane::Network, Layer::State), cut(&self.cuts), now);
+                self.set((Lane::Network, Layer::State), cut_links(&self.cuts).map(Phase::Cut), now);
             }
             Event::Effect(Effect::Exited { node, .. }) => {
                 self.exited.insert(node);
@@ -149,22 +148,6 @@ impl<'a> Phases<'a> {
         let leads = self.nodes.get(observed.event.node()?)?.role == Some(Role::Leader);
         leads.then(|| members(voters, outgoing, learners))
     }
-}
-
-/// Describes the cut links, if there are any.
-fn cut(cuts: &Cuts) -> Option<Phase> {
-    let link = |(from, to)| match cuts.is_cut(to, from) {
-        // A link that is cut in both directions is named once.
-        true => (from < to).then(|| format!("{from}–{to}")),
-        false => Some(format!("{from}→{to}")),
-    };
-    let links = Vec::from_iter(cuts.iter().filter_map(link));
-    Some(Phase::Cut(match links.len() {
-        0 => return None,
-        2.. if let Some(sides) = cuts.sides() => format!("split: {sides}"),
-        1..=LINKS_MAX => format!("cut: {}", links.join(", ")),
-        count => format!("cut: {} and {} more", links[..LINKS_MAX].join(", "), count - LINKS_MAX),
-    }))
 }
 
 /// Returns the words on the arrow of a message. A packet without data gets no arrow.

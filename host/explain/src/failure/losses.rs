@@ -61,6 +61,20 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
     Some(Loss { restart, path, words, change: Some(change) })
 }
 
+/// Follows a fact to the file that held its data. Returns the loss if a restart has undone all that the next sync saved.
+pub(super) fn of_fact<'a>(evidence: &Evidence, fact: u64, restart: &'a Restart) -> Option<Loss<'a>> {
+    if evidence.lying_disks.contains(&restart.node) {
+        return None;
+    }
+
+    let events = fact..restart.event.0;
+    let writes = evidence.traffic.writes(restart.node, &events);
+    let synced = writes.clone().filter_map(|write| write.synced).min()?;
+    let saved = writes.filter(|write| write.synced == Some(synced));
+    let lost: Vec<_> = saved.map(|write| undoing(evidence, write, restart)).collect::<Option<_>>()?;
+    lost.into_iter().next()
+}
+
 /// Adds the loss of a write before the event `end`, if at most half of its copies are left. Returns whether that is so.
 /// `server` has acknowledged the write at the end of its `events`.
 pub(super) fn add_if_lost(chain: &mut Chain<'_>, events: &Range<u64>, server: Option<NodeId>, end: u64) -> bool {

@@ -1,6 +1,7 @@
 //! Chooses the lines for a violation in the output of servers: two leaders, two states, a term that falls, or a false assertion.
 
 use super::chain::{Chain, quoted};
+use super::snapshots;
 use crate::account_line::{ActionKind, Line};
 use crate::incident::{Category, Incident};
 use crate::timeline::Topic;
@@ -76,6 +77,9 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
         breach.clues.iter().any(|clue| matches!(*clue, Clue::Confirmed(of, until) if of == node && until >= event))
     };
     all.retain(|line| !is_confirmed(line));
+    for &(node, event) in all.iter().rev() {
+        snapshots::add(chain, node, &(0..event));
+    }
     for &(node, event) in all.iter().rev() {
         chain.add_state(node, &(0..event));
     }

@@ -10,50 +10,18 @@ mod wanted;
 
 pub use wanted::WantedStacks;
 
-use super::account::{FailureAccount, Samples, Wait};
-use crate::account_line::{ActionKind, Excerpt, Source, calls};
-use crate::phrases::{node_names, shortened};
-use crate::timeline::seconds;
-use raftbox_event::{NodeId, printable};
-use raftbox_observe::source::{Frame, Sources, Stack, Waiter};
-use std::collections::{BTreeMap, BTreeSet};
+use super::account::FailureAccount;
+use crate::account_line::{ActionKind, Excerpt, Source};
+use crate::phrases::shortened;
+use raftbox_event::printable;
+use raftbox_observe::source::{Frame, Sources, Stack};
+use std::collections::BTreeMap;
 
 /// The lines of an excerpt before and after its own one, and the most characters of each.
 const AROUND: u32 = 4;
 const CODE_MAX: usize = 200;
 /// The most calls that a stack shows, unless its deciding call is further out.
-const FRAMES_MAX: usize = 4;
-
-impl Samples {
-    /// Returns the threads that are in the same wait after both turns. A stack that all servers have is probably idle, so it comes last.
-    fn waits(&self, sources: &Sources, suspect: Option<NodeId>) -> Vec<Wait> {
-        let mut all: Vec<Wait> = Vec::new();
-        for (node, turns) in &self.turns {
-            let [before, now] = turns.map(|turn| sources.waiters.get(&turn).map_or(&[][..], Vec::as_slice));
-            let before = BTreeSet::from_iter(before.iter().map(|one| one.wait));
-            let stuck = now.iter().filter(|one| before.contains(&one.wait) && !one.frames.is_empty());
-            for Waiter { call, frames, .. } in stuck {
-                let frames = &frames[..frames.len().min(FRAMES_MAX)];
-                match all.iter_mut().find(|known| known.stack == frames) {
-                    Some(known) => _ = known.servers.insert(*node),
-                    None => all.push(Wait {
-                        servers: [*node].into(),
-                        call: call.clone(),
-                        stack: frames.to_vec(),
-                        text: String::new(),
-                    }),
-                }
-            }
-        }
-        for Wait { servers, call, stack, text } in &mut all {
-            let call = call.as_ref().map(|call| format!("{call} ← ")).unwrap_or_default();
-            let (servers, since) = (node_names(&*servers), seconds(self.since));
-            *text = printable(&format!("{servers}, since before {since}, in {call}{}", calls(stack))).into();
-        }
-        all.sort_by_key(|wait| (wait.servers.len(), suspect.is_none_or(|node| !wait.servers.contains(&node))));
-        all
-    }
-}
+pub(super) const FRAMES_MAX: usize = 4;
 
 /// Returns the place of an action, if its stack says anything about the decision.
 fn source_of(action: ActionKind, event: u64, wanted: &WantedStacks, sources: &Sources) -> Option<Source> {

@@ -8,7 +8,7 @@ use crate::phrases::node_names;
 use crate::timeline::{Topic, seconds};
 use raftbox_check::reasons::begins_crash;
 use raftbox_check::{Breach, Clue};
-use raftbox_event::{Micros, NodeId};
+use raftbox_event::{Micros, NodeId, Signal};
 use raftbox_observe::EventRef;
 
 /// The most faults after the last success.
@@ -73,7 +73,9 @@ fn add_samples(chain: &mut Chain<'_>, progress: EventRef) {
     let since = restart.map_or(progress.at, |incident| incident.entry.at).midpoint(chain.end.at);
     let turns = |node| {
         let last = chain.last(node, &[Category::Stop, Category::Restart], u64::MAX);
-        if last.is_some_and(|incident| matches!(incident.topic, Topic::Stops(_) | Topic::Exits | Topic::ShutDown)) {
+        if last.is_some_and(|incident| {
+            matches!(incident.topic, Topic::Stops(_) | Topic::Signal(Signal::Kill) | Topic::Exits | Topic::ShutDown)
+        }) {
             return None;
         }
         let [middle, end] = [since, chain.end.at].map(|at| chain.evidence.traffic.last_turn(node, at));

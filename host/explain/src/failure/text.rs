@@ -42,7 +42,12 @@ impl FailureAccount {
             Some(place) => format!("A crash after step {} lost acknowledged data.", place + 1),
             None => "raftbox cannot identify the wrong step.".into(),
         };
-        format!("Violates {} (“{}”). {mark}", self.property, self.promise)
+        let faults = self.faults_in_force().map(|faults| format!("Faults in force — {faults}. ")).unwrap_or_default();
+        format!("{faults}Violates {} (“{}”). {mark}", self.property, self.promise)
+    }
+
+    pub(super) fn faults_in_force(&self) -> Option<String> {
+        (!self.faults.is_empty()).then(|| self.faults.join("; "))
     }
 
     /// Returns the facts that follow the steps in each form of an account, each after a word.
@@ -63,7 +68,7 @@ impl FailureAccount {
         }
         let lab = self.lab.clone().unwrap_or_default();
         all.extend([("seen at", lab.place), ("suspect", lab.suspect), ("later", later.join(", "))]);
-        let known = [("harm", &self.harm), ("hint", &self.hint), ("source", &self.no_source)];
+        let known = [("disk", &self.disk), ("harm", &self.harm), ("hint", &self.hint), ("source", &self.no_source)];
         all.extend(known.map(|(word, text)| (word, text.clone().unwrap_or_default())));
         all.retain(|(_, text)| !text.is_empty());
         all
@@ -85,6 +90,7 @@ impl FailureAccount {
             None => vec![row("promise", &format!("{promise} ({property})"))],
         };
         rows.push(row("broken", &self.broken));
+        rows.extend(self.faults_in_force().map(|faults| row("faults", &faults)));
         for line in &self.chain {
             rows.push((seconds(line.at), line.mark, line.text.clone()));
             rows.extend(line.source.iter().map(|source| row("", &source.text)));

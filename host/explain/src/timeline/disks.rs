@@ -33,6 +33,10 @@ impl Disks {
         Self { slow: disk.slowest().saturating_add(PATIENCE), nodes: Map::default() }
     }
 
+    pub(super) fn is_stalled(&self, node: NodeId) -> bool {
+        self.nodes.get(&node).is_some_and(|syncs| syncs.stalled.is_some())
+    }
+
     /// Time passes until `at`. Adds a sentence for each disk that has stalled by then.
     pub(super) fn advance(&mut self, at: Micros, story: &mut Story) {
         for (node, syncs) in self.nodes.iter_mut() {
@@ -52,7 +56,7 @@ impl Disks {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>, story: &mut Story) {
         match observed.event {
-            Event::Effect(Effect::Sync { node, sync, .. }) => {
+            Event::Effect(Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. }) => {
                 self.nodes.or_default(*node).open.insert(*sync, observed.at);
             }
             Event::Cause(Cause::Synced { node, sync, .. }) => {
@@ -74,7 +78,7 @@ impl Disks {
                 syncs.open.values_mut().for_each(|since| *since = observed.at);
             }
             Event::Cause(Cause::Crash { node } | Cause::Decide { node, decision: Decision::Crash, .. })
-            | Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => {
+            | Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node } | Effect::Exited { node, .. }) => {
                 self.nodes.remove(node);
             }
             _ => {}

@@ -92,6 +92,13 @@ mod tests {
     use super::*;
 
     #[test]
+    fn a_fault_of_a_disk_does_not_split_a_cause() {
+        let plain = Breach { sentence: "S1 lost 4@2".into(), ..Breach::default() };
+        let damaged = Breach { caveats: vec![Caveat::DamagedDisk(1), Caveat::PosixNames], ..plain.clone() };
+        assert_eq!(CauseKey::of(&plain), CauseKey::of(&damaged));
+    }
+
+    #[test]
     fn only_numbers_and_nodes_do_not_matter() {
         let same = [
             ["S2 led term 6 with votes from S2 and S4 (5.2)", "S1 led term 13 with votes from S1, S3 and S5 (5.2)"],

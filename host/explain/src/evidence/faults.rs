@@ -1,0 +1,146 @@
+//! Follows the faults that last, to find those that are in force at a failure: cut links, stalled disks, and stopped servers.
+
+use crate::incident::Incident;
+use crate::phrases::{cut_links, node_names};
+use crate::timeline::{Timeline, Topic};
+use crate::turning::Stop;
+use raftbox_event::{Cause, DiskFault, Event, NodeId, Signal};
+use raftbox_observe::Observed;
+use raftbox_observe::links::{Cuts, Link};
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+/// A lasting fault of one server, in the order in which an account names them.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Fault {
+    StalledDisk,
+    LyingDisk,
+    Killed,
+    Crashed,
+    /// It has exited, halted or trapped.
+    Ended,
+    Paused,
+    FastClock,
+    SlowClock,
+}
+
+/// The faults that a restart ends.
+const DOWN: [Fault; 3] = [Fault::Killed, Fault::Crashed, Fault::Ended];
+
+impl Fault {
+    fn words(self) -> &'static str {
+        match self {
+            Self::StalledDisk => "disk stalls",
+            Self::LyingDisk => "syncs save nothing",
+            Self::Killed => "killed",
+            Self::Crashed => "crashed",
+            Self::Ended => "down",
+            Self::Paused => "paused",
+            Self::FastClock => "fast clock",
+            Self::SlowClock => "slow clock",
+        }
+    }
+}
+
+/// The lasting faults of a whole run.
+#[derive(Debug, Default)]
+pub(crate) struct LastingFaults {
+    servers: NodeId,
+    /// The events in which each fault has begun and ended, alternately.
+    changes: BTreeMap<(Fault, NodeId), Vec<u64>>,
+    /// Each change of a link: its event, and whether the link is up afterwards.
+    links: Vec<(u64, Link, bool)>,
+    /// The drift that each clock has from the start. That is no fault.
+    first_drifts: BTreeMap<NodeId, i32>,
+}
+
+impl LastingFaults {
+    pub(super) fn new(servers: NodeId) -> Self {
+        Self { servers, ..Self::default() }
+    }
+
+    fn is_active(&self, fault: Fault, node: NodeId) -> bool {
+        self.changes.get(&(fault, node)).is_some_and(|events| events.len() % 2 == 1)
+    }
+
+    fn set(&mut self, fault: Fault, node: NodeId, is_active: bool, event: u64) {
+        if node <= self.servers && self.is_active(fault, node) != is_active {
+            self.changes.entry((fault, node)).or_default().push(event);
+        }
+    }
+
+    /// Processes an event that the timeline has seen already.
+    pub(super) fn observe(&mut self, observed: &Observed<'_>, timeline: &Timeline) {
+        let Event::Cause(cause) = observed.event else { return };
+        let event = observed.index;
+        for node in 1..=self.servers {
+            self.set(Fault::StalledDisk, node, timeline.is_stalled(node), event);
+        }
+
+        match *cause {
+            Cause::Link { from, to, up } => self.links.push((event, (from, to), up)),
+            Cause::Boot { node, .. } => self.end_downtime(node, event),
+            Cause::Disk { node, fault: DiskFault::Lies { lies } } => self.set(Fault::LyingDisk, node, lies, event),
+            Cause::Clock { node, ppm, .. } if observed.at == 0 => _ = self.first_drifts.insert(node, ppm),
+            Cause::Clock { node, ppm, .. } => {
+                let is_changed = self.first_drifts.get(&node) != Some(&ppm);
+                self.set(Fault::FastClock, node, is_changed && ppm > 0, event);
+                self.set(Fault::SlowClock, node, is_changed && ppm < 0, event);
+            }
+            _ => {}
+        }
+    }
+
+    fn end_downtime(&mut self, node: NodeId, event: u64) {
+        for fault in DOWN {
+            self.set(fault, node, false, event);
+        }
+    }
+
+    /// Processes a stop or a pause. Unlike the events, the incidents tell a crash from the operator's shutdown.
+    pub(super) fn observe_incident(&mut self, incident: &Incident) {
+        let node = incident.node;
+        let event = incident.entry.event;
+        let fault = match incident.topic {
+            Topic::Pauses => return self.set(Fault::Paused, node, true, event),
+            Topic::Resumes => return self.set(Fault::Paused, node, false, event),
+            Topic::Signal(Signal::Kill) => Some(Fault::Killed),
+            Topic::Stops(Stop::Crash | Stop::CrashInTurn) => Some(Fault::Crashed),
+            Topic::Stops(_) | Topic::Exits => Some(Fault::Ended),
+            Topic::ShutDown => None,
+            _ => return,
+        };
+
+        self.set(Fault::Paused, node, false, event);
+        self.end_downtime(node, event);
+        if let Some(fault) = fault {
+            self.set(fault, node, true, event);
+        }
+    }
+
+    /// Whether the last stop of a server was a kill, and it has not restarted yet.
+    pub(super) fn is_killed(&self, node: NodeId) -> bool {
+        self.is_active(Fault::Killed, node)
+    }
+
+    /// Describes each kind of fault that was in force right before any of some events, such as `disk stalls: S1 and S2`.
+    pub(crate) fn during(&self, events: &RangeInclusive<u64>) -> Vec<String> {
+        let mut cuts = Cuts::default();
+        for &(event, (from, to), up) in self.links.iter().take_while(|(event, ..)| event < events.end()) {
+            if !up || event < *events.start() {
+                cuts.set(from, to, up);
+            }
+        }
+
+        let overlaps = |span: &[u64]| span[0] < *events.end() && span.get(1).is_none_or(|end| end >= events.start());
+        let mut servers = BTreeMap::<Fault, BTreeSet<NodeId>>::new();
+        for (&(fault, node), changes) in &self.changes {
+            if changes.chunks(2).any(overlaps) {
+                servers.entry(fault).or_default().insert(node);
+            }
+        }
+
+        let of_servers = servers.iter().map(|(fault, nodes)| format!("{}: {}", fault.words(), node_names(nodes)));
+        cut_links(&cuts).into_iter().chain(of_servers).collect()
+    }
+}

@@ -1,0 +1,107 @@
+//! An account follows wrong data back to its file, its snapshot or its delete.
+
+use super::evidence::{node, playing};
+use crate::tools::{needs_go, on_cluster};
+use serde_json::Value;
+
+const CRASH: &str = "step = [{ at = '1s', do = 'crash', node = 'S1' }, { at = '2s', do = 'restart', node = 'S1' }]";
+
+fn account(cluster: &str) -> Value {
+    needs_go();
+    let (said, code) = on_cluster(cluster, "run c.toml --format=json");
+    assert_eq!(code, 1, "{said}");
+    serde_json::from_str::<Value>(&said).unwrap_or_else(|_| panic!("{said}"))["accounts"][0].clone()
+}
+
+fn step<'a>(account: &'a Value, text: &str) -> Option<&'a Value> {
+    account["chain"].as_array().unwrap().iter().find(|line| line["text"].as_str().unwrap().contains(text))
+}
+
+fn after_a_crash(names: &str, script: &str) -> Value {
+    let disk = format!("disk = {{ names = '{names}', survive = '0' }}");
+    account(&format!("nodes = 1\nfor = '3s'\n{disk}\n{CRASH}\nprogram = {{ {} }}", playing(script)))
+}
+
+#[test]
+fn only_the_damaged_file_that_was_read_is_followed_to_its_write() {
+    for (names, read, unread) in [("ext4", "/tmp/a", "/tmp/b"), ("posix", "/tmp/b", "/tmp/a")] {
+        let found = after_a_crash(names, &format!("refuse-empty {read}; scribble /tmp/a; scribble /tmp/b; save x"));
+        let write = step(&found, &format!("writes to {read}")).unwrap_or_else(|| panic!("{found}"));
+        assert!(write["mark"] != "!" && write["source"].to_string().contains("main.scribble"), "{found}");
+        assert!(!step(&found, "restarts").unwrap().to_string().contains(unread), "{found}");
+        assert_eq!(found["disk"].to_string().contains("also fails"), names == "posix", "{found}");
+    }
+
+    let found = after_a_crash("ext4", "refuse-data; save x; scribble /tmp/a");
+    assert!(step(&found, "writes to").is_none(), "{found}");
+}
+
+#[test]
+fn a_lost_name_is_the_wrong_step_only_if_no_other_damaged_file_was_read() {
+    let saves = "start-from-data; say @raft g 1 members voters=1; say @raft g 1 term term=1 vote=1; save 1;
+        say @raft g 1 candidate term=1; say @raft g 1 vote term=1 for=1; say @raft g 1 leader term=1";
+    let found = after_a_crash("posix", saves);
+    assert!(step(&found, "creates /tmp/data").is_some_and(|line| line["mark"] == "!"), "{found}");
+    assert!(found["disk"].to_string().contains("this seed") && !found["disk"].to_string().contains("also"), "{found}");
+
+    let found = after_a_crash("posix", &format!("read /tmp/a; scribble /tmp/a; {saves}"));
+    assert!(step(&found, "creates /tmp/data").is_some() && found["unknown"].is_string(), "{found}");
+}
+
+#[test]
+fn a_wrong_state_is_followed_to_the_server_that_took_its_snapshot() {
+    let rule = "log.applied = 'applied {index} {hash}'";
+    let takes = |index| {
+        let facts = [
+            format!("append index={index} term=1"),
+            format!("commit index={index}"),
+            format!("snapshot index={index} term=1"),
+        ];
+        facts.map(|fact| format!("say @raft g 1 {fact}; save x;")).concat()
+    };
+    let leader = playing(&format!("{}{}{} say applied 2 aa", node("g", "1", "leader"), takes(1), takes(2)));
+    for install in ["say @raft g 2 install index=1 term=1", ""] {
+        let follower = playing(&format!("{} sleep 1s; {install}; say applied 2 bb", node("g", "1", "learner")));
+        let program = format!("{leader}, {rule}, other = [{{ {follower}, {rule}, nodes = ['S2'] }}]");
+        let found = account(&format!("nodes = 2\nfor = '2s'\nprogram = {{ {program} }}"));
+        assert_eq!(found["property"], "state-machine-safety", "{found}");
+        for text in ["S1 takes a snapshot up to 1@1", "S2 installs a snapshot up to 1@1"] {
+            assert_eq!(step(&found, text).is_some(), !install.is_empty(), "{found}");
+        }
+        assert!(step(&found, "up to 2@1").is_none(), "{found}");
+    }
+}
+
+fn of_client(script: &str) -> Value {
+    account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {} }}\nclient = {{ {} }}", playing(""), playing(script)))
+}
+
+#[test]
+fn a_value_that_returns_has_its_delete() {
+    let found =
+        of_client("operation write 7 ok; operation delete null ok; operation read null ok; operation read 7 ok; exit");
+    assert!(step(&found, "P0's delete").is_some(), "{found}");
+}
+
+#[test]
+fn a_long_wrong_answer_keeps_its_difference() {
+    let padding = "x".repeat(50);
+    let [written, read] = ["right", "wrong"].map(|middle| format!("\"{padding}{middle}{padding}\""));
+    let found = of_client(&format!("operation write {written} ok; operation read {read} ok; exit"));
+    assert!(["xrightx", "xwrongx"].iter().all(|part| found["broken"].to_string().contains(part)), "{found}");
+}
+
+#[test]
+fn the_failure_of_a_client_is_the_harm() {
+    let found = of_client("give-up");
+    assert!(found["harm"].is_null() && step(&found, "C1 ends").is_some_and(|line| line["is_harm"] == true), "{found}");
+}
+
+#[test]
+fn a_standstill_has_a_goroutine_that_times_out_again_and_again() {
+    let server = playing(&(node("g", "1", "candidate") + "dial-forever 10.0.0.9:7000"));
+    let client = playing("sleep 20s; exit");
+    let found = account(&format!("nodes = 1\nfor = '1s'\nprogram = {{ {server} }}\nclient = {{ {client} }}"));
+    let wait = found["waits"][0]["text"].to_string();
+    assert!(wait.contains("again and again") && wait.contains("main.dialForever"), "{found}");
+}
