@@ -66,13 +66,14 @@ async function evidence({ run, gate }, since = 0) {
 }
 
 /**
- * Returns the findings of the command, if they are about the failure of this run. They then replace the page's own account.
+ * Returns the evidence of the failure, and the findings of the command if they are about it. They then replace the page's own account.
+ * Both come from one call, because another view can replace the cached evidence at any `await`.
  * @param {State} state
  */
-async function findings(state) {
-  const bytes = await state.findings();
-  const isAdopted = bytes && (await evidence(state, state.subject)).adopt(bytes);
-  return isAdopted ? /** @type {Findings} */ (JSON.parse(new TextDecoder().decode(bytes))) : undefined;
+async function explained(state) {
+  const [inquiry, bytes] = await Promise.all([evidence(state, state.subject), state.findings()]);
+  const found = bytes && inquiry.adopt(bytes) ? /** @type {Findings} */ (JSON.parse(new TextDecoder().decode(bytes))) : undefined;
+  return { inquiry, found };
 }
 
 /** @param {[string, string | null | undefined][]} rows */
@@ -87,7 +88,7 @@ function detailed({ server, reply, messages, missed }) {
 
 /** @type {View} */
 async function account(element, state) {
-  const [inquiry, found] = await Promise.all([evidence(state, state.subject), findings(state)]);
+  const { inquiry, found } = await explained(state);
   /** @type {Account | null} */
   const all = JSON.parse(inquiry.account());
   if (!all) return;
@@ -119,14 +120,15 @@ async function account(element, state) {
 
 /** @type {View} */
 async function figure(element, state) {
-  const [inquiry] = await Promise.all([evidence(state, state.subject), findings(state)]);
+  const { inquiry } = await explained(state);
   const beats = JSON.parse(inquiry.beats({ describe }));
   return beats ? failureView(element, state.subject, beats, inquiry) : element.replaceChildren();
 }
 
 /** @type {View} */
 async function likelihood(element, state) {
-  const found = await findings(state);
+  // Without findings, it needs no evidence.
+  const found = (await state.findings()) ? (await explained(state)).found : undefined;
   element.replaceChildren();
   if (!found?.likelihood) return;
   const { samples, points } = found.likelihood;
