@@ -51,6 +51,7 @@ main:has(#failure:not([hidden]) section:not([hidden])) .say:has(.decide) { paddi
   #failure :is(nav, .panes) { padding-inline: 8px; }
   #failure .line { flex-basis: 100%; font-size: 14px; }
   #copy-report { display: none; }
+  body:not(.taught) main:has(#failure:not([hidden]) section:not([hidden])) .say { display: none; }
   .taught .app > main:has(#failure:not([hidden]) section:not([hidden])):not(:has(.beside)) { grid-template-rows: 92% max-content; overflow-y: auto; }
 }
 `);
@@ -132,7 +133,7 @@ export function failureView(element, violation, beats, account) {
   const [picture, source, wrong] = [make("div", {}), make("div", {}), beats.findIndex(({ mark }) => mark === "!")];
   const first = wrong < 0 ? beats.findIndex((beat) => beat.is_harm) : wrong;
   let [events, chosen, width, isWanted, wasDue] = [0, first, 0, true, false];
-  let height = 0;
+  let windowHeight = 0;
   const codes = beats.map(code);
   const isDue = () => events > violation || beats[chosen].event === events - 1;
   const go = (/** @type {number} */ place) => {
@@ -148,12 +149,11 @@ export function failureView(element, violation, beats, account) {
     section.hidden = !isDue() || !isWanted;
     opener.hidden = !wasDue || !section.hidden;
     if (!section.checkVisibility()) return;
-    if (width !== section.clientWidth || height !== section.clientHeight) {
-      [width, height] = [section.clientWidth, section.clientHeight];
-      const hadFocus = picture.contains(document.activeElement);
-      fit(picture, account, Math.min(width, WIDTH_MAX), height - BAR_HEIGHT);
+    // The height of the section also changes from step to step, with the question below it. The picture must not jump then.
+    if (width !== section.clientWidth || windowHeight !== innerHeight) {
+      [width, windowHeight] = [section.clientWidth, innerHeight];
+      fit(picture, account, Math.min(width, WIDTH_MAX), section.clientHeight - BAR_HEIGHT);
       steps().forEach((step, place) => Object.assign(step, { role: "button", tabIndex: 0, onclick: () => go(place), onfocus: () => go(place) }));
-      if (hadFocus) /** @type {SVGElement} */ (steps()[chosen]).focus();
     }
     const { text, at_us, figure, is_harm } = beats[chosen];
     const tag = make("b", { className: chosen === wrong ? "wrong" : "" }, `${chosen + 1}${chosen === wrong ? " · Wrong step" : is_harm ? " · The harm" : ""}`);

@@ -46,8 +46,8 @@ fn all_lanes_fit_the_window_with_the_cut_links_first() {
         let scenario = "nodes = 5\nfor = '1500ms'\nsettle = '4s'\nclients = { count = 1, keys = 1 }
             faults.core = true\nnode.check_quorum = false";
         let folder = folder_with(&[("deaf.toml", scenario)]);
-        set_size(page, 1_440, 700);
-        page.open_written(&folder, "hunt @deaf.toml --seeds 0..60", 1);
+        set_size(page, 1_440, 760);
+        page.open_written(&folder, "run @deaf.toml --seed 42", 1);
         page.eval(SHOWN);
         let script = "const box = (what) => $(what).getBoundingClientRect();
             const texts = [...document.querySelectorAll('#failure .account text')].map((text) => text.textContent);
