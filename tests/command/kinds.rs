@@ -6,7 +6,7 @@ use raftbox_test_support::folder::Folder;
 type Expected = (u8, &'static str);
 
 const NO_SCENARIO: Expected = (2, "run a program with `raftbox test`");
-const NO_MODULE: Expected = (2, "`raftbox hunt` runs scenarios and cluster files");
+const NO_CLUSTER: Expected = (2, "`raftbox hunt` take scenarios");
 const ALONE: Expected = (2, "a test runs alone until it ends");
 /// A test has no run file, so the command that should write it has failed.
 const NO_FILE: Expected = (2, "there is no such file");
@@ -32,24 +32,24 @@ const TABLE: &[(&str, [Expected; 3])] = &[
     ("hunt INPUT --seeds 0..1 --shrink", of_clusters((1, "# It violates"), NO_SCENARIO)),
     ("hunt INPUT --pack @cluster.pack", of_clusters((0, "raftbox hunt @cluster.pack"), NO_SCENARIO)),
     ("hunt @cluster.pack --seeds 0..3 --twice", of_clusters((1, "3 of 3 seeds"), NO_FILE)),
-    ("cluster INPUT --nodes 2 --for 2s", [(2, "`raftbox hunt` take scenarios"), (1, "2 nodes"), NO_SCENARIO]),
+    ("cluster INPUT --nodes 2 --for 2s", [NO_CLUSTER, (1, "2 nodes"), NO_SCENARIO]),
     ("shrink @1.run", of_clusters((1, " 1 node"), NO_FILE)),
     ("replay @1.run", of_clusters((1, "✓ as recorded"), NO_FILE)),
     ("replay @1.run --current", of_clusters((1, "every event is the same"), NO_FILE)),
     ("diff @1.run @1.run", of_clusters((0, "same"), NO_FILE)),
     ("diff @1.run @2.run", of_clusters((1, "different plans"), NO_FILE)),
     ("check @1.run", [(3, "no operation succeeded"), (0, "linearizable"), NO_FILE]),
-    ("test INPUT --seeds 0..3 --format json", [NO_MODULE, NO_MODULE, (1, "\"causes\":[{")]),
-    ("test INPUT --seeds 0..3 --junit @test.xml", [NO_MODULE, NO_MODULE, (1, "test.xml:<failure")]),
-    ("test INPUT --seeds 0..3 --ledger @a.jsonl", [NO_MODULE, NO_MODULE, (1, "a.jsonl:\"seed\":2")]),
-    ("test INPUT --seeds 1 --shrink", [NO_MODULE, NO_MODULE, (1, "--interrupt none")]),
-    ("test INPUT --pack @test.pack", [NO_MODULE, NO_MODULE, (0, "raftbox test @test.pack")]),
-    ("test @test.pack --seeds 0..3", [NO_FILE, NO_FILE, (1, "3 of 3 seeds")]),
-    ("test INPUT --for 1s", [ALONE; 3]),
-    ("test INPUT --nodes 2", [ALONE; 3]),
-    ("test INPUT --without crash", [ALONE; 3]),
-    ("test INPUT --history @test.edn", [ALONE; 3]),
-    ("test INPUT --out @test.run", [ALONE; 3]),
+    ("test INPUT --seeds 0..3 --format json", [NO_CLUSTER, (1, "\"causes\":[{"), (1, "\"causes\":[{")]),
+    ("test INPUT --seeds 0..3 --junit @test.xml", [NO_CLUSTER, (1, "test.xml:<failure"), (1, "test.xml:<failure")]),
+    ("test INPUT --seeds 0..3 --ledger @a.jsonl", [NO_CLUSTER, (1, "a.jsonl:\"seed\":2"), (1, "a.jsonl:\"seed\":2")]),
+    ("test INPUT --seeds 1 --shrink", [(2, "--shrink <TOML>"), (2, "--shrink <TOML>"), (1, "--interrupt none")]),
+    ("test INPUT --pack @test.pack", [NO_CLUSTER, (0, "raftbox hunt @test.pack"), (0, "raftbox test @test.pack")]),
+    ("test @test.pack --seeds 0..3", [NO_FILE, (2, "raftbox hunt"), (1, "3 of 3 seeds")]),
+    ("test INPUT --for 1s", [NO_CLUSTER, (1, "20 of 20 seeds"), ALONE]),
+    ("test INPUT --nodes 2", [NO_CLUSTER, (1, "20 of 20 seeds"), ALONE]),
+    ("test INPUT --without crash", [NO_CLUSTER, (1, "20 of 20 seeds"), ALONE]),
+    ("test INPUT --history @test.edn", [NO_CLUSTER, (1, "20 of 20 seeds"), ALONE]),
+    ("test INPUT --out @test.run", [NO_CLUSTER, (1, "20 of 20 seeds"), ALONE]),
     ("merge @a.jsonl", [(1, "3 of 3 seeds"); 3]),
 ];
 

@@ -167,11 +167,17 @@ impl<'a> Printer<'a> {
             return Ok(());
         }
         let Self { about: About { scenario: (name, nodes), seeds, .. }, title_end: end, warnings, .. } = self;
+        let subject = match (&self.subject, self.about.tested) {
+            (Some(subject), Tested::Guests) => format!("; testing {}", printable(subject)),
+            _ => String::new(),
+        };
         let last = seeds.end.saturating_sub(1);
-        writeln!(out, "{BOLD}{}{BOLD:#}: {nodes} nodes, seeds {} to {last}{end}", printable(name), seeds.start)?;
-        if let (Some(subject), Tested::Guests) = (&self.subject, self.about.tested) {
-            brief::print_title(subject, self.environment, out)?;
-        }
+        writeln!(
+            out,
+            "{BOLD}{}{BOLD:#}: {nodes} nodes, seeds {} to {last}{end}{subject}",
+            printable(name),
+            seeds.start
+        )?;
         if *before != Before::default() {
             let (held, again) = (before.held.len(), before.broke.len());
             writeln!(

@@ -86,7 +86,10 @@ impl LastFailure {
         if self.kind == FailureKind::Unexplained {
             return print_next(&[("raftbox replay --verbose", "prints the whole run")], out);
         }
-        print_next(&[("raftbox show", "opens its picture"), ("raftbox shrink", "finds a smaller run that fails")], out)
+        print_next(
+            &[("raftbox show", "opens its picture"), ("raftbox shrink", "prints the fewest steps that fail")],
+            out,
+        )
     }
 
     /// Reads the one of the current folder.

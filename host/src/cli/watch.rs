@@ -102,16 +102,15 @@ impl<'a, 'h> Watch<'a, 'h> {
             return Ok(brief::print_title(&title, self.environment, self.out)?);
         }
 
+        let subject =
+            if scenario.has_programs() { String::new() } else { format!("; testing {}", printable(&self.subject)) };
         let more =
             if interventions.is_empty() { String::new() } else { format!(", {} interventions", interventions.len()) };
         writeln!(
             self.out,
-            "{BOLD}{name}{BOLD:#}: {nodes}, seed {seed}, profile {profile}, for {}{more}",
+            "{BOLD}{name}{BOLD:#}: {nodes}, seed {seed}, profile {profile}, for {}{more}{subject}",
             scenario.duration
         )?;
-        if !scenario.has_programs() {
-            brief::print_title(&self.subject, self.environment, self.out)?;
-        }
         if !scenario.about.is_empty() {
             writeln!(self.out, "{}", paint::wrap(&printable(&scenario.about), 0, self.environment.width))?;
         }
