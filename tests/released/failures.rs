@@ -31,10 +31,10 @@ impl Runner for Accounts {
         let mut args: Vec<&str> = std::iter::from_fn(|| arguments.next_pos()).collect();
         let digest = args.pop().ok_or("expected a digest")?;
         let (out, err, code) = match (command.name.as_str(), args.as_slice()) {
-            ("scenario", [name]) => raftbox(&["run", "--link", &self.link(name)]),
+            ("scenario", [name]) => raftbox(&["run", "--verbose", "--link", &self.link(name)]),
             ("cluster", [file, seed, flags @ ..]) => {
                 let file = self.0.file("programs").join(file);
-                raftbox(&[&["run", file.to_str().unwrap(), "--seed", seed], flags].concat())
+                raftbox(&[&["run", "--verbose", file.to_str().unwrap(), "--seed", seed], flags].concat())
             }
             _ => return Err("expected `scenario NAME DIGEST` or `cluster FILE SEED [FLAG...] DIGEST`".into()),
         };
