@@ -155,8 +155,8 @@ pub(crate) fn appends(index: u64, term: u64) -> String {
     format!("appends {index}@{term}")
 }
 
-pub(crate) fn deletes(from: u64) -> String {
-    format!("deletes its entries from {from} on")
+pub(crate) fn removes(from: u64) -> String {
+    format!("removes its entries from {from} on")
 }
 
 pub(crate) fn commits(index: u64) -> String {

@@ -8,7 +8,7 @@ use super::{losses, reads, snapshots};
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::Output;
 use crate::incident::Category;
-use crate::phrases::{appends, becomes, commits, deletes, installs, takes_snapshot};
+use crate::phrases::{appends, becomes, commits, installs, removes, takes_snapshot};
 use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
 use raftbox_event::{NodeId, names};
@@ -34,7 +34,7 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
             appends(index, term) + ", a change of the members"
         }
         Change::Append { index, term, .. } => appends(index, term),
-        Change::Truncate { from } => deletes(from),
+        Change::Truncate { from } => removes(from),
         Change::Snapshot { index, term } => takes_snapshot(index, term),
         Change::Install { index, term, .. } => installs(index, term),
         Change::Members { voters, outgoing: "" } => format!("uses the voters {}", list(voters)),

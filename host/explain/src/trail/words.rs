@@ -7,7 +7,7 @@ use super::turns::{Act, Action, Input, Turn, Turns};
 use crate::account_line::{ActionKind, Line};
 use crate::incident::{Category, Incident};
 use crate::phrases::{
-    Describe, appends, becomes, commits, deletes, exchange, installs, members, names, reply, request, shortened,
+    Describe, appends, becomes, commits, exchange, installs, members, names, removes, reply, request, shortened,
     takes_snapshot, votes_for,
 };
 use crate::timeline::seconds;
@@ -133,7 +133,7 @@ fn note_words(body: &Body) -> Option<String> {
         Body::HardState { term, vote: 0 } => format!("writes term {term} without a vote"),
         Body::HardState { term, vote } => votes_for(vote, term),
         Body::Append { index, term, .. } => appends(index, term),
-        Body::Truncate { from } => deletes(from),
+        Body::Truncate { from } => removes(from),
         Body::Durable { last } => format!("notes the entries up to {last} as durable"),
         Body::Commit { index } => commits(index),
         Body::Apply { index, term, .. } => format!("applies {index}@{term}"),

@@ -146,7 +146,7 @@ impl Claimed<'_> {
                 ("appends #@#", Body::Append { index, term, .. })
                 | ("applies #@#", Body::Apply { index, term, .. })
                 | ("installs a snapshot up to #@#", Body::Install { index, term, .. }) => [*index, *term] == numbers,
-                ("deletes its entries from # on", Body::Truncate { from: own })
+                ("removes its entries from # on", Body::Truncate { from: own })
                 | ("notes the entries up to # as durable", Body::Durable { last: own })
                 | ("commits the entries up to #", Body::Commit { index: own })
                 | ("adopts the members of entry #", Body::Config { index: own, .. })
@@ -241,7 +241,7 @@ impl Claimed<'_> {
 const PHRASES: &str = "gets \"#\" from S#|sent at #.# s|before S# last started|gets C#'s request|sends \"#\" to S#|\
     sends S# an acknowledgement of index # in term #|sends S# a granted vote in term #|\
     writes file # from its start|votes for S# in term #|writes term # without a vote|takes a snapshot up to #@#|appends #@#|applies #@#|\
-    installs a snapshot up to #@#|deletes its entries from # on|notes the entries up to # as durable|commits the entries up to #|\
+    installs a snapshot up to #@#|removes its entries from # on|notes the entries up to # as durable|commits the entries up to #|\
     adopts the members of entry #|it leads term #|leads term #|becomes candidate in term #|answers C#'s read at index #|\
     holds a lease until #.# s|it loses #@#, which was on its disk|it loses #@#|it loses its vote for S# in term #|it loses term #| \
     never appended #@#| had not synced #@#| had saved a vote for it| had saved no vote for it|\
