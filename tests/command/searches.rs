@@ -74,8 +74,6 @@ fn without_times(report: &str) -> String {
 
 /// Removes the accounts and their trials from a report. They need a run, and `merge` has only ledgers.
 fn without_accounts(report: &str) -> String {
-    // A ledger has the hash of a guest, but not its name.
-    let report = &report.replace("; testing the built-in node", "");
     let line = |line: &str| match serde_json::from_str::<serde_json::Map<_, _>>(line) {
         Ok(mut object) => (object.remove("accounts"), Value::from(object).to_string()).1,
         Err(_) => line.to_owned(),
