@@ -54,7 +54,7 @@ impl<'a> GroupState<'a> {
                     nodes.insert(step.life.id, node);
                 }
                 (Change::Members { voters, outgoing }, Some(node)) => {
-                    node.members = group.configuration(voters, outgoing)
+                    node.members = group.configuration(voters, outgoing);
                 }
                 (Change::Role { role, term, .. }, Some(node)) => {
                     node.term = term;

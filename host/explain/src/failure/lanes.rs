@@ -193,7 +193,7 @@ impl EarlyReply {
                 }
             }
             (Event::Cause(Cause::Deliver { message, .. }), Some((name, arrow))) if message == name => {
-                arrow.arrived = index
+                arrow.arrived = index;
             }
             (Event::Effect(_) | Event::Cause(Cause::Decide { .. }), _) => {}
             (Event::Cause(_), _) => self.is_turn_over = true,
