@@ -57,8 +57,10 @@ pages! {
         "exit-codes"
         "other-flags"
         "read-an-event-line"
+        "read-the-output"
         "save-a-run"
         "searches"
+        "the-last-failure"
     ]
     concepts "concepts.md" [
         "glossary"
