@@ -58,6 +58,11 @@ fn durability_is_judged_unless_the_result_says_why_not() {
         let (said, code) = cluster(way, keys, "--harm=h.toml");
         let said = Vec::from_iter(said.split_whitespace()).join(" ");
         assert!(code == expected && said.contains(text), "{way} {keys}: {said}");
+        assert_eq!(
+            said.contains("but no sync saves that before the reply write in main.(*server).save"),
+            code == 1,
+            "{said}"
+        );
         assert_eq!(said.contains("only a client can see harm"), code == 1, "{said}");
     }
 }

@@ -1,7 +1,7 @@
 //! The rows of an account for one screen. They follow the message of the violation, so they do not repeat it.
 
 use super::account::FailureAccount;
-use crate::account_line::Line;
+use crate::account_line::{Excerpt, Line};
 use crate::timeline::seconds;
 
 /// The role of a row, which decides its colour, and whether a full screen can do without it.
@@ -13,6 +13,8 @@ pub enum RowKind {
     Step(String),
     /// The source line of a marked step.
     MarkedSource,
+    /// The numbered lines of the user's code around that line.
+    Code,
     /// The source line of another step.
     Source,
     /// A fact about the whole failure.
@@ -45,8 +47,27 @@ impl BriefRow {
         };
         let mut rows = vec![Self { label: seconds(step.at), mark: step.mark, text: step.text.clone(), kind }];
         rows.extend(step.source.iter().map(|source| Self::unmarked(source_kind.clone(), "", source.brief())));
+        if let (Some(_), Some(excerpt)) = (step.tag(), &step.excerpt) {
+            rows.push(Self::unmarked(RowKind::Code, "", code(excerpt)));
+        }
         rows
     }
+}
+
+/// Returns the line of a call, the two before it and the one after it, without their common indentation.
+fn code(excerpt: &Excerpt) -> String {
+    let own = excerpt.frame.line;
+    let is_near = |number: &u32| (own.saturating_sub(2)..=own + 1).contains(number);
+    let lines =
+        Vec::from_iter(excerpt.lines.iter().filter(|(number, text)| is_near(number) && !text.trim().is_empty()));
+    let indentation = lines.iter().map(|(_, text)| text.len() - text.trim_start_matches(' ').len()).min().unwrap_or(0);
+
+    let mut code = String::new();
+    for (number, text) in lines {
+        let cursor = if *number == own { '>' } else { ' ' };
+        code += &format!("{cursor}{number:>4} | {}\n", &text[indentation..]);
+    }
+    code
 }
 
 impl FailureAccount {

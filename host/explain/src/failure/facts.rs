@@ -13,6 +13,7 @@ use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
 use raftbox_event::{NodeId, names};
 use raftbox_observe::facts::{Change, RaftFact, ids};
+use std::ops::Range;
 
 /// Describes a fact, to follow the name of its machine. `name` names a node by its ID.
 fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
@@ -86,10 +87,24 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
     }
     add_lost_file(chain, breach, *node);
     let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
+    if breach.caveats.contains(&Caveat::NoSync) && !breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..))) {
+        add_unsynced_write(chain, *node, &(since..own.event));
+    }
     chain.add_restart(chain.restart(*node, &(since..breach.event)));
     chain.add(chain.damage(*node, breach.event).filter(|line| line.event > since));
     snapshots::add(chain, *node, &(breach.event..breach.event + 1));
     chain.add_incident(chain.election(breach.event));
+}
+
+/// Adds the last write in the events before an early reply that was not on disk at their end. A missing sync has no line of its own.
+fn add_unsynced_write(chain: &mut Chain<'_>, node: NodeId, events: &Range<u64>) {
+    let writes = chain.evidence.traffic.writes(node, events);
+    let unsynced = writes.filter(|write| write.synced.is_none_or(|synced| synced > events.end));
+    let line = unsynced.max_by_key(|write| write.moment.event).map(|write| {
+        let text = format!("S{node} writes to {}, but no sync saves that before the reply", write.path);
+        Line::new(write.moment, '·', &text).by(ActionKind::Write)
+    });
+    chain.add(line);
 }
 
 /// If the violation is the state that a server starts with, adds the damaged file that it has read.

@@ -12,7 +12,7 @@ use std::mem::{Discriminant, discriminant};
 pub struct WantedStacks {
     /// The events whose stacks it can show.
     shown: BTreeSet<u64>,
-    /// For a note or a fact: the last one of each other kind from the same node.
+    /// For a note or a fact: the last one of each other kind from the same node. The first note of a node gets the next one.
     pub(super) other_kinds: BTreeMap<u64, Vec<u64>>,
     /// For a reply: the writes and syncs that it has to follow. For a late sync: that reply.
     pub(super) ordered_with: BTreeMap<u64, Vec<u64>>,
@@ -32,15 +32,28 @@ impl WantedStacks {
     fn add_other_kinds<'a>(&mut self, notes: &BTreeSet<u64>, events: impl Iterator<Item = (Micros, Event<'a>)>) {
         let Some(&last) = notes.last() else { return };
         let mut latest: BTreeMap<NodeId, Vec<(NoteKind<'a>, u64)>> = BTreeMap::new();
-        for (number, (_, event)) in (0..=last).zip(events) {
+        let mut lonely: Vec<(NodeId, NoteKind<'a>, u64)> = Vec::new();
+        for (number, (_, event)) in (0..).zip(events) {
+            if number > last && lonely.is_empty() {
+                break;
+            }
             let Event::Effect(Effect::Note { node, kind, .. }) = event else { continue };
             let kind = (kind, RaftFact::of(&event).map(|(_, fact)| discriminant(&fact.change)));
+
+            let awaits_this = |(owner, other, _): &mut (NodeId, NoteKind<'a>, u64)| {
+                *owner == node && *other != kind && other.1.is_some() == kind.1.is_some()
+            };
+            self.other_kinds.extend(lonely.extract_if(.., awaits_this).map(|(_, _, earlier)| (earlier, vec![number])));
+
             let of_node = latest.entry(node).or_default();
             of_node.retain(|(other, _)| *other != kind);
             if notes.contains(&number) {
                 // The machine of a program writes notes too, which are no facts.
                 let comparable = of_node.iter().filter(|((_, fact), _)| fact.is_some() == kind.1.is_some());
                 self.other_kinds.insert(number, comparable.map(|(_, number)| *number).collect());
+                if self.other_kinds[&number].is_empty() {
+                    lonely.push((node, kind, number));
+                }
             }
             of_node.push((kind, number));
         }
