@@ -33,10 +33,13 @@ fn a_bug_in_a_guest_needs_no_argument_from_the_search_to_the_picture() {
     assert!(!run_in(&root, "hunt deep --seeds 0..2", 0).contains(warning));
 
     let found = run_in(guest, "test --seeds 0..5", 1);
-    assert_has(&found, &["raftbox hunt deep --guest . --seeds 0..5", "testing the guest mine", "raftbox show"]);
+    assert_has(
+        &found,
+        &["raftbox hunt deep --guest . --seeds 0..5", "testing the guest mine", "raftbox show", "> 205 |"],
+    );
     assert!(!found.contains(warning) && !found.contains("chaos"), "{found}");
     assert_has(&run_in(guest, "replay", 1), &["✗ commit-rule by event"]);
-    assert_has(&run_in(guest, "shrink", 1), &["commit-rule", "[[step]]"]);
+    assert_has(&run_in(guest, "shrink", 1), &["commit-rule", "# It violates"]);
     assert_has(&run_in(guest, "show", 0), &["<svg", "Wrong step"]);
     assert_has(&run_in(&root, "show", 2), &["no failure in this folder"]);
 

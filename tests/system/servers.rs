@@ -27,7 +27,7 @@ fn the_example_of_hashicorp_raft_finds_planted_bugs_and_its_control_passes() {
     let folder = Path::new(env!("CARGO_TARGET_TMPDIR")).join("raftbox-servers/scoreboard/hashicorp-raft");
     let run = |bug: &str, words: &str| {
         let mut command = with_caches(Command::new(RAFTBOX));
-        output(command.current_dir(&folder).env("PLANTED", bug).args(words.split(' ')))
+        output(command.current_dir(&folder).env("PLANTED", bug).arg("--verbose").args(words.split(' ')))
     };
     let (said, _) = run("no-sync", "cluster cluster.toml --quiet --harm harm.toml");
     assert!(said.contains("seed 0 does harm with"), "{said}");

@@ -25,7 +25,7 @@ mod walk;
 use super::Environment;
 use super::paint::{BOLD, DOUBT, FAINT, wrap};
 use raftbox_event::printable;
-use raftbox_tools::scope::{Gap, Scope};
+use raftbox_tools::scope::{Gap, Scope, Topic};
 use screen::{Detail, Screen};
 use std::io::{self, Write};
 
@@ -49,9 +49,15 @@ pub(super) fn print_next(commands: &[(&str, &str)], out: &mut dyn Write) -> io::
 }
 
 /// Adds the exceptions of a scope, and the gaps that `is_relevant` selects. A full screen drops their remedies, but never their names.
-fn add_limits(screen: &mut Screen, scope: &Scope, is_relevant: &dyn Fn(&Gap) -> bool) {
+fn add_limits(screen: &mut Screen, scope: &Scope, is_pass: bool, is_relevant: &dyn Fn(&Gap) -> bool) {
     let (blocking, warnings): (Vec<Gap>, Vec<Gap>) =
         scope.gaps().into_iter().filter(is_relevant).partition(|gap| gap.prevents_pass);
+
+    // An excuse limits a pass. Below a failure, readers take it for a part of the cause.
+    let grounds = Vec::from_iter(scope.of(Topic::Excused).map(|(ground, _)| ground));
+    if is_pass && !grounds.is_empty() {
+        screen.add(screen.marked('·', DOUBT, &format!("excused: {}", grounds.join("; "))));
+    }
 
     for limit in scope.limits(&warnings) {
         let whole = String::from_iter(limit.sentences.iter().map(|sentence| screen.marked('·', DOUBT, sentence)));

@@ -63,6 +63,11 @@ fn definitions() -> impl Iterator<Item = Definition> {
     })
 }
 
+/// Whether it can explain a word.
+pub(super) fn knows(word: &str) -> bool {
+    definitions().any(|definition| definition.word == word)
+}
+
 /// Returns the same text for `Fault Window`, `fault-window` and `fault_window`.
 fn normalized(word: &str) -> String {
     word.to_lowercase().replace(['_', ' '], "-")

@@ -7,7 +7,7 @@ use super::brief::print_next;
 use super::deferred::DeferredErrors;
 use super::plan::Source;
 use super::words::Words;
-use super::{Cli, Command, Environment, Error, code, execute_in_place, wrong};
+use super::{Cli, Command, Environment, Error, code, execute_in_place, help, wrong};
 use crate::Summary;
 use crate::cluster::Built;
 use clap::Parser as _;
@@ -86,10 +86,16 @@ impl LastFailure {
         if self.kind == FailureKind::Unexplained {
             return print_next(&[("raftbox replay --verbose", "prints the whole run")], out);
         }
-        print_next(
-            &[("raftbox show", "opens its picture"), ("raftbox shrink", "prints the fewest steps that fail")],
-            out,
-        )
+
+        let help = format!("raftbox help {}", self.property);
+        let mut next = vec![("raftbox show", "opens its picture")];
+        if self.kind == FailureKind::Violation {
+            next.push(("raftbox shrink", "prints a small scenario"));
+            next.extend(help::knows(&self.property).then_some((help.as_str(), "explains the rule")));
+        } else {
+            next.push(("raftbox shrink", "prints the few steps that it needs"));
+        }
+        print_next(&next, out)
     }
 
     /// Reads the one of the current folder.

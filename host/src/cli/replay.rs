@@ -148,7 +148,7 @@ fn print_ending(path: &Path, report: &Report<'_>, conclusion: Conclusion, out: &
     let shrink = format!("raftbox shrink {name}");
     let mut next = vec![(serve.as_str(), "shows it in your browser")];
     if first_breach(&report.failures()).is_some() {
-        next.push((&shrink, "prints the fewest steps that fail"));
+        next.push((&shrink, "prints a small scenario"));
     }
     brief::print_next(&next, out)
 }

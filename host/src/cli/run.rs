@@ -47,7 +47,7 @@ pub(super) fn run(
     let recorded = link.as_ref().filter(|_| !args.current);
     let identity = recorded.map_or_else(|| header.bytes(), |written| header.identity(written.format));
     built.check_settings(header.plan.seed)?;
-    let watch = Watch::new(nodes, &header, &args.show, environment, out);
+    let watch = Watch::new(nodes, &header, &args.show, environment, out).named(&built.name);
     let report = watch.run(nodes.engine_on(&disk)?, &identity, kept(args))?;
     // A link only repeats a run, so a fault or a check that never happened does not prevent a pass.
     let report = if link.is_none() { report.asked_by(&built) } else { report };
@@ -57,7 +57,7 @@ pub(super) fn run(
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
     let inquirer = &mut Inquirer { nodes, threads: cores(), environment, err };
     let is_wanted = args.bug_report.report.is_some() || args.paths.html.is_some();
-    let accounts = &explain(&report, &args.show, is_wanted, &args.questions, inquirer, out)?;
+    let accounts = &explain(&report, &built, &args.show, is_wanted, &args.questions, inquirer, out)?;
     let drawn = &args.bug_report.complete(accounts, &built, &|seed| Some(reproduce(args, seed)));
     let (private, written) =
         (files.private_parts(nodes, &disk), files.write(&header, drawn, &report.record, nodes, &disk));
@@ -149,17 +149,21 @@ pub(super) fn show_seed(
     out: &mut dyn Write,
 ) -> Result<Shown, Error> {
     let (header, environment, mut held) = (&built.header(seed), inquirer.environment, Vec::new());
-    let watch = Watch::new(&built.nodes, header, show, environment, if is_quiet { &mut held } else { &mut *out });
+    let watch = Watch::new(&built.nodes, header, show, environment, if is_quiet { &mut held } else { &mut *out })
+        .named(&built.name);
     let mut report = watch.run(inquirer.nodes.engine()?, &header.bytes(), Keep::Nothing)?.asked_by(built);
     if !report.is_well() {
         out.write_all(&held)?;
     } else if is_quiet {
         report.summary.outline.clear();
     }
-    let accounts = explain(&report, show, false, questions, inquirer, out)?;
+    let accounts = explain(&report, built, show, false, questions, inquirer, out)?;
     if show.format.is_json() {
         report.write_json(&report.json(&accounts, report.compared(true)), out)?;
     } else {
+        if show.is_brief() && report.is_well() {
+            writeln!(out, "{FAINT}·{FAINT:#} {}", brief::run::describe_pass(&report))?;
+        }
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
     }
     Ok(Shown { outcome: report.outcome(), time: report.record.trace.at(), accounts })
@@ -169,6 +173,7 @@ pub(super) fn show_seed(
 /// report up to its digest, with the verdicts before the runs that the accounts need.
 fn explain(
     report: &Report<'_>,
+    built: &Built,
     show: &Show,
     is_for_file: bool,
     questions: &account::Questions,
@@ -177,7 +182,7 @@ fn explain(
 ) -> Result<Vec<Explained>, Error> {
     let is_wanted = show.has_account() || is_for_file || questions.likelihood;
     if show.is_brief() {
-        return brief::run::explain(report, is_wanted.then_some(questions), inquirer, out);
+        return brief::run::explain(report, built, is_wanted.then_some(questions), inquirer, out);
     }
 
     let failures = if is_wanted { report.failures() } else { Vec::new() };

@@ -35,6 +35,8 @@ pub(super) struct Watch<'a, 'h> {
     header: &'h Header,
     /// The code that runs, for the title.
     subject: String,
+    /// The scenario or its file, for the short title.
+    name: String,
     show: &'a Show,
     environment: &'a Environment,
     out: &'a mut dyn Write,
@@ -72,6 +74,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         };
         Self {
             header,
+            name: header.plan.scenario.name.clone(),
             subject: nodes.describe(),
             show,
             environment,
@@ -89,6 +92,11 @@ impl<'a, 'h> Watch<'a, 'h> {
         }
     }
 
+    /// Calls the scenario as the user did. The name of a link is empty.
+    pub(super) fn named(self, name: &str) -> Self {
+        if name.is_empty() { self } else { Self { name: name.to_owned(), ..self } }
+    }
+
     /// Prints a title with the scenario, the seed and the nodes.
     pub(super) fn title(&mut self) -> Result<(), Error> {
         if !self.show.has_text() && !self.show.is_brief() {
@@ -98,7 +106,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         let (name, profile) = (printable(&scenario.name), printable(&scenario.profile));
         let nodes = if scenario.nodes == 1 { "1 node".into() } else { format!("{} nodes", scenario.nodes) };
         if self.show.is_brief() {
-            let title = format!("{} with {name}, seed {seed}", self.subject);
+            let title = format!("{} with {}, seed {seed}", self.subject, self.name);
             return Ok(brief::print_title(&title, self.environment, self.out)?);
         }
 

@@ -3,8 +3,10 @@
 use super::screen::{Detail, Screen};
 use crate::cli::Environment;
 use crate::cli::account::{self, Explained};
+use crate::cli::bug_report::BugReport;
 use crate::cli::findings::{Printer, counted};
 use crate::cli::paint::{BAD, BOLD, DOUBT, FAINT};
+use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
 use raftbox_tools::hunt::causes::Cause;
@@ -37,6 +39,11 @@ pub(super) fn heading(cause: &Cause, message: &str, environment: &Environment) -
         screen.fit(0);
     }
     screen
+}
+
+/// Returns a copy of an account that has the user's code. The original must stay without it, for `--no-source`.
+pub(super) fn with_code(explained: &Explained, built: &Built) -> Explained {
+    BugReport::default().complete(std::slice::from_ref(explained), built, &|_| None).remove(0)
 }
 
 /// Returns an account in this height, if leaving out its details suffices.
@@ -77,11 +84,12 @@ fn add_rows(screen: &mut Screen, rows: Vec<BriefRow>) {
             RowKind::MarkedSource => BOLD,
             RowKind::Source => FAINT,
             RowKind::Step(_) if mark == '✗' => DOUBT,
-            RowKind::Step(_) | RowKind::Finding => Style::new(),
+            RowKind::Step(_) | RowKind::Finding | RowKind::Code => Style::new(),
         };
         let row = screen.row(&label, mark, style, &text);
         match kind {
             RowKind::Step(clause) => screen.add_either(row, Detail::Clauses, screen.row(&label, mark, style, &clause)),
+            RowKind::Code => screen.add_code(&text, 14),
             RowKind::Source => screen.add_optional(row, Detail::Source),
             RowKind::Finding if label == previous_label => screen.add_optional(row, Detail::Repetition),
             RowKind::MarkedStep | RowKind::MarkedSource | RowKind::Finding => screen.add(row),

@@ -9,6 +9,7 @@ use crate::cli::paint::{self, DOUBT, FAINT, grouped, wrap};
 use crate::cli::report::Report;
 use crate::cli::scope::Sign;
 use crate::cli::{Environment, Error};
+use crate::cluster::Built;
 use raftbox_check::{Ruling, Status};
 use raftbox_event::printable;
 use raftbox_explain::timeline::{Entry, FAULT, seconds};
@@ -18,11 +19,12 @@ use raftbox_tools::search::{About, Conclusion};
 use std::io::{self, Write};
 
 /// The lines of the title, the digest, the verdict and the next commands.
-const FRAME_LINES: usize = 6;
+const FRAME_LINES: usize = 7;
 
 /// Prints a new run from its story to its limits, and returns its accounts if they are wanted.
 pub(in crate::cli) fn explain(
     report: &Report<'_>,
+    built: &Built,
     questions: Option<&Questions>,
     inquirer: &mut Inquirer<'_>,
     out: &mut dyn Write,
@@ -36,7 +38,8 @@ pub(in crate::cli) fn explain(
         let Some(explained) = inquirer.account(case)? else { break };
         accounts.push(explained);
     }
-    print_body(report, &accounts, environment, out)?;
+    let with_code = Vec::from_iter(accounts.iter().map(|explained| causes::with_code(explained, built)));
+    print_body(report, &with_code, environment, out)?;
 
     let is_only_cause = causes_of(report).len() == 1;
     for (explained, case) in accounts.iter_mut().zip(&cases) {
@@ -101,7 +104,7 @@ fn print_body(
         if !about.is_empty() {
             writeln!(out, "{}", wrap(&printable(about), 0, environment.width))?;
         }
-        print_end_of_story(&Vec::from_iter(outline), usize::MAX, environment, out)?;
+        print_end_of_story(&Vec::from_iter(outline), room, environment, out)?;
     }
     Ok(screens.iter().try_for_each(|screen| screen.print(out))?)
 }
@@ -160,7 +163,7 @@ fn limits(report: &Report<'_>, environment: &Environment) -> Result<Screen, Erro
             screen.add(screen.marked('·', DOUBT, &format!("inconclusive: {}", names.join(", "))));
         }
     }
-    add_limits(&mut screen, &report.scope, &|gap| report.is_relevant(gap));
+    add_limits(&mut screen, &report.scope, !has_failed, &|gap| report.is_relevant(gap));
 
     let mut errors = Vec::new();
     report.print_errors(environment, &mut errors)?;
@@ -189,7 +192,8 @@ pub(in crate::cli) fn print_verdict(
     writeln!(out, "{style}{mark} {sentence}{style:#}")
 }
 
-fn describe_pass(report: &Report<'_>) -> String {
+/// Says how much a passing run has shown.
+pub(in crate::cli) fn describe_pass(report: &Report<'_>) -> String {
     if report.rulings.iter().any(Ruling::is_violated) {
         return "the run has only expected or known violations".into();
     }

@@ -1,6 +1,6 @@
 //! Paragraphs that should fit a number of lines. The screen leaves out details until they do, the least important ones first.
 
-use crate::cli::paint::{FAINT, wrap};
+use crate::cli::paint::{FAINT, cut, wrap};
 use anstyle::Style;
 use raftbox_event::printable;
 use std::io::{self, Write};
@@ -14,6 +14,8 @@ pub(super) enum Detail {
     Remedy,
     /// The states of the nodes after a step.
     States,
+    /// The user's code around a source line.
+    Code,
     /// The further clauses of a step that is not marked.
     Clauses,
     /// The source line of such a step.
@@ -48,6 +50,12 @@ impl Screen {
     /// Returns a row of a story or an account. `label` is a time or a word.
     pub(super) fn row(&self, label: &str, mark: char, style: Style, sentence: &str) -> String {
         format!("{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}\n", wrap(&printable(sentence), 14, self.width))
+    }
+
+    /// Adds some lines of code. They are cut, because wrapped code is hard to read.
+    pub(super) fn add_code(&mut self, code: &str, indent: usize) {
+        let lines = code.lines().map(|line| cut(&format!("{:indent$}{line}", ""), self.width) + "\n");
+        self.add_optional(lines.collect(), Detail::Code);
     }
 
     /// Adds lines that always stay.

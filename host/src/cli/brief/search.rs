@@ -20,7 +20,7 @@ const PASS_LINES: usize = 8;
 /// The lines of the title, with the command that `raftbox test` prints before it.
 const TITLE_LINES: usize = 2;
 /// The lines of the next commands.
-const NEXT_LINES: usize = 2;
+const NEXT_LINES: usize = 3;
 /// The most properties that a pass names.
 const NAMED_MAX: usize = 3;
 
@@ -62,7 +62,7 @@ pub(in crate::cli) fn explain_causes(
             && let Some(explained) = inquirer.account(case)?
         {
             let height = room_for_cause(printer, summary).saturating_sub(heading.height() + TRIAL_LINES);
-            causes::account(&explained, height, environment).print(out)?;
+            causes::account(&causes::with_code(&explained, built), height, environment).print(out)?;
             accounts.push((explained, case));
         }
     }
@@ -100,7 +100,7 @@ pub(in crate::cli) fn explain_walk(
         let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
         heading.print(out)?;
         let height = room_for_cause(printer, summary).saturating_sub(heading.height());
-        walk::print(&reduced, height, printer.environment, out)?;
+        walk::print(&reduced, built, height, printer.environment, out)?;
     }
     print_causes(printer, &others, out)?;
     Ok(Some(reduced))
@@ -137,7 +137,7 @@ fn ending(printer: &Printer<'_>, summary: &Summary, remark: &str) -> Screen {
         let count = screen.marked('✓', GOOD, &format!("{} seeds failed before, and pass now", summary.mended.len()));
         screen.add_either(list, Detail::Statistics, count);
     }
-    add_limits(&mut screen, &scope, &|gap| is_relevant(gap, summary));
+    add_limits(&mut screen, &scope, summary.failures.is_empty(), &|gap| is_relevant(gap, summary));
     for note in missing_notes(summary).into_iter().chain(single_seed_note(summary)) {
         screen.add(screen.marked('·', DOUBT, &note));
     }

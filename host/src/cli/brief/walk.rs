@@ -5,18 +5,23 @@ use super::screen::{Detail, Screen};
 use crate::cli::Environment;
 use crate::cli::paint::{BAD, BOLD, FAINT, wrap};
 use crate::cli::shrink::Reduced;
+use crate::cluster::Built;
+use anstyle::Style;
 use raftbox_event::printable;
+use raftbox_explain::failure::{BriefRow, RowKind, WRONG};
 use raftbox_tools::steps::LEGEND;
 use std::io::{self, Write};
 
 /// Prints it in this height, if leaving out the states after its first steps suffices.
 pub(super) fn print(
     reduced: &Reduced,
+    built: &Built,
     height: usize,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> io::Result<()> {
     let Reduced { shrunk, seed, rows, explained, .. } = reduced;
+    let explained = &explained.as_ref().map(|explained| causes::with_code(explained, built));
     if let (true, Some(explained)) = (rows.is_empty(), explained) {
         let message = Screen::new(environment.width).marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
         write!(out, "{message}")?;
@@ -28,8 +33,14 @@ pub(super) fn print(
     screen.add(format!("\n{BOLD}Seed {seed}, shrunk from {} steps to {}{BOLD:#}\n", shrunk.before, shrunk.len()));
     screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(LEGEND, 0, width)));
 
+    let settings = Vec::from_iter(shrunk.plan.scenario.node.iter().map(|(key, value)| format!("{key} = {value}")));
+    if !settings.is_empty() {
+        let sentence = format!("The nodes have {}.", settings.join(", "));
+        screen.add(format!("{FAINT}{}{FAINT:#}\n", wrap(&printable(&sentence), 0, width)));
+    }
+
     // A run without harm ends with its violation. Otherwise its steps have the wrong step, and then the harm.
-    let wrong_step = explained.iter().flat_map(|explained| &explained.account.chain).find(|step| step.is_wrong());
+    let account = explained.as_ref().map(|explained| explained.account.brief_rows()).unwrap_or_default();
     let first_violated = rows.iter().position(|row| !row.violations.is_empty());
     for (index, row) in rows.iter().enumerate() {
         screen.add(format!("{:>2}. {}\n", index + 1, wrap(&printable(&row.sentence()), 4, width)));
@@ -43,11 +54,9 @@ pub(super) fn print(
         }
 
         if has_cause {
-            let mark = wrong_step.map_or('✗', |step| step.mark);
+            let mark = if account.iter().any(|row| row.mark == WRONG) { WRONG } else { '✗' };
             screen.add(screen.marked(mark, BAD, &format!("{}: {}", shrunk.property, shrunk.what)));
-            for source in wrong_step.iter().flat_map(|step| &step.source) {
-                screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(&source.brief(), 2, width)));
-            }
+            add_marked_step(&mut screen, &account, width);
         }
         for other in row.violations.iter().filter(|breach| breach.property != shrunk.property) {
             screen.add(screen.marked('✗', BAD, &format!("{}: {other}", other.property)));
@@ -56,4 +65,16 @@ pub(super) fn print(
 
     screen.fit(height);
     screen.print(out)
+}
+
+/// Adds the turn in which the violation happened, with its place in the source.
+fn add_marked_step(screen: &mut Screen, account: &[BriefRow], width: Option<usize>) {
+    for BriefRow { text, kind, .. } in account {
+        match kind {
+            RowKind::MarkedStep => screen.add(screen.marked(' ', Style::new(), text)),
+            RowKind::MarkedSource => screen.add(format!("  {BOLD}{}{BOLD:#}\n", wrap(text, 2, width))),
+            RowKind::Code => screen.add_code(text, 2),
+            RowKind::Step(_) | RowKind::Source | RowKind::Finding => {}
+        }
+    }
 }

@@ -18,15 +18,10 @@ impl Limit {
 }
 
 impl Scope {
-    /// Returns its exceptions, and these of its gaps.
+    /// Returns its exceptions other than excuses, and these of its gaps.
     #[must_use]
     pub fn limits(&self, warnings: &[Gap]) -> Vec<Limit> {
         let mut limits = Vec::from_iter(self.builds_and_known().map(Limit::whole));
-
-        let grounds = Vec::from_iter(self.of(Topic::Excused).map(|(ground, _)| ground));
-        if !grounds.is_empty() {
-            limits.push(Limit::whole(format!("excused: {}", grounds.join("; "))));
-        }
         limits.extend(self.left_out().map(Limit::whole));
 
         if let Some(sentence) = self.off_line() {

@@ -114,7 +114,12 @@ impl FailureAccount {
         // A save in another turn can belong to another message, so its stack would part at a line that only dispatches.
         for reply in self.early_reply().into_iter().flat_map(|line| actions(line, &[Send, Step, Note])) {
             let saves = saves_in_turn(reply, events());
-            wanted.ordered_with.extend(saves.iter().map(|save| (*save, vec![reply])));
+            // A server's write before the reply is in the right order. It lacks a sync, so its own line says more.
+            let is_in_order = |save: &&u64| {
+                self.has_programs
+                    && self.chain.iter().flat_map(|line| actions(line, &[Write])).any(|write| write == **save)
+            };
+            wanted.ordered_with.extend(saves.iter().filter(|save| !is_in_order(save)).map(|save| (*save, vec![reply])));
             wanted.ordered_with.insert(reply, saves);
         }
         wanted
