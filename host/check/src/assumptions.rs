@@ -10,7 +10,7 @@ use super::model::{Model, NodeStep};
 use super::{Breach, Caveat};
 use numbers::Numbers;
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Decision, DiskFault, Endpoint, Event, Micros, NodeId, place_of};
+use raftbox_event::{Cause, Decision, DiskFault, Endpoint, Event, Micros, NodeId, node_index};
 use raftbox_observe::Observed;
 use raftbox_observe::unsynced::{self, Unsynced};
 
@@ -165,7 +165,7 @@ impl Assumptions {
                 return;
             }
             Cause::Boot { node, ref survivors } if !is_up(node) => {
-                let disk = self.disks.get(place_of(node));
+                let disk = self.disks.get(node_index(node));
                 disk.is_some_and(|disk| disk.loses_confirmed(survivors))
                     .then(|| format!("S{node}'s disk lost confirmed writes"))
             }
@@ -202,7 +202,7 @@ impl Assumptions {
 
     /// A copy replaces the data of a disk. That breaks nothing if the disk has the same data.
     fn restores(&self, node: NodeId, from: NodeId) -> Option<String> {
-        let disk = self.disks.get(place_of(from)).filter(|disk| disk.has_backup())?;
+        let disk = self.disks.get(node_index(from)).filter(|disk| disk.has_backup())?;
         match node == from {
             true if disk.is_backed_up() => None,
             true => Some(format!("S{node}'s disk was restored from an older backup")),
@@ -215,7 +215,7 @@ impl Assumptions {
         if self.damaged.iter().all(|(damaged, _)| *damaged != node) {
             self.damaged.push((node, at));
         }
-        let provable = self.disks.get(place_of(node))?.provable();
+        let provable = self.disks.get(node_index(node))?.provable();
         let is_detectable = provable.iter().any(|(of, bytes)| *of == file && offset < *bytes);
         (!is_detectable).then(|| format!("S{node}'s disk changed a byte in a way that no node can detect"))
     }

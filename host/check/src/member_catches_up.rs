@@ -17,7 +17,7 @@ use super::quorum::Configuration;
 use super::{Breach, Missing, Status};
 use crate::Clue;
 use raftbox_event::units::seconds;
-use raftbox_event::{Endpoint, MessageName, Micros, NodeId, place_of};
+use raftbox_event::{Endpoint, MessageName, Micros, NodeId, node_index};
 use raftbox_observe::Observed;
 
 pub(super) const NAME: &str = "member-catches-up";
@@ -69,7 +69,7 @@ impl MemberCatchesUp {
     #[inline]
     pub(super) fn sent(&mut self, message: MessageName, bytes: &[u8]) {
         if let (Endpoint::Node(_), Endpoint::Node(to)) = (message.from, message.to)
-            && let Some(sent) = self.sent.get_mut(place_of(to))
+            && let Some(sent) = self.sent.get_mut(node_index(to))
         {
             *sent += bytes.len() as u64;
         }
@@ -77,7 +77,7 @@ impl MemberCatchesUp {
 
     /// Whether a member gets much data, and has not learned of a commit since that began.
     pub(super) fn is_waiting(&self, model: &Model) -> bool {
-        let is_still = |window: &CatchUpWindow, node| window.commits[place_of(node)] == model.commit_of(node);
+        let is_still = |window: &CatchUpWindow, node| window.commits[node_index(node)] == model.commit_of(node);
         let waits = |window: &CatchUpWindow| self.excused.iter().any(|(node, _)| is_still(window, *node));
         !self.finding.is_violated() && self.window.as_ref().is_some_and(waits)
     }
@@ -137,7 +137,7 @@ impl MemberCatchesUp {
         };
         for node in (1..).zip(&before.commits).map(|(node, _)| node).filter(is_stuck) {
             let since = excused.iter().find(|(other, _)| *other == node).map_or(before.since, |(_, since)| *since);
-            let gets_much = self.sent.get(place_of(node)).is_some_and(|bytes| *bytes > MUCH);
+            let gets_much = self.sent.get(node_index(node)).is_some_and(|bytes| *bytes > MUCH);
             let patience = self.patience.unwrap_or(Micros::MAX);
             if gets_much && observed.at - since < patience {
                 self.excused.push((node, since));

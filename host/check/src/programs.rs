@@ -71,7 +71,7 @@ use lines::{LongLines, quote, resembles_entry};
 use majority::Majority;
 use members::Members;
 use own_assertions::OwnAssertions;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{Cause, Effect, Endpoint, Event, Micros, NodeId, SERVERS_MAX, is_client, is_server};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::logs::progress::{Progress, Report};
@@ -297,7 +297,7 @@ impl Programs {
         match observed.event {
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
-                if node <= SERVERS_MAX && progress.is_none() && role.is_none() {
+                if is_server(node) && progress.is_none() && role.is_none() {
                     self.find_unreadable_value(node, &line);
                 }
                 self.printed(node, &line);
@@ -339,7 +339,7 @@ impl Programs {
                 self.invokers.insert(node);
             }
             // The log of a server can have `client`, `op` and the type `info`. It is no history without a request.
-            if is_entry(&entry) || node > SERVERS_MAX || self.invokers.contains(&node) {
+            if is_entry(&entry) || is_client(node) || self.invokers.contains(&node) {
                 self.reached.operation(&entry);
                 if !self.clients.has_built_in {
                     self.recovery.add_entry(self.last.at, &entry);
@@ -347,7 +347,7 @@ impl Programs {
                 return self.history.add(self.last, &entry);
             }
         }
-        if node > SERVERS_MAX
+        if is_client(node)
             && let Ok(report) = line.parse()
         {
             match report {
@@ -363,7 +363,7 @@ impl Programs {
                 // `Replicas` has already taken a `State` line as the state of that server.
                 ClientLine::State { .. } | ClientLine::Sends { .. } => {}
             }
-        } else if resembles_entry(line, node > SERVERS_MAX) {
+        } else if resembles_entry(line, is_client(node)) {
             let advice = "print one JSON object with \"process\", \"type\" and \"f\" on a line of its own";
             let program = Endpoint::of_node(node);
             self.history

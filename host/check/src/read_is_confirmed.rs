@@ -10,7 +10,7 @@ use super::{Clue, Status};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::ReadMode;
 use raftbox_event::sorted::Map;
-use raftbox_event::{ClientId, Endpoint, MessageName, NodeId, SERVERS_MAX, place_of};
+use raftbox_event::{ClientId, Endpoint, MessageName, NodeId, SERVERS_MAX, node_index};
 
 pub(super) const NAME: &str = "read-is-confirmed";
 pub(super) const CLAIM: &str = "A majority confirms the leader before a read by index";
@@ -42,7 +42,7 @@ pub(super) struct ReadIsConfirmed {
 #[inline]
 fn count(counts: &mut Counts, MessageName { from, to, n }: MessageName) {
     if let (Endpoint::Node(from), Endpoint::Node(to)) = (from, to)
-        && let Some(count) = counts.get_mut(place_of(to)).and_then(|senders| senders.get_mut(place_of(from)))
+        && let Some(count) = counts.get_mut(node_index(to)).and_then(|senders| senders.get_mut(node_index(from)))
     {
         *count = n.saturating_add(1).max(*count);
     }
@@ -80,7 +80,7 @@ impl ReadIsConfirmed {
         let Some(asked) = self.asked.get(&client).filter(|asked| asked.attempt == attempt) else { return };
         self.finding.examined += 1;
         let confirms = |leader: NodeId, voter: NodeId| {
-            let of = |counts: &Counts| counts.get(place_of(leader))?.get(place_of(voter)).copied();
+            let of = |counts: &Counts| counts.get(node_index(leader))?.get(node_index(voter)).copied();
             voter == leader || of(&self.arrived) > of(&asked.sent)
         };
         // Each configuration counts that a node has used since the request.

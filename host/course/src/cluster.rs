@@ -47,7 +47,7 @@ use crate::rules::{self, ApplyChecks, Level};
 use numbering::Numbering;
 use progress::ProgressStats;
 use raftbox_abi::note::{Body, EntryKind, Role};
-use raftbox_event::{Cause, Effect, Endpoint, Micros, NodeId, SERVERS_MAX, place_of};
+use raftbox_event::{Cause, Effect, Endpoint, Micros, NodeId, SERVERS_MAX, node_index};
 use raftbox_explain::failure::FailureAccount;
 use raftbox_observe::EventRef;
 use rpcs::RpcCalls;
@@ -122,15 +122,15 @@ impl LabCluster {
     }
 
     fn server(&self, id: NodeId) -> &LabServer {
-        &self.servers[place_of(id)]
+        &self.servers[node_index(id)]
     }
 
     fn server_mut(&mut self, id: NodeId) -> &mut LabServer {
-        &mut self.servers[place_of(id)]
+        &mut self.servers[node_index(id)]
     }
 
     pub(crate) fn has(&self, id: NodeId) -> bool {
-        place_of(id) < self.servers.len()
+        node_index(id) < self.servers.len()
     }
 
     /// Whether this is the last boot of a server so far.
@@ -259,7 +259,7 @@ impl LabCluster {
 
     /// Notes a server's role and term. An RPC can be seen late, and then the notes keep their later term.
     fn note_role(&mut self, id: NodeId, role: Role, term: u64, leader: NodeId) {
-        let server = &mut self.servers[place_of(id)];
+        let server = &mut self.servers[node_index(id)];
         if term < server.term || (term == server.term && role == server.role) {
             return;
         }

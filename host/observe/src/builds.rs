@@ -1,6 +1,6 @@
 //! The names of the builds that nodes run, if the nodes of a cluster run different ones.
 
-use raftbox_event::{Endpoint, NodeId, names, place_of};
+use raftbox_event::{Endpoint, NodeId, names, node_index};
 
 /// The name of the built-in node in a cluster that also has other builds.
 pub const BUILT_IN: &str = "built-in node";
@@ -25,7 +25,7 @@ impl Builds {
     /// The build of a node in a boot, to follow its name: ` (old.wasm)`. Empty if all nodes run the same one.
     #[must_use]
     pub fn beside(&self, node: NodeId, boot: u32) -> String {
-        let own = self.nodes.get(place_of(node));
+        let own = self.nodes.get(node_index(node));
         let build = own.and_then(|own| own.iter().rfind(|(from, _)| *from <= boot.max(1)));
         build.map_or_else(String::new, |(_, name)| format!(" ({name})"))
     }

@@ -4,7 +4,7 @@
 
 pub mod etcd;
 
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_event::{Endpoint, NodeId, is_client};
 use std::fmt;
 use std::str::FromStr;
 
@@ -86,7 +86,7 @@ impl FromStr for ClientLine {
 /// Whether a line of a machine is a [`ClientLine::Sends`].
 #[must_use]
 pub fn is_sending(node: NodeId, line: &str) -> bool {
-    node > SERVERS_MAX && line.starts_with(SENDS)
+    is_client(node) && line.starts_with(SENDS)
 }
 
 fn request(line: &str) -> Option<ClientLine> {

@@ -4,7 +4,7 @@ use crate::unsynced::{self, Unsynced};
 use crate::{EventRef, Observed};
 use raftbox_event::units::seconds;
 use raftbox_event::{
-    Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, place_of,
+    Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, node_index,
 };
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
@@ -174,13 +174,13 @@ impl Files {
     #[doc(hidden)]
     #[must_use]
     pub fn naming(&self, node: NodeId, file: u32) -> Option<&Change> {
-        self.machines.get(place_of(node))?.files.get(&file)?.named.as_ref()
+        self.machines.get(node_index(node))?.files.get(&file)?.named.as_ref()
     }
 
     /// Returns the path that a file has, or had last.
     #[must_use]
     pub fn path(&self, node: NodeId, file: u32) -> Option<&str> {
-        Some(&*self.machines.get(place_of(node))?.files.get(&file)?.path).filter(|path| !path.is_empty())
+        Some(&*self.machines.get(node_index(node))?.files.get(&file)?.path).filter(|path| !path.is_empty())
     }
 
     /// Names a file for people.
@@ -198,7 +198,7 @@ impl Files {
     /// Returns the files of a machine, in the order of their paths.
     #[must_use]
     pub fn list(&self, node: NodeId) -> Vec<Listed> {
-        let Some(Machine { names, files, disk, .. }) = self.machines.get(place_of(node)) else { return Vec::new() };
+        let Some(Machine { names, files, disk, .. }) = self.machines.get(node_index(node)) else { return Vec::new() };
         let mut unsynced = BTreeMap::<u32, u64>::new();
         disk.in_doubt().for_each(|(file, bytes)| *unsynced.entry(file).or_default() += bytes);
         let listed = |(path, file): (&String, &u32)| {
@@ -212,7 +212,7 @@ impl Files {
     /// Names the files with changes that are not on the disk, as a clause that begins with `: `. Empty if there are none.
     #[must_use]
     pub fn in_doubt(&self, node: NodeId) -> String {
-        let operations = self.machines.get(place_of(node)).into_iter().flat_map(|machine| machine.disk.in_doubt());
+        let operations = self.machines.get(node_index(node)).into_iter().flat_map(|machine| machine.disk.in_doubt());
         let files: BTreeSet<u32> = operations.map(|(file, _)| file).collect();
         // A file that has replaced another one has the same path.
         let mut known = BTreeSet::new();
@@ -229,7 +229,7 @@ impl Files {
     /// Describes what the oldest pending sync of a machine is for.
     #[must_use]
     pub fn syncing(&self, node: NodeId) -> Option<String> {
-        Some(self.machines.get(place_of(node))?.disk.syncing()?.describe(&|file| self.name(node, file)))
+        Some(self.machines.get(node_index(node))?.disk.syncing()?.describe(&|file| self.name(node, file)))
     }
 
     /// Takes the next event into account. Returns the restart whose files were listed up to the event before.
@@ -240,18 +240,18 @@ impl Files {
         let booting = self.booting.take_if(|_| !is_listing);
         let restart =
             booting.and_then(|booting| if is_ignored { self.undo(booting) } else { Some(self.compare(booting)) });
-        if let Some(node) = observed.event.node().filter(|node| place_of(*node) < MACHINES_MAX) {
-            self.machines.resize_with(self.machines.len().max(place_of(node) + 1), Machine::default);
+        if let Some(node) = observed.event.node().filter(|node| node_index(*node) < MACHINES_MAX) {
+            self.machines.resize_with(self.machines.len().max(node_index(node) + 1), Machine::default);
             if let Event::Cause(Cause::Boot { survivors, .. }) = observed.event {
                 self.boot(node, (observed.index, observed.at), survivors);
             }
-            self.machines[place_of(node)].observe(observed, name.map(|(_, name)| name));
+            self.machines[node_index(node)].observe(observed, name.map(|(_, name)| name));
         }
         if let Event::Cause(Cause::Disk { node, fault }) = *observed.event {
             self.replace(node, fault);
         }
         if let Event::Cause(Cause::Synced { node, boot, sync, status }) = *observed.event
-            && let Some(machine) = self.machines.get_mut(place_of(node))
+            && let Some(machine) = self.machines.get_mut(node_index(node))
             && machine.disk.awaits(boot, sync)
             && (status != 0 || !machine.failed.is_empty() && !machine.disk.lies)
         {
@@ -270,14 +270,14 @@ impl Files {
             DiskFault::Rot { .. } | DiskFault::Lies { .. } | DiskFault::BackedUp => return,
         };
         for node in [node, other] {
-            if let Some(machine) = self.machines.get_mut(place_of(node)).filter(|machine| !machine.disk.is_up()) {
+            if let Some(machine) = self.machines.get_mut(node_index(node)).filter(|machine| !machine.disk.is_up()) {
                 machine.replaced = Some(how);
             }
         }
     }
 
     fn boot(&mut self, node: NodeId, event: (u64, Micros), survivors: &[raftbox_event::Survivor]) {
-        let (before, machine) = (self.list(node), &mut self.machines[place_of(node)]);
+        let (before, machine) = (self.list(node), &mut self.machines[node_index(node)]);
         if machine.disk.boot() > 0 {
             let lost = if machine.disk.is_up() {
                 Vec::new()
@@ -299,7 +299,7 @@ impl Files {
 
     /// Restores the files after a boot that the world ignored, because the machine was already up.
     fn undo(&mut self, Booting { restart, files, .. }: Booting) -> Option<Restart> {
-        let machine = &mut self.machines[place_of(restart.node)];
+        let machine = &mut self.machines[node_index(restart.node)];
         (machine.names, machine.files) = (restart.before.into_iter().map(|one| (one.path, one.file)).collect(), files);
         None
     }

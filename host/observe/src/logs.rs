@@ -13,7 +13,7 @@ use crate::facts::{Change, RaftFact};
 use crate::log_line::LogLine;
 use raftbox_abi::note::Role;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Effect, Event, NodeId, Operation, place_of};
+use raftbox_event::{Cause, Effect, Event, NodeId, Operation, node_index};
 use rule::find;
 pub use rule::has_unreadable_value;
 
@@ -179,14 +179,14 @@ impl Logs {
     /// Returns the Raft group of the last line of a server that matched a rule. It is "" if the line names none.
     #[must_use]
     pub fn group(&self, node: NodeId) -> &str {
-        self.servers.get(place_of(node)).map_or("", |log| &log.group)
+        self.servers.get(node_index(node)).map_or("", |log| &log.group)
     }
 
     /// Returns the way in which that line names its group, if it says that the server leads a term.
     #[doc(hidden)]
     #[must_use]
     pub fn naming(&self, node: NodeId) -> Option<Naming> {
-        self.servers.get(place_of(node))?.naming
+        self.servers.get(node_index(node))?.naming
     }
 
     /// Returns the number of servers whose lines name a group.
@@ -250,7 +250,7 @@ impl Logs {
     /// Processes the next event. Returns its meaning if it is a line that matches a rule.
     pub fn observe(&mut self, event: &Event<'_>) -> Option<Reported> {
         let node = event.node()?;
-        let log = self.servers.get_mut(place_of(node))?;
+        let log = self.servers.get_mut(node_index(node))?;
         match event {
             Event::Effect(Effect::Printed { line, .. }) => return self.read(node, &String::from_utf8_lossy(line)),
             // A leader of openraft resumes its term after a restart, and does not print it again.
@@ -272,7 +272,7 @@ impl Logs {
             Change::Role { leader: Some(name), .. } | Change::Vote { candidate: name, .. } => self.named(name),
             _ => None,
         };
-        let log = &mut self.servers[place_of(node)];
+        let log = &mut self.servers[node_index(node)];
         let followed = log.follows_facts();
         if let Change::Start(start) = fact.change {
             (log.nodes, log.name) = (log.nodes + 1, fact.node.into());
@@ -321,15 +321,15 @@ impl Logs {
             *has_matched = true;
             Some((found, *meaning))
         });
-        self.servers[place_of(node)].starts += u32::from(built_in::starts_a_group(line.text()));
-        self.has_started_several |= self.servers[place_of(node)].starts > 1;
+        self.servers[node_index(node)].starts += u32::from(built_in::starts_a_group(line.text()));
+        self.has_started_several |= self.servers[node_index(node)].starts > 1;
         let ((values, line), meaning) = match own {
             Some(own) => own,
             None if self.has_only_own_rules => return None,
             None => built_in::rules_for(line.text()).find_map(|(rule, meaning)| Some((matched(rule)?, *meaning)))?,
         };
         let other = values.node.and_then(|name| self.named(name));
-        let log = &mut self.servers[place_of(node)];
+        let log = &mut self.servers[node_index(node)];
         if log.follows_facts() {
             let server = log.groups.get(&log.group).copied().unwrap_or_default();
             return Some(Reported { node, meaning: Meaning::Commit, server, is_new: false, is_only: false });

@@ -6,7 +6,7 @@
 use crate::Observed;
 use crate::facts::{self, Change, RaftFact};
 use raftbox_abi::note::{Body, EntryKind, Role};
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId, place_of};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId, node_index};
 
 /// The terms of the entries of a log, stored as runs, because a log has few terms and many entries.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -319,7 +319,7 @@ pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, eve
     let Event::Cause(Cause::Disk { node, fault }) = event else { return };
     match *fault {
         DiskFault::Swapped { with } => {
-            let Ok([one, other]) = nodes.get_disjoint_mut([place_of(*node), place_of(with)]) else { return };
+            let Ok([one, other]) = nodes.get_disjoint_mut([node_index(*node), node_index(with)]) else { return };
             let (one, other) = (noted(one), noted(other));
             if !one.state.is_up() && !other.state.is_up() {
                 std::mem::swap(&mut one.hard, &mut other.hard);
@@ -328,13 +328,13 @@ pub fn follow_disks<T>(nodes: &mut [T], noted: impl Fn(&mut T) -> &mut Node, eve
             }
         }
         DiskFault::BackedUp => {
-            if let Some(node) = nodes.get_mut(place_of(*node)).map(noted) {
+            if let Some(node) = nodes.get_mut(node_index(*node)).map(noted) {
                 node.backup = Some(Box::new(node.saved()));
             }
         }
         DiskFault::Restored { from } => {
-            let backup = nodes.get_mut(place_of(from)).and_then(|from| noted(from).backup.clone());
-            if let (Some(backup), Some(node)) = (backup, nodes.get_mut(place_of(*node))) {
+            let backup = nodes.get_mut(node_index(from)).and_then(|from| noted(from).backup.clone());
+            if let (Some(backup), Some(node)) = (backup, nodes.get_mut(node_index(*node))) {
                 noted(node).load(*backup);
             }
         }

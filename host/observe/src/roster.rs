@@ -3,7 +3,7 @@
 //! Without an [`Operation`], each machine is a voter with the number of the machine.
 
 use crate::members::NodeSet;
-use raftbox_event::{Change, Endpoint, Micros, NodeId, Operation, SERVERS_MAX, Standing, names, place_of};
+use raftbox_event::{Change, Endpoint, Micros, NodeId, Operation, SERVERS_MAX, Standing, names, node_index};
 
 /// A replacement with a new name gets the old server's number plus this: machine 2 has the servers 2, 12, 22 and so on.
 pub const NUMBER_STEP: u8 = 10;
@@ -107,7 +107,7 @@ impl Roster {
     /// Returns the server on a machine. A client counts as a voter that never changes.
     #[must_use]
     pub fn server(&self, node: NodeId) -> Server {
-        self.servers.get(place_of(node)).copied().unwrap_or_else(|| Server::founder(node))
+        self.servers.get(node_index(node)).copied().unwrap_or_else(|| Server::founder(node))
     }
 
     /// Returns those of some machines whose server meets a condition.
@@ -124,7 +124,7 @@ impl Roster {
             Operation::Installs { .. } | Operation::Moves => self.edition += 1,
             _ => {}
         }
-        let Some(server) = self.servers.get_mut(place_of(node)) else { return };
+        let Some(server) = self.servers.get_mut(node_index(node)) else { return };
         match operation {
             Operation::Stands(standing, or) => (server.standing, server.or) = (standing, or),
             Operation::Reserves => (server.standing, server.is_off) = (Standing::Spare, true),

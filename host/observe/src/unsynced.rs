@@ -8,7 +8,7 @@ use crate::backlog::{Backlog, OnFile};
 use raftbox_abi::boundary::SECTOR;
 use raftbox_event::sorted::Map;
 use raftbox_event::{
-    Cause, Decision, DiskFault, Effect, Event, Input, Survivor, SyncScope, SyncedBytes, place_of, sectors_of,
+    Cause, Decision, DiskFault, Effect, Event, Input, Survivor, SyncScope, SyncedBytes, node_index, sectors_of,
 };
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -129,12 +129,12 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
         | Event::Effect(Effect::Sent { .. } | Effect::WakeAt { .. } | Effect::Note { .. } | Effect::Received { .. }) => {
         }
         Event::Effect(effect @ (Effect::Write { node, .. } | Effect::Sync { node, .. })) => {
-            if let Some(node) = nodes.get_mut(place_of(*node)) {
+            if let Some(node) = nodes.get_mut(node_index(*node)) {
                 disk(node).observe(effect);
             }
         }
         Event::Cause(Cause::Synced { node, boot, sync, status }) => {
-            if let Some(disk) = nodes.get_mut(place_of(*node)).map(disk).filter(|disk| disk.awaits(*boot, *sync)) {
+            if let Some(disk) = nodes.get_mut(node_index(*node)).map(disk).filter(|disk| disk.awaits(*boot, *sync)) {
                 disk.answer(*status == 0);
             }
         }
@@ -146,15 +146,15 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
 #[cold]
 fn follow_disks<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
     if let Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) = event {
-        if let Ok([one, other]) = nodes.get_disjoint_mut([place_of(*node), place_of(*with)]) {
+        if let Ok([one, other]) = nodes.get_disjoint_mut([node_index(*node), node_index(*with)]) {
             disk(one).swap(disk(other));
         }
     } else if let Event::Cause(Cause::Disk { node, fault: DiskFault::Restored { from } }) = event {
-        let backup = nodes.get_mut(place_of(*from)).and_then(|from| disk(from).run.backup.clone());
-        if let (Some(backup), Some(node)) = (backup, nodes.get_mut(place_of(*node))) {
+        let backup = nodes.get_mut(node_index(*from)).and_then(|from| disk(from).run.backup.clone());
+        if let (Some(backup), Some(node)) = (backup, nodes.get_mut(node_index(*node))) {
             disk(node).restore(backup);
         }
-    } else if let Some(node) = event.node().and_then(|node| nodes.get_mut(place_of(node))) {
+    } else if let Some(node) = event.node().and_then(|node| nodes.get_mut(node_index(node))) {
         disk(node).event(event);
     }
 }

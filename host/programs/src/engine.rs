@@ -21,7 +21,7 @@ use crate::settings::Settings;
 use addresses::Addresses;
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_event::{Endpoint, NodeId, is_client, is_server};
 use raftbox_scenario::ProgramBoot;
 use raftbox_scenario::placeholder::FAULTS_LEFT;
 use raftbox_sim::engine::wasmtime::Witness;
@@ -137,9 +137,8 @@ impl ProgramNode {
         settings.hosts = addresses.names();
         let plan = client::Plan {
             client: arguments::number(node, &roster),
-            clients: voters.iter().filter(|other| **other > SERVERS_MAX && Some(**other) != boot.operator).count()
-                as u64,
-            servers: addresses.machines.iter().copied().filter(|host| host.node <= SERVERS_MAX).collect(),
+            clients: voters.iter().filter(|other| is_client(**other) && Some(**other) != boot.operator).count() as u64,
+            servers: addresses.machines.iter().copied().filter(|host| is_server(host.node)).collect(),
             healed: boot.healed.saturating_mul(1_000),
             settle: boot.settle.saturating_mul(1_000),
             window: boot.window,

@@ -21,7 +21,7 @@ use crate::step::{Name, When};
 use crate::{FaultKind, Scenario, Setting, Spelled};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Size, Span};
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, is_server};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -360,7 +360,7 @@ impl Scenario {
     fn run_by(&self, node: NodeId) -> impl Iterator<Item = &Program> {
         let program = |place| Some(self.programs().nth(place)?.1);
         let own = Vec::from_iter(self.programs_of(node).into_iter().filter_map(|(_, place)| program(place)));
-        let is_operated = node <= SERVERS_MAX && own.iter().all(|program| program.group.is_none());
+        let is_operated = is_server(node) && own.iter().all(|program| program.group.is_none());
         let joining = self.operator.as_ref().filter(|operator| operator.adds()).map(|_| 0);
         let later = joining.into_iter().chain(self.upgrade_program()).filter(move |_| is_operated);
         own.into_iter().chain(later.filter_map(program))

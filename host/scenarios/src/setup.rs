@@ -4,7 +4,7 @@ use crate::plan::Header;
 use crate::swarm::mix;
 use crate::{ProgramBoot, Scenario, Setting};
 use raftbox_abi::Boot;
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, is_client};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
@@ -33,7 +33,7 @@ impl Setup {
     pub fn place(&self, node: NodeId) -> Option<usize> {
         let place = (node as usize).checked_sub(1)?;
         match self.servers {
-            Some(servers) if node > SERVERS_MAX => Some(place - SERVERS_MAX as usize + servers as usize),
+            Some(servers) if is_client(node) => Some(place - SERVERS_MAX as usize + servers as usize),
             Some(servers) if node > servers => None,
             _ => Some(place),
         }

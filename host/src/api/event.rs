@@ -10,7 +10,7 @@ pub use raftbox_event::{
     one_line, printable, sectors_of,
 };
 #[doc(hidden)]
-pub use raftbox_event::{as_text, place_of};
+pub use raftbox_event::{as_text, node_index};
 
 /// The clock of a node. It shows virtual time, but may jump and drift.
 pub mod clock {

@@ -2,7 +2,7 @@
 
 use raftbox_check::{Breach, Ruling, is_step_rule};
 use raftbox_event::trace::Keep;
-use raftbox_event::{Endpoint, NodeId, place_of};
+use raftbox_event::{Endpoint, NodeId, node_index};
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_observe::nodes::{Node, Nodes};
 use raftbox_scenario::Scenario;
@@ -85,12 +85,12 @@ pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row
     loop {
         let started = |noted: &Nodes, members: &[Option<Members>]| {
             let started = noted.iter().filter(|(_, node)| node.boots > 0);
-            Vec::from_iter(started.map(|(id, node)| (id, node.clone(), members[place_of(id)])))
+            Vec::from_iter(started.map(|(id, node)| (id, node.clone(), members[node_index(id)])))
         };
         let before = started(&noted, &members);
         let goes_on = simulation.step(|observed| {
             noted.observe(observed);
-            Members::noted(observed).into_iter().for_each(|(node, own)| members[place_of(node)] = Some(own));
+            Members::noted(observed).into_iter().for_each(|(node, own)| members[node_index(node)] = Some(own));
         })?;
         // The first event of a step shows that the earlier ones have ended.
         let ended = simulation.step_in_chain().filter(|_| goes_on).unwrap_or(scenario.step.len());

@@ -2,7 +2,7 @@
 
 use raftbox_check::programs::entry_in;
 use raftbox_check::{Breach, Ruling};
-use raftbox_event::{Endpoint, SERVERS_MAX, printable};
+use raftbox_event::{Endpoint, is_client, printable};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::{FailureAccount, PICTURE_WIDTH};
 use raftbox_explain::judged_run::JudgedRun;
@@ -132,7 +132,7 @@ impl Inquiry {
     pub fn output(&self) -> String {
         let is_lab = recorded::is_one(&self.file.header());
         let lines = self.evidence.output().iter().map(|line| {
-            let is_tester = line.node > SERVERS_MAX && is_lab;
+            let is_tester = is_client(line.node) && is_lab;
             let machine = if is_tester { "test".into() } else { Endpoint::of_node(line.node).to_string() };
             let text = line.text.replace('\t', "    ");
             json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": entry_in(&text).is_some() })

@@ -6,7 +6,7 @@
 use super::step::{FactStep, Life, lives};
 use super::{FactLine, RaftFacts, past, replies, twins};
 use crate::quorum::Configuration;
-use raftbox_event::{NodeId, SERVERS_MAX, place_of};
+use raftbox_event::{NodeId, SERVERS_MAX, node_index};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, ids};
 use std::collections::BTreeMap;
@@ -171,7 +171,7 @@ pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, S
     let mut overrides = Vec::new();
     for line @ &FactLine { moment, machine, boot, .. } in &all.lines {
         let fact = RaftFact::read(&line.text).map_err(|why| (line, why))?;
-        let servers = all.servers.as_ref().and_then(|servers| servers.groups.get(place_of(machine)));
+        let servers = all.servers.as_ref().and_then(|servers| servers.groups.get(node_index(machine)));
         let space = (servers.copied().unwrap_or(0), fact.group_name());
         // The tool that replaces a state runs no node.
         if let Change::Override { is_for_id: false } = fact.change {

@@ -1,7 +1,7 @@
 //! Follows the syncs and the packets of each machine. No fact says that data is durable, or that a queued reply has left.
 
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Cause, DiskFault, Effect, Event, MessageName, NodeId, Operation, SERVERS_MAX, place_of};
+use raftbox_event::{Cause, DiskFault, Effect, Event, MessageName, NodeId, Operation, SERVERS_MAX, node_index};
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
 
@@ -69,7 +69,7 @@ pub(super) struct Machines {
 
 impl Machines {
     pub(super) fn of(&self, server: NodeId) -> &MachineHistory {
-        &self.all[place_of(server)]
+        &self.all[node_index(server)]
     }
 
     /// Processes an event. Packets matter only if there are facts.
@@ -84,7 +84,7 @@ impl Machines {
             // A paused machine gets the packet again, so the first arrival is the earliest at which it can have read it.
             Event::Cause(Cause::Deliver { message, .. }) => {
                 if let Some(sent) = self.in_flight.remove(&message)
-                    && let packets = &mut self.all[place_of(message.from.program())].packets
+                    && let packets = &mut self.all[node_index(message.from.program())].packets
                     && packets.last().is_none_or(|(_, newest)| *newest < sent)
                 {
                     packets.push((observed.index, sent));
@@ -96,11 +96,11 @@ impl Machines {
 
     fn observe_disk(&mut self, observed: &Observed<'_>) {
         if let Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) = *observed.event
-            && let Some(other) = self.all.get_mut(place_of(with))
+            && let Some(other) = self.all.get_mut(node_index(with))
         {
             other.damages.push(observed.index);
         }
-        let Some(machine) = observed.event.node().and_then(|node| self.all.get_mut(place_of(node))) else { return };
+        let Some(machine) = observed.event.node().and_then(|node| self.all.get_mut(node_index(node))) else { return };
         match *observed.event {
             Event::Cause(Cause::Boot { .. }) => {
                 machine.boots.push(observed.index);

@@ -8,7 +8,9 @@ use super::members::Members;
 use super::{PROGRAMS, Starts};
 use crate::excuse::{Excuses, Ground};
 use crate::{Breach, BreachKind, Caveat, Ruling, Status, reasons};
-use raftbox_event::{Effect, Endpoint, Event, Input, Micros, NodeId, SERVERS_MAX, Signal, printable};
+use raftbox_event::{
+    Effect, Endpoint, Event, Input, Micros, NodeId, SERVERS_MAX, Signal, is_client, is_server, printable,
+};
 use raftbox_observe::host_line::HostLine;
 use raftbox_observe::roster::Roster;
 use raftbox_observe::{EventRef, Observed};
@@ -155,9 +157,9 @@ impl Exits {
         let goes_on = matches!(HostLine::parse(line), Some(HostLine::Unsupported(_)));
         let begins_crash = reasons::begins_crash(line) && !goes_on;
         running.has_defect |= (running.is_crashing || begins_crash) && reasons::names_defect(line);
-        if node <= SERVERS_MAX && !running.is_crashing {
+        if is_server(node) && !running.is_crashing {
             running.output.clear();
-        } else if node <= SERVERS_MAX && running.output.len() > CRASH_BYTES_MAX {
+        } else if is_server(node) && running.output.len() > CRASH_BYTES_MAX {
             return;
         }
         running.is_crashing |= begins_crash;
@@ -190,10 +192,10 @@ impl Exits {
 
     /// Whether a program has obeyed a signal, or has ended without an error when nothing needs it.
     fn is_expected(&self, node: NodeId, ending: Ending) -> bool {
-        let is_needed = node <= SERVERS_MAX && (self.starts.restarts(node) || self.running_clients().next().is_some());
+        let is_needed = is_server(node) && (self.starts.restarts(node) || self.running_clients().next().is_some());
         match self.running[&node].signalled {
             // A client with a failed test has failed even with exit code 0, because `TestMain` can drop the result.
-            _ if node > SERVERS_MAX && reasons::has_failed_test(&self.running[&node].output) => false,
+            _ if is_client(node) && reasons::has_failed_test(&self.running[&node].output) => false,
             Some(code) => [Ending::Code(0), Ending::Code(code)].contains(&ending),
             None => ending == Ending::Code(0) && !is_needed,
         }
@@ -204,7 +206,7 @@ impl Exits {
         let program = &self.running[&node];
         // A panic can end in a trap. Any other trap is an endless loop or a forbidden instruction.
         let is_stopped = ending == Ending::Trap && !program.is_crashing;
-        if node > SERVERS_MAX || is_stopped || program.shows_defect() {
+        if is_client(node) || is_stopped || program.shows_defect() {
             return None;
         }
         if let Some(trouble) = disks.excuse(node) {
@@ -254,7 +256,7 @@ impl Exits {
 
     /// Whether the exit of this machine has ended the work of the clients.
     pub(super) fn was_last_client(&self, node: NodeId) -> bool {
-        node > SERVERS_MAX && !self.starts.is_setup(node) && self.running_clients().next().is_none()
+        is_client(node) && !self.starts.is_setup(node) && self.running_clients().next().is_none()
     }
 
     pub(super) fn is_running(&self, node: NodeId) -> bool {

@@ -6,7 +6,7 @@
 use super::disks::Disks;
 use super::replicas::of_group;
 use crate::{Breach, Missing, RaftJudge, Ruling, Sight, Sighting, Status, Wording, election_safety, term_monotonic};
-use raftbox_event::{NodeId, SERVERS_MAX, place_of};
+use raftbox_event::{NodeId, SERVERS_MAX, node_index};
 use raftbox_observe::EventRef;
 use raftbox_observe::logs::{Logs, Naming};
 use std::collections::{BTreeMap, BTreeSet};
@@ -48,7 +48,7 @@ impl Groups {
 
     /// Returns the group of a server by the cluster file.
     pub(super) fn of(&self, node: NodeId) -> Option<usize> {
-        self.of_servers.get(place_of(node)).copied()
+        self.of_servers.get(node_index(node)).copied()
     }
 
     fn judge_of(&mut self, node: NodeId, name: &str) -> &mut RaftJudge {

@@ -6,7 +6,7 @@ use crate::facts::QuietTime;
 use crate::history::entry::EntryType;
 use crate::{Breach, BreachKind};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, SERVERS_MAX, names};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Micros, NodeId, Operation, is_client, names};
 use raftbox_observe::members::NodeSet;
 use raftbox_observe::roster::Roster;
 use raftbox_observe::{EventRef, Observed};
@@ -74,7 +74,7 @@ impl Majority {
             }
             Event::Cause(Cause::Link { from, to, up: true }) => drop(self.cuts.remove(&(from, to))),
             Event::Cause(Cause::Link { from, to, up: false }) => drop(self.cuts.insert((from, to))),
-            _ if node > SERVERS_MAX => return,
+            _ if is_client(node) => return,
             Event::Cause(Cause::Disk { fault: DiskFault::BackedUp, .. }) => return,
             Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) => self.hindered.extend([node, with]),
             Event::Cause(Cause::Boot { .. } | Cause::Resume { .. }) => drop(self.servers.insert(node, true)),
@@ -142,7 +142,7 @@ impl Majority {
             Vec::from_iter((0..).zip(&works).filter(|(bit, _)| mask >> bit & 1 == 1).map(|(_, node)| *node))
         };
         (0..1 << works.len()).map(subset).find(|all| {
-            let is_needed = |end: &Endpoint| end.program() > SERVERS_MAX || all.contains(&end.program());
+            let is_needed = |end: &Endpoint| is_client(end.program()) || all.contains(&end.program());
             self.is_majority(all) && !self.cuts.iter().any(|(from, to)| is_needed(from) && is_needed(to))
         })
     }
@@ -151,6 +151,7 @@ impl Majority {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use raftbox_event::SERVERS_MAX;
 
     /// Whether three servers with these cuts at the time 2 fail, if the next operation ends at a time in this way.
     fn fails(cuts: &[(NodeId, NodeId)], at: Micros, result: &str) -> bool {

@@ -91,7 +91,7 @@ impl Starts {
 
     /// Returns the first machine that has never started. The others may wait for it.
     pub(super) fn missed(&self, now: EventRef, has_roles: bool) -> Option<Breach> {
-        let servers_first = |node: NodeId| (node > raftbox_event::SERVERS_MAX, !self.is_setup(node));
+        let servers_first = |node: NodeId| (raftbox_event::is_client(node), !self.is_setup(node));
         let (node, (start, names_leader)) = self.late.iter().min_by_key(|(node, _)| servers_first(**node))?;
         let hint = if *names_leader && !has_roles { ", and no log names roles; add a `log.leader` rule" } else { "" };
         let message = format!("never starts: the run ends before \"{start}\"{hint}");

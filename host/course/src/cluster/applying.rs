@@ -11,7 +11,7 @@ use crate::record::SourcePlace;
 use crate::rules::{APPLYING, ApplyChecks, Level};
 use raftbox_abi::note::Body;
 use raftbox_check::Breach;
-use raftbox_event::{NodeId, place_of};
+use raftbox_event::{NodeId, node_index};
 
 impl LabCluster {
     /// A goroutine begins a send on `applyCh` at a place. Without a place, it has ended one.
@@ -52,7 +52,7 @@ impl LabCluster {
         let has_line = index <= self.committed.index || !is_in_order;
         let line =
             has_line.then(|| self.journal.add_line(LineKind::Routine, id, &format!("S{id} applies index {index}")));
-        let service = &mut self.servers[place_of(id)].service;
+        let service = &mut self.servers[node_index(id)].service;
         let last_index = std::mem::replace(&mut service.last_index, index);
         let last_command = std::mem::replace(&mut service.last_command, line);
         service.highest_index = service.highest_index.max(index);
@@ -162,7 +162,7 @@ impl LabCluster {
         if index == 0 && message.has_bytes {
             self.lower_apply_checks(ApplyChecks::Commands, "a snapshot on applyCh has no index");
         }
-        let service = &mut self.servers[place_of(id)].service;
+        let service = &mut self.servers[node_index(id)].service;
         // An empty entry has its index in the field for commands.
         service.snapshot_index = service.snapshot_index.max(Some(index.max(message.unsigned(Meaning::CommandIndex))));
         service.has_new_snapshot = true;

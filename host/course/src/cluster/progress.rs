@@ -5,7 +5,7 @@
 use super::rpcs::{RpcKind, RpcRequest};
 use crate::logs::Tip;
 use crate::record::SourcePlace;
-use raftbox_event::{Micros, NodeId, place_of};
+use raftbox_event::{Micros, NodeId, node_index};
 use raftbox_explain::failure::FailureAccount;
 use raftbox_observe::EventRef;
 use std::collections::BTreeMap;
@@ -197,7 +197,7 @@ impl ProgressStats {
         }
         let Some(LeaderContact { at, leader, term }) = self.contacts.remove(&id) else { return };
         // A leader that has learned of a newer term is silent rightly.
-        if terms[place_of(leader)] == term && terms[place_of(id)] == term + 1 {
+        if terms[node_index(leader)] == term && terms[node_index(id)] == term + 1 {
             let silence = LeaderSilence { time: now - at, leader };
             self.silences += u64::from(silence.time >= SILENCE);
             self.longest_silence = self.longest_silence.max(silence);

@@ -11,7 +11,7 @@ use crate::rules::{LOG_MATCHING, Level, MAJORITY, PREVIOUS};
 use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::Sighting;
-use raftbox_event::{Effect, NodeId, place_of};
+use raftbox_event::{Effect, NodeId, node_index};
 use raftbox_explain::recorded;
 use std::sync::Arc;
 
@@ -184,7 +184,7 @@ impl LabCluster {
         let RpcRequest { from, to: id, term, .. } = *request;
         let has_snapshot = request.has_bytes || request.kind == RpcKind::Snapshot;
         let has_leader = self.logs.leader(term).is_some();
-        let server = &mut self.servers[place_of(id)];
+        let server = &mut self.servers[node_index(id)];
         server.possible_saved_votes.insert(from);
         // A request that the watcher cannot read may also bring any committed entry.
         if has_snapshot || !has_leader {

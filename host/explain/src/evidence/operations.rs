@@ -9,7 +9,7 @@ use crate::account_line::{ActionKind, Line};
 use crate::incident::Category;
 use crate::phrases::{call, node_names, ordinal};
 use crate::timeline::{Topic, seconds};
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, Signal, names};
+use raftbox_event::{Endpoint, NodeId, Signal, is_server, names};
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -135,7 +135,7 @@ impl Evidence {
     /// Returns a line if the server answered in a turn that began with another server's message.
     pub(crate) fn trigger(&self, op: &TimedOperation) -> Option<Line> {
         let &(request, reply) = self.traffic.exchange(op.began.event).hops.last()?;
-        let is_of_peer = |one: &&Message| one.has_data && one.from <= SERVERS_MAX && one.from != request.from;
+        let is_of_peer = |one: &&Message| one.has_data && is_server(one.from) && one.from != request.from;
         let input = self.traffic.turn(reply.sent.event).1.filter(is_of_peer)?;
         let text = format!("S{} gets a message from S{}, and answers at once: {}", reply.from, input.from, input.words);
         Some(Line::new(input.arrived?, '●', &text))
@@ -150,7 +150,7 @@ impl Evidence {
         }
         let goes_to_several = |write: &TimedOperation| {
             let own = self.traffic.exchange(write.began.event).own;
-            let servers = own.iter().filter(|one| one.has_data && one.to <= SERVERS_MAX).map(|one| one.to);
+            let servers = own.iter().filter(|one| one.has_data && is_server(one.to)).map(|one| one.to);
             BTreeSet::from_iter(servers).len() > 1
         };
         let earlier = within(&self.operations, &(0..op.began.event), |other| other.began.event);
@@ -166,7 +166,7 @@ impl Evidence {
         let &(request, reply) = exchange.hops.last()?;
         let (server, arrived) = (reply.from, request.arrived?);
         let events = arrived.event + 1..reply.sent.event;
-        let is_peer = |node: NodeId| node <= SERVERS_MAX && node != request.from;
+        let is_peer = |node: NodeId| is_server(node) && node != request.from;
         let is_to_peer = |one: &&Message| one.from == server && is_peer(one.to);
         let has_heard = self.traffic.arrived(&events).any(|one| one.to == server && is_peer(one.from) && one.has_data);
         let has_peers = self.traffic.messages.iter().any(|one| is_to_peer(&one));
@@ -228,7 +228,7 @@ impl Evidence {
         if was_asked && !exchange.own.iter().copied().any(reaches_it) {
             return Some(format!("its request had not reached S{server}"));
         }
-        let has_heard = self.traffic.arrived(&events).any(|one| one.from <= SERVERS_MAX && reaches_it(one));
+        let has_heard = self.traffic.arrived(&events).any(|one| is_server(one.from) && reaches_it(one));
         if self.has_programs && !was_asked && !has_heard {
             return Some(format!("S{server} got no data from another server meanwhile"));
         }

@@ -8,7 +8,7 @@ use raftbox_check::programs::entry_in;
 use raftbox_event::datagram::content::{self, Content};
 use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::{
-    Cause, Effect, Endpoint, Event, FileName, MessageName, Micros, NAMES_FILE, NodeId, SERVERS_MAX, SyncedBytes,
+    Cause, Effect, Endpoint, Event, FileName, MessageName, Micros, NAMES_FILE, NodeId, SyncedBytes, is_server,
 };
 use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
@@ -363,7 +363,7 @@ impl Traffic {
         // Each round finds one server. It is a proxy if its turn began with the same reply from another server.
         while let Some(packet) = last
             && let Some((request, reply)) = self.pair(packet, began)
-            && reply.from <= SERVERS_MAX
+            && is_server(reply.from)
         {
             if let Some((outer, _)) = exchange.hops.last()
                 && !can_forward(request.content.as_ref(), outer.content.as_ref())
@@ -371,9 +371,8 @@ impl Traffic {
                 break;
             }
             exchange.hops.push((request, reply));
-            let is_passed_on = |inner: &&Message| {
-                inner.from <= SERVERS_MAX && inner.content.is_some() && inner.content == reply.content
-            };
+            let is_passed_on =
+                |inner: &&Message| is_server(inner.from) && inner.content.is_some() && inner.content == reply.content;
             last = self.turn(reply.sent.event).1.filter(is_passed_on);
         }
         exchange
@@ -400,7 +399,7 @@ impl Traffic {
     pub(crate) fn copies(&self, request: &Message, until: u64) -> Vec<&Message> {
         let mut known = BTreeSet::new();
         let is_copy = |one: &&Message| {
-            one.from.max(one.to) <= SERVERS_MAX && one.content.is_some() && one.content == request.content
+            is_server(one.from) && is_server(one.to) && one.content.is_some() && one.content == request.content
         };
         let events = request.sent.event..until;
         let copies = self.arrived(&events).filter(is_copy);

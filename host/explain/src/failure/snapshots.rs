@@ -4,7 +4,7 @@ use super::chain::Chain;
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::Output;
 use crate::phrases::{installs, takes_snapshot};
-use raftbox_event::{NodeId, SERVERS_MAX};
+use raftbox_event::{NodeId, is_server};
 use raftbox_observe::facts::{Change, RaftFact};
 use std::ops::Range;
 
@@ -74,7 +74,7 @@ pub(super) fn logged_origin(chain: &Chain<'_>, node: NodeId, event: u64) -> Opti
     // A server that has heard from no other one can only have restored its own snapshot.
     let life = chain.life_start(node, event)..event;
     let has_heard =
-        chain.evidence.traffic.arrived(&life).any(|one| one.to == node && one.from <= SERVERS_MAX && one.has_data);
+        chain.evidence.traffic.arrived(&life).any(|one| one.to == node && is_server(one.from) && one.has_data);
     if has_heard {
         chain.snapshot(chain.election(event)?.node, &(0..event))
     } else {

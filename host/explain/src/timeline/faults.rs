@@ -11,7 +11,7 @@ use crate::turning::{Point, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, FileName, Micros, NodeId, place_of};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, FileName, Micros, NodeId, node_index};
 use raftbox_observe::builds::Builds;
 use raftbox_observe::files::Files;
 use raftbox_observe::links::{Cuts, Link};
@@ -116,7 +116,7 @@ impl Faults {
     }
 
     fn disk(&self, node: NodeId) -> Option<&Unsynced> {
-        self.disks.get(place_of(node))
+        self.disks.get(node_index(node))
     }
 
     /// The build that a node runs, to follow its name, if the nodes run different ones.

@@ -4,7 +4,7 @@
 //! that is a program never crashes, so it needs no state in a view, and is only in the table.
 
 use super::{EventRef, Seen};
-use raftbox_event::{Cause, Effect, Event, FileName, Micros, NodeId, Operation, SERVERS_MAX, place_of};
+use raftbox_event::{Cause, Effect, Event, FileName, Micros, NodeId, Operation, SERVERS_MAX, is_client, node_index};
 use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_observe::roster::{self, Roster};
@@ -154,7 +154,7 @@ impl Programs {
         }
         let boot = self.starts(node, event).count() + 1;
         let (_, program) =
-            self.planned_programs.get(place_of(node))?.iter().rfind(|(from, _)| *from as usize <= boot)?;
+            self.planned_programs.get(node_index(node))?.iter().rfind(|(from, _)| *from as usize <= boot)?;
         Some(*program)
     }
 
@@ -166,7 +166,7 @@ impl Programs {
 
     /// The reports of a node. A client has none.
     fn reports(&self, node: NodeId) -> &[Report] {
-        self.reports.get(place_of(node)).map_or(&[], Vec::as_slice)
+        self.reports.get(node_index(node)).map_or(&[], Vec::as_slice)
     }
 
     /// The last report of a server up to an event.
@@ -217,7 +217,7 @@ impl Programs {
     }
 
     fn add_report(&mut self, node: NodeId, moment: EventRef, server: Server, is_commit: bool) {
-        let Some(reports) = self.reports.get_mut(place_of(node)) else { return };
+        let Some(reports) = self.reports.get_mut(node_index(node)) else { return };
         let since = match reports.last() {
             Some(last) if (last.server.role, last.server.term) == (server.role, server.term) => last.since,
             _ => moment.at,
@@ -266,10 +266,10 @@ impl Programs {
             // The operator's program runs once for each request. Only its first start counts.
             Event::Effect(Effect::Exited { node, .. }) | Event::Cause(Cause::Boot { node, .. })
                 if self.operator == Some(node) && self.clients.iter().any(|change| change.node == node) => {}
-            Event::Effect(Effect::Exited { node, code }) if node > SERVERS_MAX => {
+            Event::Effect(Effect::Exited { node, code }) if is_client(node) => {
                 self.clients.push(ClientChange { node, event: moment.event, exit: Some(code) });
             }
-            Event::Cause(Cause::Boot { node, .. }) if node > SERVERS_MAX => {
+            Event::Cause(Cause::Boot { node, .. }) if is_client(node) => {
                 self.clients.push(ClientChange { node, event: moment.event, exit: None });
             }
             Event::Cause(Cause::Boot { node, .. }) => {

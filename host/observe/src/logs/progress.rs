@@ -5,7 +5,7 @@
 use super::rule::find;
 use crate::client_line::ClientLine;
 use crate::log_line::LogLine;
-use raftbox_event::{Cause, Effect, Event, NodeId, Operation, SERVERS_MAX, Standing, place_of};
+use raftbox_event::{Cause, Effect, Event, NodeId, Operation, SERVERS_MAX, Standing, is_server, node_index};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The keys of these rules in a cluster file.
@@ -112,7 +112,7 @@ impl Progress {
     }
 
     fn group_of(&self, node: NodeId) -> &str {
-        self.groups.get(place_of(node)).map_or("", String::as_str)
+        self.groups.get(node_index(node)).map_or("", String::as_str)
     }
 
     /// Returns the other servers in the Raft group of a server.
@@ -180,7 +180,7 @@ impl Progress {
         }
         let Event::Effect(Effect::Printed { node, line }) = *event else { return None };
         let line = String::from_utf8_lossy(line);
-        if node <= SERVERS_MAX {
+        if is_server(node) {
             let has = |texts: [&str; 2]| texts.iter().any(|text| line.contains(text));
             let installs = self.has_built_in_rules && has(INSTALLS) && !has(REPEATS);
             return Some((node, self.read(node, &line, &ALL_KEYS).or(installs.then_some(Report::Snapshot))?));

@@ -6,7 +6,7 @@
 use crate::net::Host;
 use crate::net::tcp::Ip;
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_event::{Endpoint, NodeId, is_client, is_server};
 use raftbox_observe::roster::{NUMBER_STEP, NUMBERS_MAX, Roster, Server};
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
@@ -26,7 +26,7 @@ pub(crate) struct Addresses {
 }
 
 fn current(roster: &Roster, node: NodeId) -> Ip {
-    Ip::from_be_bytes(if node <= SERVERS_MAX { roster.server(node).address() } else { super::address(node) })
+    Ip::from_be_bytes(if is_server(node) { roster.server(node).address() } else { super::address(node) })
 }
 
 impl Addresses {
@@ -73,7 +73,7 @@ impl Addresses {
     }
 
     fn has_aliases(&self) -> bool {
-        self.own > SERVERS_MAX && self.roster.edition > 0
+        is_client(self.own) && self.roster.edition > 0
     }
 
     /// Returns the machine with an address.
@@ -107,6 +107,7 @@ impl Addresses {
 mod tests {
     use super::*;
     use raftbox_event::Operation;
+    use raftbox_event::SERVERS_MAX;
 
     #[test]
     fn only_clients_reach_a_machine_at_its_old_addresses() {

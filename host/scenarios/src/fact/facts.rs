@@ -10,7 +10,7 @@ use raftbox_check::needs::NoteKinds;
 use raftbox_event::sorted::Map;
 use raftbox_event::units::Span;
 use raftbox_event::{
-    Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, Operation as Operating, place_of,
+    Cause, ClientId, Effect, Endpoint, Event, Input, Micros, NodeId, Operation as Operating, node_index,
 };
 use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
@@ -322,7 +322,7 @@ impl Facts {
                     _ if peer == 0 => (node, |counts| &mut counts.requests_refused),
                     _ => return,
                 };
-                if let Some(counts) = self.counts.get_mut(place_of(whose)) {
+                if let Some(counts) = self.counts.get_mut(node_index(whose)) {
                     *what(counts) += 1;
                 }
             }
@@ -334,12 +334,12 @@ impl Facts {
                 let dropped = self.nodes.get(node).map_or(0, |node| {
                     self.count(node, node.log.last()).saturating_sub(self.count(node, from.saturating_sub(1)))
                 });
-                if let Some(counts) = self.counts.get_mut(place_of(node)) {
+                if let Some(counts) = self.counts.get_mut(node_index(node)) {
                     counts.dropped += dropped;
                 }
             }
             Body::Install { .. } => {
-                if let Some(counts) = self.counts.get_mut(place_of(node)) {
+                if let Some(counts) = self.counts.get_mut(node_index(node)) {
                     counts.installed += 1;
                 }
             }
@@ -409,7 +409,7 @@ impl Facts {
     }
 
     fn of_node(&self, what: OfNode, id: NodeId) -> Value {
-        let (Some(node), Some(counts)) = (self.nodes.get(id), self.counts.get(place_of(id))) else {
+        let (Some(node), Some(counts)) = (self.nodes.get(id), self.counts.get(node_index(id))) else {
             return Value::Text("no such node".into());
         };
         Value::Number(match what {

@@ -26,7 +26,7 @@ use super::queue::{Due, Item};
 use super::script::Number;
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::Role;
-use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, Micros, NodeId, place_of};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, Micros, NodeId, node_index};
 use raftbox_observe::Observed;
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_observe::nodes::{Node, Nodes};
@@ -185,7 +185,7 @@ impl LargeSteps {
     }
 
     pub(super) fn members(&self, node: NodeId) -> Members {
-        self.members[place_of(node)]
+        self.members[node_index(node)]
     }
 
     /// Returns the nodes that meet a condition.
@@ -231,7 +231,7 @@ impl Scheduler {
             _ => {}
         }
         let Some((node, members)) = Members::noted(observed) else { return };
-        large.members[place_of(node)] = members;
+        large.members[node_index(node)] = members;
         if members.voters.len() == 1 {
             large.sole_voters = large.sole_voters | members.voters;
         }

@@ -3,13 +3,13 @@
 use super::queue::{Due, Item};
 use super::{Rules, Scheduler};
 use raftbox_event::sorted::Map;
-use raftbox_event::{Endpoint, Micros, NodeId, place_of};
+use raftbox_event::{Endpoint, Micros, NodeId, node_index};
 
 impl Scheduler {
     /// Keeps an event of a paused node for later. Returns `false` if the node is not paused.
     #[inline]
     pub(super) fn defer_if_paused(&mut self, node: NodeId, due: Due) -> bool {
-        let place = place_of(self.dense(node));
+        let place = node_index(self.dense(node));
         match self.nodes.get_mut(place).filter(|node| node.paused) {
             Some(tracker) => {
                 tracker.waiting.push(due);

@@ -3,7 +3,7 @@
 use super::Scheduler;
 use super::queue::{Item, Queue};
 use raftbox_check::programs::STABLE;
-use raftbox_event::{Micros, NodeId, SERVERS_MAX};
+use raftbox_event::{Micros, NodeId, is_client};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::fact::Facts;
@@ -63,7 +63,7 @@ impl Starts {
         let Self { waiting, facts: Some(facts), setup, .. } = self else { return };
         waiting.retain(|(node, when)| {
             let at = match when {
-                _ if *node > SERVERS_MAX && setup.is_some_and(|setup| setup != *node) => return true,
+                _ if is_client(*node) && setup.is_some_and(|setup| setup != *node) => return true,
                 Some(When::Once(fact)) if !fact.ask(facts).1 => return true,
                 Some(When::At(at)) => at.0.max(now),
                 _ => now,
@@ -101,7 +101,7 @@ impl Scheduler {
         let is_last = if self.starts.setup == Some(node) {
             self.starts.setup.take_if(|_| code == 0).is_none()
         } else {
-            let clients = self.programs.as_mut().filter(|clients| node > SERVERS_MAX && **clients > 0);
+            let clients = self.programs.as_mut().filter(|clients| is_client(node) && **clients > 0);
             clients.is_some_and(|clients| {
                 *clients -= 1;
                 *clients == 0

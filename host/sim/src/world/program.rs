@@ -7,8 +7,8 @@ use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SERVERS_MAX,
-    SyncScope, SyncedBytes,
+    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SyncScope,
+    SyncedBytes, is_client, is_server,
 };
 use raftbox_observe::roster::Roster;
 
@@ -77,7 +77,7 @@ impl Turn {
 
     /// Sends a datagram to another machine. The network may lose it.
     pub fn send_datagram(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
-        let has_client = to.max(self.node()) > SERVERS_MAX;
+        let has_client = is_client(to) || is_client(self.node());
         self.send_message(Endpoint::of_node(to), if has_client { DATAGRAM } else { 0 }, datagram)
     }
 
@@ -210,7 +210,7 @@ impl Turn {
 
     /// Whether a failpoint fires. Clients have no faults.
     pub fn fires(&mut self, site: u32) -> bool {
-        self.node() <= SERVERS_MAX && self.chance(site)
+        is_server(self.node()) && self.chance(site)
     }
 
     /// Records a printed line.

@@ -6,7 +6,7 @@ use raftbox_abi::note::{Body, Role};
 use raftbox_check::programs::KILLED;
 use raftbox_event::{
     Change, ClientId, Decision, DiskFault, Effect, Endpoint, Event, Input, MessageName, Micros, NodeId, Operation,
-    SERVERS_MAX, Signal,
+    Signal, is_server,
 };
 use raftbox_observe::Observed;
 use raftbox_scenario::FaultKind;
@@ -292,7 +292,7 @@ impl Counter {
         if has_unsynced_writes {
             self.add(Happening::UnsyncedRestart);
         }
-        if node <= SERVERS_MAX && !self.started.insert(node) {
+        if is_server(node) && !self.started.insert(node) {
             self.add(Happening::Recovery);
         }
     }

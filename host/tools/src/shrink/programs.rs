@@ -4,7 +4,7 @@ use super::Shrinker;
 use super::times::in_time;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
-use raftbox_event::{Effect, Event, Micros, SERVERS_MAX};
+use raftbox_event::{Effect, Event, Micros, is_client};
 use raftbox_observe::Observed;
 use raftbox_observe::client_line::ClientLine;
 use raftbox_scenario::Scenario;
@@ -52,7 +52,7 @@ fn can_send(scenario: &Scenario) -> bool {
 /// Returns the step for a line of the built-in client.
 fn sent(Observed { at, event, .. }: &Observed<'_>) -> Option<Step> {
     let Event::Effect(Effect::Printed { node, line }) = event else { return None };
-    let line = str::from_utf8(line).ok().filter(|_| *node > SERVERS_MAX)?;
+    let line = str::from_utf8(line).ok().filter(|_| is_client(*node))?;
     let ClientLine::Sends { server, request } = line.parse().ok()? else { return None };
     Some(Step { when: When::At(Span(*at)), act: Act::Operate(Task::Send(request, Some(Target::Node(server)))) })
 }

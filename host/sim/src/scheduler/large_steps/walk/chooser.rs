@@ -4,7 +4,7 @@ use super::{Dice, Kind, Walk};
 use crate::scheduler::Scheduler;
 use crate::scheduler::large_steps::LargeSteps;
 use crate::scheduler::large_steps::rounds::Old;
-use raftbox_event::{NodeId, place_of};
+use raftbox_event::{NodeId, node_index};
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_scenario::step::{Act, Damage, Kept, Large, Request, Survive, Syncs, Talk, Target};
 
@@ -39,7 +39,7 @@ impl<'a> Chooser<'a> {
 
     /// Returns the number of a node's unsynced writes.
     fn unsynced(&self, node: NodeId) -> usize {
-        self.scheduler.nodes[place_of(node)].disk.operations()
+        self.scheduler.nodes[node_index(node)].disk.operations()
     }
 
     /// Draws the last step of an episode. Only `calm` lets the checkers judge whether elections end and members catch up.
