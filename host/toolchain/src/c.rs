@@ -21,7 +21,7 @@ pub(crate) const LD: &str = "raftbox-ld";
 
 pub(crate) const NO_CXX: &str = "needs C++, and raftbox builds only C code";
 /// The advice on how to exclude any crate from a build for raftbox.
-pub(crate) const AVOID: &str = "To do without a crate in raftbox, move your dependency to \
+pub(crate) const AVOID_ADVICE: &str = "To do without a crate in raftbox, move your dependency to \
     `[target.'cfg(not(target_env = \"p2\"))'.dependencies]`, and put its uses under the same `cfg`";
 
 /// The flags before those of a build script. zig would remove assertions, and WASI's headers hide what it only emulates.
@@ -66,7 +66,8 @@ pub(crate) fn tool(name: &str, args: &[String], variable: &dyn Fn(&str) -> Strin
 fn compiler_arguments(given: &[String], variable: &dyn Fn(&str) -> String) -> Vec<String> {
     let [package, sources, built] = ["CARGO_PKG_NAME", "CARGO_MANIFEST_DIR", "OUT_DIR"].map(variable);
     // A `wasm-shim` folder has headers for targets without a C library. They would hide the real ones.
-    let mut given = crate::wrapper::without(given.to_vec(), "-I", |folder| Path::new(folder).ends_with("wasm-shim"));
+    let mut given =
+        crate::wrapper::without_flag(given.to_vec(), "-I", |folder| Path::new(folder).ends_with("wasm-shim"));
     given.retain(|arg| !REPLACED.iter().any(|start| arg.starts_with(start)));
     let mut args = Vec::from_iter(FIRST.split(' ').map(str::to_owned));
     args.push(format!("-I{}/include", variable(FOLDER)));

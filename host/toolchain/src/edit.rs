@@ -109,7 +109,7 @@ impl Sources {
 }
 
 /// Writes a file, unless it has this text already: compilers build again after each write.
-pub(crate) fn keep(file: &Path, text: &str) -> Result<(), String> {
+pub(crate) fn write_if_changed(file: &Path, text: &str) -> Result<(), String> {
     if fs::read_to_string(file).is_ok_and(|there| there == text) {
         return Ok(());
     }
@@ -142,7 +142,7 @@ mod tests {
     /// Edits a folder with the file `a.go`, and returns the changed texts.
     fn edited(edits: &str) -> Result<String, String> {
         let folder = tempfile::tempdir().unwrap();
-        keep(&folder.path().join("a.go"), "a\nb a").unwrap();
+        write_if_changed(&folder.path().join("a.go"), "a\nb a").unwrap();
         let own =
             |edit: &Edit<'_>, text: &str, _: &Sources| (edit.verb == "end").then(|| [text, edit.argument].concat());
         let sources = Sources::new(folder.path()).edited(edits, &own)?;

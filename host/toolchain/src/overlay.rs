@@ -5,7 +5,7 @@
 //!
 //! The wrapper contains this file, so it uses only the standard library.
 
-use crate::edit::keep;
+use crate::edit::write_if_changed;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -33,7 +33,7 @@ pub(crate) fn create(workspace: &Path, sources: &[(PathBuf, String)], to: &Path)
     let mut folders = BTreeSet::new();
     for (file, source) in sources {
         if let (Ok(file), Some(changed)) = (file.strip_prefix(workspace), hidden(source)) {
-            keep(&to.join(file), &changed).map_err(io::Error::other)?;
+            write_if_changed(&to.join(file), &changed).map_err(io::Error::other)?;
             folders.extend(file.ancestors().skip(1));
         }
     }
@@ -63,7 +63,7 @@ mod tests {
         let (workspace, to) = (folder.path().join("a"), folder.path().join("b"));
         let files = [("p/tests/x/a.rs", ""), ("p/tests/b.rs", "not(target_os=\"wasi\") x"), ("data/c", "c")];
         let files = files.map(|(name, text)| (workspace.join(name), text.to_owned()));
-        files.iter().for_each(|(file, text)| keep(file, text).unwrap());
+        files.iter().for_each(|(file, text)| write_if_changed(file, text).unwrap());
         assert!(!create(&workspace, &files[..1], &to).unwrap() && create(&workspace, &files[..2], &to).unwrap());
         let read = |file| fs::read_to_string(to.join(file)).unwrap();
         assert_eq!(["p/tests/x/../b.rs", "data/c"].map(read), ["not(any()           ) x", "c"]);

@@ -1,7 +1,7 @@
 //! The crates that the wrapper changes, empties or compiles with other features. The wrapper contains this file.
 
-use crate::edit::{Edit, Sources, files_below, keep};
-use crate::wrapper::{backdate, without};
+use crate::edit::{Edit, Sources, files_below, write_if_changed};
+use crate::wrapper::{backdate, without_flag};
 use std::fs;
 use std::path::Path;
 
@@ -56,18 +56,27 @@ const PATCHES: [Patch; 18] = [
     Patch { package: "rustls-platform-verifier", versions: ["0.6.0", "0.7.1"], edits: "roots.edits" },
 ];
 
-/// The taps of Raft libraries, each with a file and a text in it. These tell the library and its forks from other crates.
-pub(crate) const TAPS: [(Patch, &str, &str); 2] = [
-    (
-        Patch { package: "raft", versions: ["0.7.0", "0.7.0"], edits: "raft.edits" },
-        "src/raw_node.rs",
-        "pub struct RawNode<",
-    ),
-    (
-        Patch { package: "openraft", versions: ["0.9.26", "0.9.26"], edits: "openraft.edits" },
-        "src/engine/engine_impl.rs",
-        "fn handle_vote_req(",
-    ),
+/// A file of a library, and a text in it. They tell the library and its forks from other packages.
+pub(crate) struct Fingerprint {
+    pub(crate) file: &'static str,
+    pub(crate) text: &'static str,
+}
+
+/// A patch that makes a Raft library report what each node does.
+pub(crate) struct Tap {
+    pub(crate) patch: Patch,
+    pub(crate) fingerprint: Fingerprint,
+}
+
+pub(crate) const TAPS: [Tap; 2] = [
+    Tap {
+        patch: Patch { package: "raft", versions: ["0.7.0", "0.7.0"], edits: "raft.edits" },
+        fingerprint: Fingerprint { file: "src/raw_node.rs", text: "pub struct RawNode<" },
+    },
+    Tap {
+        patch: Patch { package: "openraft", versions: ["0.9.26", "0.9.26"], edits: "openraft.edits" },
+        fingerprint: Fingerprint { file: "src/engine/engine_impl.rs", text: "fn handle_vote_req(" },
+    },
 ];
 /// The words of the warning about a tap that does not fit.
 pub(crate) const UNTAPPED: &str = "is built without its tap, so the rules of Raft are off";
@@ -94,7 +103,7 @@ impl Patch {
         self.copy(folder, from, to, version)?;
         files_below(to).iter().for_each(|file| backdate(file, folder));
         args[root] = to.join(file).to_string_lossy().into_owned();
-        *args = without(std::mem::take(args), "--cap-lints", |_| true);
+        *args = without_flag(std::mem::take(args), "--cap-lints", |_| true);
         args.push("--cap-lints=allow".into());
         Ok(true)
     }
@@ -114,7 +123,7 @@ impl Patch {
             let remedy = format!("Version {known} works: cargo update {package} --precise {known}");
             format!("raftbox cannot adapt {package} {version}: its {file} has changed. {remedy}")
         })?;
-        sources.texts.iter().try_for_each(|(name, text)| keep(&to.join(name), text))
+        sources.texts.iter().try_for_each(|(name, text)| write_if_changed(&to.join(name), text))
     }
 }
 
@@ -124,16 +133,16 @@ pub(crate) fn is_emptied(package: &str, has_c: bool) -> bool {
 }
 
 /// Changes the features of the packages that need it.
-pub(crate) fn configured(args: Vec<String>, package: &str, has_c: bool) -> Vec<String> {
+pub(crate) fn adjust_features(args: Vec<String>, package: &str, has_c: bool) -> Vec<String> {
     match package {
         "getrandom" => [args, vec!["--cfg=getrandom_backend=\"custom\"".into()]].concat(),
         // criterion refuses to compile with rayon on WebAssembly, and cargo builds it for all tests of a package with benchmarks.
-        "criterion" => without(args, "--cfg", |feature| feature.contains("rayon")),
-        "actix-http" | "actix-web" if !has_c => without(args, "--cfg", |feature| feature.contains("zstd")),
+        "criterion" => without_flag(args, "--cfg", |feature| feature.contains("rayon")),
+        "actix-http" | "actix-web" if !has_c => without_flag(args, "--cfg", |feature| feature.contains("zstd")),
         "reqwest" if has_c && args.iter().any(|arg| arg == "feature=\"__rustls\"") => {
-            without(args, "--cfg", |feature| feature.contains("native-tls") || feature.contains("default-tls"))
+            without_flag(args, "--cfg", |feature| feature.contains("native-tls") || feature.contains("default-tls"))
         }
-        "reqwest" => without(args, "--cfg", |feature| feature.contains("tls")),
+        "reqwest" => without_flag(args, "--cfg", |feature| feature.contains("tls")),
         _ => args,
     }
 }
@@ -145,8 +154,8 @@ mod tests {
     #[test]
     fn only_criterion_loses_rayon() {
         let args = ["--cfg", "feature=\"plotters\"", "--cfg", "feature=\"rayon\""].map(String::from);
-        assert_eq!(configured(args.to_vec(), "criterion", true), args[..2]);
-        assert_eq!(configured(args.to_vec(), "ndarray", true), args);
+        assert_eq!(adjust_features(args.to_vec(), "criterion", true), args[..2]);
+        assert_eq!(adjust_features(args.to_vec(), "ndarray", true), args);
     }
 
     #[test]
@@ -154,8 +163,8 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (folder, from, to) = (folder.path(), folder.path().join("from"), folder.path().join("to"));
         let patch = Patch { package: "x", versions: ["1.0.0", "1.2.0"], edits: "x.edits" };
-        keep(&folder.join("x.edits"), "replace lib.rs\n-a\n-b\n+c").unwrap();
-        keep(&from.join("lib.rs"), "a\r\nb").unwrap();
+        write_if_changed(&folder.join("x.edits"), "replace lib.rs\n-a\n-b\n+c").unwrap();
+        write_if_changed(&from.join("lib.rs"), "a\r\nb").unwrap();
         patch.copy(folder, &from, &to, "1.1.0").unwrap();
         assert_eq!([&from, &to].map(|one| fs::read_to_string(one.join("lib.rs")).unwrap()), ["a\r\nb", "c"]);
         let error = patch.copy(folder, &to, &from, "1.3.0").unwrap_err();

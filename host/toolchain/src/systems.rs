@@ -30,7 +30,7 @@ pub(crate) fn sources(package: &Path, is_own: bool) -> Vec<(PathBuf, String)> {
 }
 
 /// Returns the systems to try for these sources. A dependency that knows WASI keeps its code for that.
-pub(crate) fn wanted(sources: &[(PathBuf, String)], is_own: bool) -> Vec<System> {
+pub(crate) fn systems_to_try(sources: &[(PathBuf, String)], is_own: bool) -> Vec<System> {
     let has = |words: &[&str]| sources.iter().any(|(_, text)| words.iter().any(|word| text.contains(word)));
     let systems = [
         (System::Linux, has(&["= \"linux\"", "=\"linux\""])),
@@ -52,7 +52,7 @@ pub(crate) fn assumes_browser(sources: &[(PathBuf, String)]) -> bool {
 
 /// Returns the arguments of rustc for a system.
 fn arguments(args: &[String], system: System, folder: &Path) -> Vec<String> {
-    let mut args = crate::wrapper::without(args.to_vec(), "--extern", |name| name.starts_with("libc="));
+    let mut args = crate::wrapper::without_flag(args.to_vec(), "--extern", |name| name.starts_with("libc="));
     args.push(format!("--extern=libc={}", folder.join(LIBC_FILE).display()));
     args.extend(UNIX.into_iter().chain((system == System::Linux).then_some(LINUX)).map(Into::into));
     args
@@ -71,10 +71,15 @@ fn first_error(messages: &[u8]) -> Option<String> {
 
 /// The ways to compile a crate, beside the one for WASI.
 #[derive(Default)]
-pub(crate) struct Choices {
+pub(crate) struct Alternatives {
     pub(crate) systems: Vec<System>,
-    /// The folder of its [overlay](crate::overlay), and the arguments that it needs.
-    pub(crate) overlay: Option<(PathBuf, Vec<String>)>,
+    pub(crate) overlay: Option<SourceOverlay>,
+}
+
+/// The folder of a crate's [overlay](crate::overlay), and the arguments that keep its path out of the program.
+pub(crate) struct SourceOverlay {
+    pub(crate) folder: PathBuf,
+    pub(crate) remap_flags: Vec<String>,
 }
 
 /// Returns the exit code of rustc. A signal is an error without a fallback, or the host's free memory could decide which code is built.
@@ -86,13 +91,13 @@ pub(crate) fn exit_code(status: ExitStatus) -> io::Result<i32> {
 pub(crate) fn compile(
     rustc: &dyn Fn(&[String]) -> Command,
     args: &[String],
-    choices: &Choices,
+    alternatives: &Alternatives,
     folder: &Path,
     warns: bool,
 ) -> io::Result<i32> {
     let mut failed: Vec<(Option<System>, Output)> = Vec::new();
-    let systems = choices.systems.iter().copied().map(Some).chain([None]);
-    let overlays = || choices.overlay.iter().map(Some).chain([None]);
+    let systems = alternatives.systems.iter().copied().map(Some).chain([None]);
+    let overlays = || alternatives.overlay.iter().map(Some).chain([None]);
     for (system, overlay) in systems.flat_map(|system| overlays().map(move |overlay| (system, overlay))) {
         let mut args = system.map_or_else(|| args.to_vec(), |it| arguments(args, it, folder));
         // Cargo names the main file of a download by its whole path, which would bypass the overlay.
@@ -103,8 +108,8 @@ pub(crate) fn compile(
             *root = relative.to_string_lossy().into_owned();
         }
         let mut command = rustc(&args);
-        if let Some((folder, more)) = overlay {
-            command.current_dir(folder).args(more);
+        if let Some(SourceOverlay { folder, remap_flags }) = overlay {
+            command.current_dir(folder).args(remap_flags);
         }
         let output = command.output()?;
         if exit_code(output.status).inspect_err(|_| drop(io::stderr().write_all(&output.stderr)))? != 0 {
@@ -130,7 +135,7 @@ pub(crate) fn compile(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edit::keep;
+    use crate::edit::write_if_changed;
 
     #[test]
     fn an_error_has_its_primary_place() {
@@ -151,7 +156,8 @@ mod tests {
                 shell.args(["-c", if args.is_empty() { "true" } else { ending }]);
                 shell
             };
-            compile(&rustc, &[], &Choices { systems: vec![System::Unix], overlay: None }, Path::new(""), false).ok()
+            compile(&rustc, &[], &Alternatives { systems: vec![System::Unix], overlay: None }, Path::new(""), false)
+                .ok()
         };
         assert_eq!([with("exit 1"), with("kill -9 $$")], [Some(0), None]);
     }
@@ -168,8 +174,8 @@ mod tests {
     fn a_crate_is_tried_for_the_systems_that_it_names() {
         let folder = tempfile::tempdir().unwrap();
         let of = |text: &str, is_own| {
-            keep(&folder.path().join("src/a/b.rs"), text).unwrap();
-            wanted(&sources(folder.path(), is_own), is_own)
+            write_if_changed(&folder.path().join("src/a/b.rs"), text).unwrap();
+            systems_to_try(&sources(folder.path(), is_own), is_own)
         };
         assert_eq!(of("use std::os::unix::fs;", true), []);
         assert_eq!(of("#[cfg(any(windows, unix))]", false), [System::Unix]);

@@ -9,7 +9,7 @@ pub(crate) type Versions = [&'static str; 2];
 
 /// Parses a version, and drops its pre-release suffix: `1.2.0-rc1` has nearly the sources of 1.2.0, so it counts as that. The suffix of
 /// 0.0.0 stays, because a Go module without a release has its date there.
-pub(crate) fn release(version: &str) -> Option<Version> {
+pub(crate) fn parse_release(version: &str) -> Option<Version> {
     let version = version.trim_start_matches('v');
     let Version { major, minor, patch, pre, .. } =
         Version::parse(version).or_else(|_| Version::parse(&format!("{version}.0"))).ok()?;
@@ -19,10 +19,10 @@ pub(crate) fn release(version: &str) -> Option<Version> {
 
 /// Returns the warning for a version outside the tested ones, as a clause after its name.
 pub(crate) fn warning(version: &str, [oldest, newest]: Versions) -> Option<String> {
-    let what = match release(version) {
+    let what = match parse_release(version) {
         None => format!("is not among the tested versions, {oldest} to {newest}"),
-        own if own < release(oldest) => format!("is older than {oldest}, the first tested version"),
-        own if own > release(newest) => format!("is newer than {newest}, the last tested version"),
+        own if own < parse_release(oldest) => format!("is older than {oldest}, the first tested version"),
+        own if own > parse_release(newest) => format!("is newer than {newest}, the last tested version"),
         Some(_) => return None,
     };
     Some(format!("{what}, so a failure can come from raftbox's changes to it"))

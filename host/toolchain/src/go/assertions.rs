@@ -59,7 +59,7 @@ pub(super) fn declarations(source: &str) -> String {
 }
 
 /// Returns a file that prints these lines when the program starts. `sibling` is another file of its package.
-pub(super) fn declaring(sibling: &str, lines: &str) -> Option<String> {
+pub(super) fn declarations_file(sibling: &str, lines: &str) -> Option<String> {
     let masked = code::masked(sibling);
     let (_, name) = code::package(&masked).filter(|_| !lines.is_empty())?;
     let lines = json!(lines);

@@ -2,7 +2,7 @@
 //! recognised by its code, not by its paths: one package has `ClientEnd.Call`, and one has a function `Make` that takes such ends.
 
 use super::code;
-use super::edits::COURSE;
+use super::edits::COURSE_FILES;
 use super::signature::{Function, functions};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -91,12 +91,13 @@ fn joint(text: &str, masked: &str) -> Option<String> {
 }
 
 /// Returns the changed and the added files, if these sources are a lab.
-pub(super) fn watched(sources: &[(PathBuf, String)]) -> Option<Vec<(PathBuf, String)>> {
+pub(super) fn add_hooks(sources: &[(PathBuf, String)]) -> Option<Vec<(PathBuf, String)>> {
     let (file, text) = sources.iter().find(|(_, text)| text.contains(END))?;
     let (network, masked) = (file.parent()?, code::masked(text));
     let package = format!("\npackage {}\n", code::package(&masked)?.1);
-    let mut files =
-        Vec::from_iter(COURSE.map(|(name, text)| (network.join(name), text.replace("\npackage labrpc\n", &package))));
+    let mut files = Vec::from_iter(
+        COURSE_FILES.map(|(name, text)| (network.join(name), text.replace("\npackage labrpc\n", &package))),
+    );
     let has_make = sources.iter().filter(|(_, text)| text.contains("func Make(") && text.contains(".ClientEnd"));
     // Go runs `init` functions in the order of their file names, so `zz_` puts this one last.
     let joints = has_make
@@ -117,7 +118,7 @@ pub(super) fn watched(sources: &[(PathBuf, String)]) -> Option<Vec<(PathBuf, Str
             ));
         }
     }
-    let has = |hook: &str| files[COURSE.len()..].iter().any(|(_, text)| text.contains(hook));
+    let has = |hook: &str| files[COURSE_FILES.len()..].iter().any(|(_, text)| text.contains(hook));
     ["defer raftboxCall(", "raftboxHandle(", "defer raftboxMake("]
         .into_iter()
         .all(has)

@@ -1,146 +1,218 @@
-//! The edits of Go's standard library and of some modules. The folder `go` has their files.
+//! Lists raftbox's changes to Go's standard library and to some modules, and applies them in memory.
 //!
-//! Beside the verbs of [`crate::edit`] and of [`points`], they have these:
+//! The changes make a program for WASI behave as on Linux, and let the simulator schedule its goroutines. They are
+//! `.edits` files in this crate's folder `go`. An *edit* is a verb, a file, and lines of old (`-`) or new (`+`) text.
+//! It *fits* if the user's version of the file has the text that it looks for. An `.edits` file applies whole or not
+//! at all. The callers, `overlay`, `modules` and `taps`, choose the edits and show the results to the compiler.
+//!
+//! [`crate::edit`] implements the general verbs, such as `replace`. [`points`] has those that insert calls at which
+//! the simulator can interrupt a goroutine. This file adds four:
 //!
 //! | verb | meaning |
 //! |---|---|
-//! | `add FILE OURS` | creates a file from one of ours |
-//! | `rename FILE` | puts `wasi` before the name in each declaration that follows. Our files define it anew, and can call Go's |
-//! | `copy FILE OTHER` | creates a file from one that Go has for Linux |
-//! | `empty FILE` | leaves only the name of the package |
+//! | `add FILE NAME` | creates `FILE` from the entry `NAME` of [`ADDED_FILES`] |
+//! | `rename FILE` | puts `wasi` before the name of each declaration in the `-` lines |
+//! | `copy FILE OTHER` | creates `FILE` from a file that Go has for Linux, without its build constraint |
+//! | `empty FILE` | leaves only the `package` clause |
+//!
+//! `rename` and `add` together wrap a function of Go:
+//!
+//! ```text
+//! rename src/a/file.go           Go's `func Open(` becomes `func wasiOpen(`. Its callers still call `Open`.
+//! -func Open
+//! add src/a/raftbox.go os.go     This file can define a new `Open`, which can call `wasiOpen`.
+//! ```
 
 use super::{code, linux_files, points};
+use crate::compat::v0_1_3;
 use crate::edit::{Edit, Sources};
 use crate::tested::Versions;
 
-macro_rules! text {
+/// Embeds the text of a file in this crate's folder `go`.
+macro_rules! embed {
     ($name:literal) => {
         include_str!(concat!("../../go/", $name))
     };
 }
 
-/// The versions of Go that the edits of its library were tested with.
-pub(super) const GO: Versions = ["1.25", "1.27"];
+/// The oldest and the newest Go that the edits of the standard library were tested with.
+pub(super) const TESTED_GO_VERSIONS: Versions = ["1.25", "1.27"];
 
-/// The edits of the standard library, each with the warning if it does not fit this Go. An `.edits` file applies whole or not at all.
-pub(super) const LIBRARY: [(&str, &str); 7] = [
-    (text!("scheduler.edits"), "the order of goroutines cannot be changed"),
-    (text!("netpoll.edits"), "a busy goroutine can starve the network"),
+/// An `.edits` file for the standard library. If it does not fit the user's Go, the build goes on without it.
+#[derive(Clone, Copy)]
+pub(super) struct LibraryEdits {
+    pub(super) edits: &'static str,
+    /// The consequence of a build without these edits. It completes the warning "with this version of Go …".
+    pub(super) if_missing: &'static str,
+}
+
+/// The edits that every build gets, in the order in which they apply.
+pub(super) const BASE_EDITS: [LibraryEdits; 7] = [
+    LibraryEdits { edits: embed!("scheduler.edits"), if_missing: "the order of goroutines cannot be changed" },
+    LibraryEdits { edits: embed!("netpoll.edits"), if_missing: "a busy goroutine can starve the network" },
     SYSTEM,
-    (text!("children.edits"), "tests cannot start programs"),
-    (text!("root.edits"), "os.Root does not know the rights of files"),
-    (text!("stack.edits"), "deep recursion can crash a program"),
-    (text!("name.edits"), "runtime.GOOS is wasip1"),
+    LibraryEdits { edits: embed!("children.edits"), if_missing: "tests cannot start programs" },
+    LibraryEdits { edits: embed!("root.edits"), if_missing: "os.Root does not know the rights of files" },
+    LibraryEdits { edits: embed!("stack.edits"), if_missing: "deep recursion can crash a program" },
+    LibraryEdits { edits: embed!("name.edits"), if_missing: "runtime.GOOS is wasip1" },
 ];
-pub(super) const SYSTEM: (&str, &str) =
-    (text!("system.edits"), "programs see WASI instead of Linux, and get no files for Linux");
-pub(super) const OS: (&str, &str) = (text!("library.edits"), "the packages os and os/exec differ from those of Linux");
-pub(super) const COPIES: (&str, &str) = (text!("copies.edits"), "io.Copy does not use sendfile and splice");
-pub(super) const NETWORK: (&str, &str) =
-    (text!("network.edits"), "TCP differs from that of Linux, and programs cannot connect in a cluster");
-pub(super) const NETWORK_0_1_3: (&str, &str) = (text!("v0_1_3/network.edits"), NETWORK.1);
-pub(super) const ZONES: (&str, &str) = (text!("zones.edits"), "the variable TZ has no effect");
-pub(super) const POINTS: (&str, &str) = (text!("points.edits"), "goroutines cannot be interrupted");
-pub(super) const STEADY: (&str, &str) = (text!("steady.edits"), "printing can change a run");
-pub(super) const LOOPS: (&str, &str) = (text!("loops.edits"), "a loop that never waits makes a run slow");
-pub(super) const SLICE: (&str, &str) = (text!("slice.edits"), "locks and atomic values take more simulated time");
-pub(super) const FILES: (&str, &str) = (text!("files.edits"), "goroutines cannot race on files");
-pub(super) const YIELD: (&str, &str) = (text!("yield.edits"), "spin locks make a run slow");
-pub(super) const WATCH: (&str, &str) = (text!("watch.edits"), "the Raft of a course is not watched");
-pub(super) const GOB: (&str, &str) = (text!("gob.edits"), "encoding/gob is slower");
-pub(super) const SEED: (&str, &str) = (text!("seed.edits"), "there is no runtime.ResetDsimSeed");
 
-/// A module whose files for Linux need an edit.
+/// The one of [`BASE_EDITS`] on which the use of packages' source files for Linux depends.
+pub(super) const SYSTEM: LibraryEdits = LibraryEdits {
+    edits: embed!("system.edits"),
+    if_missing: "programs see WASI instead of Linux, and get no files for Linux",
+};
+
+// `overlay` selects among the following edits. A build that reproduces the runs of an earlier release lacks some.
+pub(super) const OS: LibraryEdits = LibraryEdits {
+    edits: embed!("library.edits"),
+    if_missing: "the packages os and os/exec differ from those of Linux",
+};
+pub(super) const COPIES: LibraryEdits =
+    LibraryEdits { edits: embed!("copies.edits"), if_missing: "io.Copy does not use sendfile and splice" };
+pub(super) const NETWORK: LibraryEdits = LibraryEdits {
+    edits: embed!("network.edits"),
+    if_missing: "TCP differs from that of Linux, and programs cannot connect in a cluster",
+};
+pub(super) const ZONES: LibraryEdits =
+    LibraryEdits { edits: embed!("zones.edits"), if_missing: "the variable TZ has no effect" };
+pub(super) const POINTS: LibraryEdits =
+    LibraryEdits { edits: embed!("points.edits"), if_missing: "goroutines cannot be interrupted" };
+pub(super) const STEADY: LibraryEdits =
+    LibraryEdits { edits: embed!("steady.edits"), if_missing: "printing can change a run" };
+pub(super) const LOOPS: LibraryEdits =
+    LibraryEdits { edits: embed!("loops.edits"), if_missing: "a loop that never waits makes a run slow" };
+pub(super) const SLICE: LibraryEdits =
+    LibraryEdits { edits: embed!("slice.edits"), if_missing: "locks and atomic values take more simulated time" };
+pub(super) const FILES: LibraryEdits =
+    LibraryEdits { edits: embed!("files.edits"), if_missing: "goroutines cannot race on files" };
+pub(super) const YIELD: LibraryEdits =
+    LibraryEdits { edits: embed!("yield.edits"), if_missing: "spin locks make a run slow" };
+pub(super) const WATCH: LibraryEdits =
+    LibraryEdits { edits: embed!("watch.edits"), if_missing: "the Raft of a course is not watched" };
+pub(super) const GOB: LibraryEdits = LibraryEdits { edits: embed!("gob.edits"), if_missing: "encoding/gob is slower" };
+pub(super) const SEED: LibraryEdits =
+    LibraryEdits { edits: embed!("seed.edits"), if_missing: "there is no runtime.ResetDsimSeed" };
+
+/// The edits of a third-party module whose files for Linux do not work as they are.
 pub(super) struct Patch {
+    /// The path of the module, as in `go.mod`.
     pub(super) module: &'static str,
+    /// The oldest and the newest version that the edits were tested with.
     pub(super) versions: Versions,
     pub(super) edits: &'static str,
 }
 
-/// `.ci/newest` reads this list.
+/// The modules that raftbox edits. The script `.ci/newest` reads this list as text, to try their newest versions.
 pub(super) const MODULES: [Patch; 2] = [
     Patch {
         module: "github.com/antithesishq/antithesis-sdk-go",
         versions: ["v0.4.3", "v0.9.0"],
-        edits: text!("modules/antithesis.edits"),
+        edits: embed!("modules/antithesis.edits"),
     },
     Patch {
         module: "golang.org/x/sys",
         versions: ["v0.0.0-20210603081109-ebe580a85c40", "v0.51.0"],
-        edits: text!("modules/sys.edits"),
+        edits: embed!("modules/sys.edits"),
     },
 ];
 
-/// The files that watch the Raft of a course, for its package `labrpc`.
-pub(super) const COURSE: [(&str, &str); 5] = [
-    ("raftbox_clerks.go", text!("course/clerks.go")),
-    ("raftbox_faults.go", text!("course/faults.go")),
-    ("raftbox_machine.go", text!("course/machine.go")),
-    ("raftbox_record.go", text!("course/record.go")),
-    ("raftbox_watch.go", text!("course/watch.go")),
+/// The name and text of each file that `course` adds to the package `labrpc` of a university course's Raft lab.
+/// These files report the lab's RPCs to raftbox's checker.
+pub(super) const COURSE_FILES: [(&str, &str); 5] = [
+    ("raftbox_clerks.go", embed!("course/clerks.go")),
+    ("raftbox_faults.go", embed!("course/faults.go")),
+    ("raftbox_machine.go", embed!("course/machine.go")),
+    ("raftbox_record.go", embed!("course/record.go")),
+    ("raftbox_watch.go", embed!("course/watch.go")),
 ];
 
-const OURS: [(&str, &str); 35] = [
-    ("antithesis.go", text!("antithesis.go")),
-    ("calls.go", text!("calls.go")),
-    ("calls_events.go", text!("calls_events.go")),
-    ("calls_files.go", text!("calls_files.go")),
-    ("calls_memory.go", text!("calls_memory.go")),
-    ("calls_paths.go", text!("calls_paths.go")),
-    ("calls_process.go", text!("calls_process.go")),
-    ("calls_sockets.go", text!("calls_sockets.go")),
-    ("calls_streams.go", text!("calls_streams.go")),
-    ("children.go", text!("children.go")),
-    ("collect.go", text!("collect.go")),
-    ("fcntl.go", text!("fcntl.go")),
-    ("gob.go", text!("gob.go")),
-    ("gob_lists.go", text!("gob_lists.go")),
-    ("loops.go", text!("loops.go")),
-    ("messages.go", text!("messages.go")),
-    ("netpoll.go", text!("netpoll.go")),
-    ("network.go", text!("network.go")),
-    ("os.go", text!("os.go")),
-    ("points.go", text!("points.go")),
-    ("poll.go", text!("poll.go")),
-    ("signal.go", text!("signal.go")),
-    ("steady.go", text!("steady.go")),
-    ("sys.go", text!("sys.go")),
-    ("syscall.go", text!("syscall.go")),
-    ("taps/dragonboat.go", text!("taps/dragonboat.go")),
-    ("taps/etcd.go", text!("taps/etcd.go")),
-    ("taps/hashicorp.go", text!("taps/hashicorp.go")),
-    ("taps/node.go", text!("taps/node.go")),
-    ("unix.go", text!("unix.go")),
-    ("v0_1_3/calls_sockets.go", text!("v0_1_3/calls_sockets.go")),
-    ("v0_1_3/network.go", text!("v0_1_3/network.go")),
-    ("v0_1_3/options.go", text!("v0_1_3/options.go")),
-    ("v0_1_3/udp.go", text!("v0_1_3/udp.go")),
-    ("watch.go", text!("watch.go")),
+/// The name and text of each of raftbox's Go files that the verb `add` can name.
+const ADDED_FILES: [(&str, &str); 31] = [
+    ("antithesis.go", embed!("antithesis.go")),
+    ("calls.go", embed!("calls.go")),
+    ("calls_events.go", embed!("calls_events.go")),
+    ("calls_files.go", embed!("calls_files.go")),
+    ("calls_memory.go", embed!("calls_memory.go")),
+    ("calls_paths.go", embed!("calls_paths.go")),
+    ("calls_process.go", embed!("calls_process.go")),
+    ("calls_sockets.go", embed!("calls_sockets.go")),
+    ("calls_streams.go", embed!("calls_streams.go")),
+    ("children.go", embed!("children.go")),
+    ("collect.go", embed!("collect.go")),
+    ("fcntl.go", embed!("fcntl.go")),
+    ("gob.go", embed!("gob.go")),
+    ("gob_lists.go", embed!("gob_lists.go")),
+    ("loops.go", embed!("loops.go")),
+    ("messages.go", embed!("messages.go")),
+    ("netpoll.go", embed!("netpoll.go")),
+    ("network.go", embed!("network.go")),
+    ("os.go", embed!("os.go")),
+    ("points.go", embed!("points.go")),
+    ("poll.go", embed!("poll.go")),
+    ("signal.go", embed!("signal.go")),
+    ("steady.go", embed!("steady.go")),
+    ("sys.go", embed!("sys.go")),
+    ("syscall.go", embed!("syscall.go")),
+    ("taps/dragonboat.go", embed!("taps/dragonboat.go")),
+    ("taps/etcd.go", embed!("taps/etcd.go")),
+    ("taps/hashicorp.go", embed!("taps/hashicorp.go")),
+    ("taps/node.go", embed!("taps/node.go")),
+    ("unix.go", embed!("unix.go")),
+    ("watch.go", embed!("watch.go")),
 ];
 
-/// Renames a function, a method or a table. Returns `None` if this version of Go does not have it.
-fn renamed(source: &str, declaration: &str) -> Option<String> {
-    let (head, name) = declaration.rsplit_once(' ')?;
-    let end = if head == "var" { " " } else { "(" };
-    let before = format!("\n{declaration}{end}");
-    (source.matches(&before).count() == 1).then(|| source.replace(&before, &format!("\n{head} wasi{name}{end}")))
-}
-
-/// Returns the sources after some edits, or `None` if one does not fit.
+/// Applies an `.edits` file to a copy of the sources. Returns `None` if any of its edits does not fit.
 pub(super) fn apply(sources: &Sources, edits: &str) -> Option<Sources> {
     try_apply(sources.clone(), edits).ok()
 }
 
-/// Does the same, and returns the file of an edit that does not fit.
+/// Applies an `.edits` file. The error is the name of the source file of the first edit that does not fit.
 pub(super) fn try_apply(sources: Sources, edits: &str) -> Result<Sources, String> {
-    let own = |edit: &Edit<'_>, text: &str, sources: &Sources| match edit.verb {
-        "add" => OURS.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned()),
-        "rename" => edit.old.iter().try_fold(text.to_owned(), |text, name| renamed(&text, name)),
-        "copy" => sources.read(edit.argument).map(|text| linux_files::for_all_systems(&text)),
-        "empty" => Some(format!("package {}\n", code::package(&code::masked(text))?.1)),
+    sources.edited(edits, &apply_go_verb)
+}
+
+/// Applies an edit whose verb is not a general one to the `text` of its file. Returns the new text, if the edit fits.
+fn apply_go_verb(edit: &Edit<'_>, text: &str, sources: &Sources) -> Option<String> {
+    match edit.verb {
+        "add" => {
+            let mut files = ADDED_FILES.iter().chain(&v0_1_3::ADDED_FILES);
+            let (_, added_text) = files.find(|(name, _)| *name == edit.argument)?;
+            Some((*added_text).to_owned())
+        }
+        "rename" => {
+            let mut text = text.to_owned();
+            for declaration in &edit.old {
+                text = rename_declaration(&text, declaration)?;
+            }
+            Some(text)
+        }
+        "copy" => {
+            let linux_text = sources.read(edit.argument)?;
+            Some(linux_files::for_all_systems(&linux_text))
+        }
+        "empty" => {
+            // Comments and strings are masked, because they can contain the word `package` too.
+            let masked_text = code::masked(text);
+            let (_, package_name) = code::package(&masked_text)?;
+            Some(format!("package {package_name}\n"))
+        }
         _ => points::add(edit, text),
-    };
-    sources.edited(edits, &own)
+    }
+}
+
+/// Puts `wasi` before the name in a declaration such as `func Open`, `func (e Errno) Is` or `var list`.
+/// Returns `None` unless the source has exactly one such declaration.
+fn rename_declaration(source: &str, declaration: &str) -> Option<String> {
+    let (before_name, name) = declaration.rsplit_once(' ')?;
+
+    // The line break selects top-level declarations. The character after the name tells `Open` from `Openat`.
+    let after_name = if before_name == "var" { " " } else { "(" };
+    let old_text = format!("\n{declaration}{after_name}");
+    if source.matches(&old_text).count() != 1 {
+        return None;
+    }
+    Some(source.replace(&old_text, &format!("\n{before_name} wasi{name}{after_name}")))
 }
 
 #[cfg(test)]
@@ -150,9 +222,9 @@ mod tests {
     #[test]
     fn a_declaration_is_renamed_if_there_is_exactly_one() {
         let source = "package a\n\nfunc (e Errno) Is(x int) {\n}\n\nfunc Open() {\n\tIs(1)\n}\n\nvar list = 1\n";
-        let is = renamed(source, "func (e Errno) Is").unwrap();
+        let is = rename_declaration(source, "func (e Errno) Is").unwrap();
         assert!(is.contains("\nfunc (e Errno) wasiIs(x int) {") && is.contains("\tIs(1)\n"));
-        assert!(renamed(source, "var list").unwrap().ends_with("\nvar wasilist = 1\n"));
-        assert_eq!(renamed(source, "func Close"), None);
+        assert!(rename_declaration(source, "var list").unwrap().ends_with("\nvar wasilist = 1\n"));
+        assert_eq!(rename_declaration(source, "func Close"), None);
     }
 }

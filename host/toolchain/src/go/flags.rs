@@ -1,9 +1,24 @@
-//! Splits the arguments of `go test`: packages, flags for the build, and flags for the test.
+//! Splits the arguments of `go test` into packages, flags for the build, and arguments for the test binary.
+//!
+//! Plain `go test` builds a test binary and runs it. raftbox lets Go only build it, and runs it in the simulator, once
+//! for each seed. So [`Flags::split`] must sort the arguments as Go does, and give the binary's flags the prefix `test.`:
+//!
+//! ```text
+//! given      -tags slow ./raft -run Vote -count 3 -addr here -args x
+//!
+//! packages   ./raft
+//! build      -tags=slow
+//! count      3
+//! test       -test.paniconexit0 -test.run=Vote -addr here -test.timeout=10m0s x
+//! ```
+//!
+//! Go does not know `-addr`. It is a *custom* flag, which the test must define. A *switch* is a boolean flag.
 
+use crate::compat::Quirks;
 use std::path::PathBuf;
 
 /// The flags of the build that take a value.
-const BUILD_VALUES: [&str; 15] = [
+const BUILD_VALUE_FLAGS: [&str; 15] = [
     "asmflags",
     "buildmode",
     "compiler",
@@ -20,12 +35,11 @@ const BUILD_VALUES: [&str; 15] = [
     "toolexec",
     "vet",
 ];
-/// The flags with a value that raftbox handles itself.
-const VALUES: [&str; 4] = ["C", "count", "overlay", "timeout"];
-/// The flags of the build without a value.
+/// The switches of the build.
 const BUILD_SWITCHES: [&str; 6] = ["a", "buildvcs", "modcacherw", "trimpath", "work", "x"];
-/// The flags of the test that take a value.
-const TEST_VALUES: [&str; 13] = [
+
+/// The flags of the test binary that take a value.
+const TEST_VALUE_FLAGS: [&str; 13] = [
     "bench",
     "benchtime",
     "blockprofilerate",
@@ -40,10 +54,14 @@ const TEST_VALUES: [&str; 13] = [
     "shuffle",
     "skip",
 ];
-/// The flags of the test without a value.
+/// The switches of the test binary.
 const TEST_SWITCHES: [&str; 5] = ["benchmem", "failfast", "fullpath", "short", "v"];
-/// The flags that cannot work here, with the reason.
-const REFUSED: [(&str, &str); 19] = [
+
+/// The flags that raftbox handles itself. Each takes a value.
+const INTERCEPTED_FLAGS: [&str; 4] = ["C", "count", "overlay", "timeout"];
+
+/// The flags that cannot work in the simulator, each with the reason.
+const REFUSED_FLAGS: [(&str, &str); 19] = [
     ("artifacts", "files that a test writes stay in memory; run `go test -artifacts` for them"),
     ("outputdir", "files that a test writes stay in memory; run `go test` for profiles"),
     ("race", "there is one thread, so data races cannot happen; run `go test -race` for them"),
@@ -64,181 +82,223 @@ const REFUSED: [(&str, &str); 19] = [
     ("mutexprofile", "time is virtual here; run `go test` for profiles"),
     ("trace", "time is virtual here; run `go test` for traces"),
 ];
-
-/// Those among them that are harmless if they are false, and the ways to write that.
+/// The refused flags that are harmless if they are off, as in `-race=false`.
 const REFUSED_SWITCHES: [&str; 7] = ["artifacts", "asan", "c", "cover", "json", "msan", "race"];
-const FALSE: [&str; 6] = ["0", "f", "F", "false", "False", "FALSE"];
+/// The values that turn a switch off.
+const FALSE_SPELLINGS: [&str; 6] = ["0", "f", "F", "false", "False", "FALSE"];
 
-/// The arguments of `go test`, split.
+/// The timeout of plain `go test`.
+const DEFAULT_TIMEOUT: &str = "10m0s";
+
+/// The options of a Go build. [`Flags::split`] fills in those of `go test`. The caller sets the last four fields.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Flags {
-    /// The patterns of packages.
+    /// The patterns of packages, such as `./...`.
     pub packages: Vec<String>,
-    /// The folder in which Go runs.
+    /// The folder in which Go runs, from `-C`.
     pub folder: Option<PathBuf>,
-    /// The flags for the build.
+    /// The flags for the build, each as one word.
     pub build: Vec<String>,
-    /// An overlay of the user.
+    /// The file of the user's `-overlay`, which raftbox merges with its own replacements of source files.
     pub overlay: Option<PathBuf>,
-    /// The arguments of the test.
+    /// The arguments of the test binary.
     pub test: Vec<String>,
-    /// Whether the output of passing tests is wanted.
+    /// Whether `-v` asks for the output of passing tests.
     pub is_verbose: bool,
-    /// All flags as they were given, without the packages and `-count`.
+    /// The arguments as they were given, without the packages and `-count`, for the command that reproduces a run.
     pub words: Vec<String>,
     /// The number of runs that `-count` asks for.
     pub count: Option<u64>,
-    /// Whether benchmarks run.
+    /// Whether `-bench` is given.
     pub has_benchmarks: bool,
-    /// The version of the schedule for which the program is built, if it is not the newest one.
+    /// The version of the *schedule*: the rules that turn a seed into the timing and order of goroutines. An old
+    /// version reproduces the runs of an earlier release. `None` stands for the newest.
     pub schedule: Option<u8>,
-    /// Whether the program runs in a cluster.
+    /// Whether the program runs as one machine of a simulated cluster.
     pub is_for_cluster: bool,
-    /// Whether the lab of a course is built without the watcher.
+    /// Whether the Raft lab of a university course is built without the hooks that report its RPCs to raftbox.
     pub is_unwatched: bool,
-    /// The user's choice on taps in Raft libraries. They are on by default.
+    /// The user's choice on *taps*: code added to Raft libraries, which reports what each node does. The default is on.
     pub tap: Option<bool>,
 }
 
-/// Returns the name of a flag, and its value.
-fn name_of(flag: &str) -> (&str, Option<&str>) {
-    let flag = flag.strip_prefix('-').map_or(flag, |flag| flag.strip_prefix('-').unwrap_or(flag));
-    let (name, value) = flag.split_once('=').map_or((flag, None), |(name, value)| (name, Some(value)));
-    (name.strip_prefix("test.").unwrap_or(name), value)
-}
-
-/// Whether Go does not know this flag, so that the test must define it itself.
-fn is_own(name: &str) -> bool {
-    let known = [&VALUES[..], &BUILD_VALUES, &BUILD_SWITCHES, &TEST_VALUES, &TEST_SWITCHES].concat();
-    !known.contains(&name) && REFUSED.iter().all(|(refused, _)| *refused != name)
-}
-
-/// Whether a flag is for the build alone.
-pub(super) fn is_for_build(flag: &str) -> bool {
-    let (name, _) = name_of(flag);
-    let is_ours = |names: &[&str]| names.contains(&name);
-    !is_ours(&VALUES)
-        && !is_ours(&TEST_VALUES)
-        && !is_ours(&TEST_SWITCHES)
-        && !REFUSED.iter().any(|(refused, _)| *refused == name)
-}
-
 impl Flags {
-    /// Whether the program is built for schedule 3 or a later one. These are *steady*: printing does not change a run.
-    #[must_use]
-    pub fn is_steady(&self) -> bool {
-        self.schedule.is_none_or(|version| version > 2)
-    }
-
-    /// Whether Raft libraries are built with their taps, which need the runtime of schedule 3.
-    #[must_use]
-    pub fn has_taps(&self) -> bool {
-        self.is_steady() && self.tap != Some(false)
-    }
-
-    /// Whether the tests overlap and share a process as in `go test`, which begins with schedule 4.
-    #[must_use]
-    pub fn has_overlap(&self) -> bool {
-        self.schedule.is_none_or(|version| version > 3)
-    }
-
-    /// Whether the program gets the times and choices of schedule 5. A cluster always does: there, `schedule` selects only Go's library.
-    #[must_use]
-    pub fn has_schedule_5(&self) -> bool {
-        self.is_for_cluster || self.schedule.is_none_or(|version| version > 4)
-    }
-
-    /// Whether seed 0 also runs the tests twice in one process.
-    #[must_use]
-    pub fn repeats(&self) -> bool {
-        self.has_schedule_5() && self.count.is_some_and(|count| count > 1)
-    }
-
     /// Splits the arguments of `go test`.
     ///
     /// # Errors
-    /// A flag that cannot work here, or that lacks its value.
+    /// If a flag cannot work in the simulator, or lacks its value, or if `-count` is no number.
     pub fn split(args: &[String]) -> Result<Self, String> {
+        // As in plain `go test`, a test that calls `os.Exit(0)` must not pass.
         let mut flags = Self { test: vec!["-test.paniconexit0".to_owned()], ..Self::default() };
-        let mut timeout = "-test.timeout=10m0s".to_owned();
-        let mut rest = args;
-        while let [arg, after @ ..] = rest {
+        let mut timeout = DEFAULT_TIMEOUT;
+
+        let mut remaining = args;
+        while let [arg, following @ ..] = remaining {
             if !arg.starts_with('-') {
                 flags.packages.push(arg.clone());
-                rest = after;
+                remaining = following;
                 continue;
             }
-            let (name, given) = name_of(arg);
-            if name == "args" {
-                break;
+
+            let flag = ParsedFlag::parse_first(remaining)?;
+            match flag.name {
+                "args" => break,
+                "timeout" => timeout = flag.value.unwrap_or_default(),
+                _ => flags.add_flag(&flag)?,
             }
-            let has_value = VALUES.iter().chain(&BUILD_VALUES).chain(&TEST_VALUES).any(|one| *one == name);
-            let (value, after) = match (given, after) {
-                // As in Go, the word after a flag that the test defines is its value, not a package.
-                (None, [value, after @ ..]) if is_own(name) && !value.starts_with('-') => {
-                    flags.test.extend([arg, value].map(Clone::clone));
-                    flags.words.extend([arg, value].map(Clone::clone));
-                    rest = after;
-                    continue;
-                }
-                (None, [value, after @ ..]) if has_value => (Some(value.as_str()), after),
-                (None, _) if has_value => return Err(format!("-{name} needs a value")),
-                _ => (given, after),
-            };
-            match name {
-                "timeout" => timeout = format!("-test.timeout={}", value.unwrap_or_default()),
-                _ => flags.take(arg, name, value)?,
+            if flag.name != "count" {
+                flags.words.extend_from_slice(flag.words);
             }
-            if name != "count" {
-                flags.words.extend_from_slice(&rest[..rest.len() - after.len()]);
-            }
-            rest = after;
+            remaining = &remaining[flag.words.len()..];
         }
-        if flags.has_benchmarks && !flags.test.iter().any(|flag| is_counted(flag)) {
-            // Go would repeat a benchmark until it has lasted a second, but no time passes while a program works.
+
+        // Go would repeat a benchmark until it has lasted a second, but no time passes while a program works.
+        // The last `-test.benchtime` wins, so this also overrides a duration that the user has given.
+        if flags.has_benchmarks && !flags.test.iter().any(|flag| sets_benchmark_iterations(flag)) {
             flags.test.push("-test.benchtime=1x".into());
         }
-        flags.test.push(timeout);
-        flags.words.extend_from_slice(rest);
-        flags.test.extend(rest.iter().skip(1).cloned());
+        flags.test.push(format!("-test.timeout={timeout}"));
+
+        // Everything after `-args` goes to the test binary unchanged.
+        if let [_args_flag, test_args @ ..] = remaining {
+            flags.words.extend_from_slice(remaining);
+            flags.test.extend_from_slice(test_args);
+        }
         Ok(flags)
     }
 
-    /// Adds a flag to those for the build or for the test.
-    fn take(&mut self, arg: &str, name: &str, value: Option<&str>) -> Result<(), String> {
-        if REFUSED_SWITCHES.contains(&name) && value.is_some_and(|value| FALSE.contains(&value)) {
+    /// Stores a flag in the field to which it belongs, or refuses it.
+    fn add_flag(&mut self, flag: &ParsedFlag<'_>) -> Result<(), String> {
+        let ParsedFlag { name, value, words } = *flag;
+        let is_off = value.is_some_and(|value| FALSE_SPELLINGS.contains(&value));
+        if is_off && REFUSED_SWITCHES.contains(&name) {
             return Ok(());
         }
-        if let Some((_, why)) = REFUSED.iter().find(|(refused, _)| *refused == name) {
-            return Err(format!("-{name} does not work here: {why}"));
+        if let Some(reason) = refusal_reason(name) {
+            return Err(format!("-{name} does not work here: {reason}"));
         }
+
         match (name, value) {
-            ("count", Some(count)) => {
-                self.count = Some(count.parse().map_err(|_| "-count needs a whole number")?);
-            }
+            ("count", Some(count)) => self.count = Some(count.parse().map_err(|_| "-count needs a whole number")?),
             ("C", Some(folder)) => self.folder = Some(folder.into()),
             ("overlay", Some(file)) => self.overlay = Some(file.into()),
-            (_, Some(value)) if BUILD_VALUES.contains(&name) => self.build.push(format!("-{name}={value}")),
-            _ if BUILD_SWITCHES.contains(&name) => self.build.push(arg.to_owned()),
-            ("bench", Some(pattern)) => {
-                self.has_benchmarks = true;
-                self.test.push(format!("-test.bench={pattern}"));
+
+            (_, Some(value)) if BUILD_VALUE_FLAGS.contains(&name) => self.build.push(format!("-{name}={value}")),
+            _ if BUILD_SWITCHES.contains(&name) => self.build.extend_from_slice(words),
+
+            (_, Some(value)) if TEST_VALUE_FLAGS.contains(&name) => {
+                self.has_benchmarks |= name == "bench";
+                self.test.push(format!("-test.{name}={value}"));
             }
-            (_, Some(value)) if TEST_VALUES.contains(&name) => self.test.push(format!("-test.{name}={value}")),
             _ if TEST_SWITCHES.contains(&name) => {
                 let value = value.unwrap_or("true");
                 self.is_verbose |= name == "v" && value != "false";
                 self.test.push(format!("-test.{name}={value}"));
             }
-            // The test defines this flag itself.
-            _ => self.test.push(arg.to_owned()),
+
+            // Only custom flags remain.
+            _ => self.test.extend_from_slice(words),
         }
         Ok(())
     }
+
+    /// Returns the flags for `go build` and `go list`, which do not know the `-vet` of `go test`.
+    pub(super) fn build_flags_without_vet(&self) -> Vec<String> {
+        self.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect()
+    }
+
+    /// Returns the ways in which the chosen schedule differs from the newest one.
+    #[must_use]
+    pub fn quirks(&self) -> Quirks {
+        match self.schedule {
+            None => Quirks::default(),
+            Some(schedule) if self.is_for_cluster => Quirks::for_cluster(schedule),
+            Some(schedule) => Quirks::for_tests(schedule),
+        }
+    }
+
+    /// Whether the program gets the *steady* Go runtime, in which printing does not change a run.
+    #[must_use]
+    pub fn is_steady(&self) -> bool {
+        !self.quirks().unsteady_runtime
+    }
+
+    /// Whether Raft libraries are built with their taps, which need the steady runtime.
+    #[must_use]
+    pub fn has_taps(&self) -> bool {
+        self.is_steady() && self.tap != Some(false)
+    }
+
+    /// Whether the tests overlap and share a process, as in `go test`.
+    // RENAME: tests_overlap
+    #[must_use]
+    pub fn has_overlap(&self) -> bool {
+        !self.quirks().no_test_overlap
+    }
+
+    /// Whether seed 0 also runs the tests twice in one process, as plain `go test -count=2` does.
+    // RENAME: repeats_tests
+    #[must_use]
+    pub fn repeats(&self) -> bool {
+        !self.quirks().no_repeated_tests && self.count.is_some_and(|count| count > 1)
+    }
 }
 
-/// Whether a flag says how often benchmarks run, and not how long.
-fn is_counted(flag: &str) -> bool {
+/// One flag of the command line, with its value.
+struct ParsedFlag<'a> {
+    name: &'a str,
+    value: Option<&'a str>,
+    /// The arguments that it consists of: one for `-run=Vote`, two for `-run Vote`.
+    words: &'a [String],
+}
+
+impl<'a> ParsedFlag<'a> {
+    /// Parses the flag with which `args` begins.
+    fn parse_first(args: &'a [String]) -> Result<Self, String> {
+        let (name, value) = split_name_and_value(&args[0]);
+
+        // As in Go, the word after a custom flag is its value, not a package.
+        let has_custom_value = is_custom(name) && args.get(1).is_some_and(|next| !next.starts_with('-'));
+        if value.is_none() && (needs_value(name) || has_custom_value) {
+            let next_word = args.get(1).ok_or_else(|| format!("-{name} needs a value"))?;
+            return Ok(Self { name, value: Some(next_word), words: &args[..2] });
+        }
+        Ok(Self { name, value, words: &args[..1] })
+    }
+}
+
+/// Splits a flag at its `=`. The spellings `-run`, `--run` and `-test.run` all have the name `run`.
+fn split_name_and_value(flag: &str) -> (&str, Option<&str>) {
+    let flag = flag.strip_prefix("--").or(flag.strip_prefix('-')).unwrap_or(flag);
+    let flag = flag.strip_prefix("test.").unwrap_or(flag);
+    match flag.split_once('=') {
+        Some((name, value)) => (name, Some(value)),
+        None => (flag, None),
+    }
+}
+
+fn needs_value(name: &str) -> bool {
+    INTERCEPTED_FLAGS.contains(&name) || BUILD_VALUE_FLAGS.contains(&name) || TEST_VALUE_FLAGS.contains(&name)
+}
+
+fn refusal_reason(name: &str) -> Option<&'static str> {
+    REFUSED_FLAGS.iter().find(|(refused, _)| *refused == name).map(|(_, reason)| *reason)
+}
+
+fn is_custom(name: &str) -> bool {
+    let is_switch = BUILD_SWITCHES.contains(&name) || TEST_SWITCHES.contains(&name);
+    !is_switch && !needs_value(name) && refusal_reason(name).is_none()
+}
+
+/// Whether raftbox can leave a flag in `GOFLAGS` to Go's build. That includes each flag that raftbox does not know.
+pub(super) fn is_for_build(flag: &str) -> bool {
+    let (name, _) = split_name_and_value(flag);
+    let is_for_test = TEST_VALUE_FLAGS.contains(&name) || TEST_SWITCHES.contains(&name);
+    !is_for_test && !INTERCEPTED_FLAGS.contains(&name) && refusal_reason(name).is_none()
+}
+
+/// Whether a flag says how often benchmarks run (`50x`), and not how long (`5s`).
+fn sets_benchmark_iterations(flag: &str) -> bool {
     flag.strip_prefix("-test.benchtime=").is_some_and(|value| value.ends_with('x'))
 }
 

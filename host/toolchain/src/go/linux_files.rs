@@ -3,7 +3,7 @@
 //! arm64 is a compromise: nearly as many modules support it as amd64, and fewer have assembler for it. A package with assembler keeps
 //! its files for WASI, which are the portable ones.
 
-use super::listing::{Listed, Listing};
+use super::listing::{ListedPackage, Listing, Listings};
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::Path;
 
@@ -51,29 +51,30 @@ pub(super) fn for_all_systems(text: &str) -> String {
     head(text).split_inclusive('\n').map(line).collect::<String>() + &text[head(text).len()..]
 }
 
+/// The packages of a build, by their import paths.
+pub(super) type BuildPackages<'a> = BTreeMap<&'a str, ChosenPackage<'a>>;
+
 /// A package of a build.
 #[derive(Debug)]
-pub(super) struct Chosen<'a> {
+pub(super) struct ChosenPackage<'a> {
     /// The package with the files that it gets.
-    pub(super) package: &'a Listed,
+    pub(super) package: &'a ListedPackage,
     /// The package on Linux, and as Go would build it. It is missing on a system whose files do not import it.
-    pub(super) linux: Option<&'a Listed>,
-    wasi: Option<&'a Listed>,
+    pub(super) linux: Option<&'a ListedPackage>,
+    wasi: Option<&'a ListedPackage>,
     /// The package that imports it.
     pub(super) importer: Option<&'a str>,
 }
 
 /// Returns the packages on Linux that must keep their files for WASI. `failed` are those whose other files do not compile.
-pub(super) fn portable(linux: &Listing, failed: &BTreeSet<String>) -> BTreeSet<String> {
-    let needs = |package: &&Listed| failed.contains(&package.path) || package.path != UNIX && package.has_assembler();
+pub(super) fn packages_keeping_wasi(linux: &Listing, failed: &BTreeSet<String>) -> BTreeSet<String> {
+    let needs =
+        |package: &&ListedPackage| failed.contains(&package.path) || package.path != UNIX && package.has_assembler();
     linux.values().filter(needs).map(|package| package.path.clone()).collect()
 }
 
 /// Returns the packages of a build by their paths.
-pub(super) fn choose<'a>(
-    [linux, wasi]: &'a [Listing; 2],
-    portable: &BTreeSet<String>,
-) -> BTreeMap<&'a str, Chosen<'a>> {
+pub(super) fn choose<'a>(Listings { linux, wasi }: &'a Listings, portable: &BTreeSet<String>) -> BuildPackages<'a> {
     let roots = linux.values().chain(wasi.values()).filter(|package| package.is_root);
     let (mut all, mut next) = (BTreeMap::new(), VecDeque::from_iter(roots.map(|root| (root.path.as_str(), None))));
     while let Some((path, importer)) = next.pop_front() {
@@ -86,20 +87,20 @@ pub(super) fn choose<'a>(
         let imports =
             package.imports.iter().chain(wasi.filter(|wasi| wasi.is_root).into_iter().flat_map(|wasi| &wasi.imports));
         next.extend(imports.map(|import| (import.as_str(), Some(path))));
-        all.insert(path, Chosen { package, linux, wasi, importer });
+        all.insert(path, ChosenPackage { package, linux, wasi, importer });
     }
     all
 }
 
-impl Chosen<'_> {
+impl ChosenPackage<'_> {
     /// Whether it gets the files for Linux.
     pub(super) fn is_for_linux(&self) -> bool {
         self.linux.is_some_and(|linux| std::ptr::eq(linux, self.package))
     }
 
     /// Adds the changes by which Go compiles the chosen files, except tests. A file without a text is hidden. Stacks show a renamed file in `named`.
-    pub(super) fn select(&self, changes: &mut BTreeMap<String, String>, named: &Path) {
-        let Listed { files, ignored, .. } = self.package;
+    pub(super) fn enable_chosen_files(&self, changes: &mut BTreeMap<String, String>, named: &Path) {
+        let ListedPackage { files, ignored, .. } = self.package;
         let is_code = |file: &&String| !file.ends_with("_test.go") && !file.contains(['/', '\\']);
         let unwanted = self.wasi.map_or(ignored, |wasi| &wasi.files).difference(files);
         for file in unwanted.filter(is_code).filter(|file| self.is_for_linux() && !is_for_others(file)) {

@@ -1,10 +1,11 @@
 //! Tests for Linux. Go leaves out files for `linux` or `unix` when it builds for WASI. Here they are compiled with the others,
 //! if they can be. Plain Go decides whether an error of the compiler is a mistake or a limit of raftbox.
 
+use super::command::{BuildKind, NATIVE, run_go};
 use super::flags::Flags;
 use super::linux_files::for_all_systems;
-use super::modules::Changes;
-use super::{NATIVE, Package, Toolchain, code, harness, printed};
+use super::modules::FileChanges;
+use super::{Package, Toolchain, code, harness};
 use crate::census::{LeftOut, Reason};
 use raftbox_programs::Failure;
 use std::collections::BTreeSet;
@@ -47,9 +48,10 @@ fn tests_in(package: &Package, file: &str, reason: Reason) -> LeftOut {
 type Built = (Option<Vec<u8>>, Option<Uncompiled>, BTreeSet<String>);
 
 /// Returns the changes by which a package gets some of its tests for Linux, and loses those that only WASI has.
-fn with_linux_tests(package: &Package, files: &BTreeSet<String>) -> Result<Changes, Failure> {
-    let mut changes =
-        Changes::from_iter((&package.wasi.tests - &package.linux.tests).into_iter().map(|file| (file, String::new())));
+fn with_linux_tests(package: &Package, files: &BTreeSet<String>) -> Result<FileChanges, Failure> {
+    let mut changes = FileChanges::from_iter(
+        (&package.wasi.tests - &package.linux.tests).into_iter().map(|file| (file, String::new())),
+    );
     for file in files {
         let path = package.folder.join(file);
         let text = fs::read_to_string(&path).map_err(|error| Failure(format!("{}: {error}", path.display())))?;
@@ -66,7 +68,7 @@ impl Toolchain {
         let mut args = Vec::from_iter(own.iter().chain(more).map(|word| (*word).to_owned()));
         args.extend(flags.overlay.iter().map(|file| format!("-overlay={}", file.display())));
         args.extend(flags.build.iter().cloned().chain(package.patterns()));
-        (!package.native.is_empty()).then(|| printed(&args, self.place(flags), NATIVE))
+        (!package.native.is_empty()).then(|| run_go(&args, self.context(flags), NATIVE))
     }
 
     /// Builds the tests that `go test` would run on Linux. It leaves out the files that only Linux has, and that do not compile.
@@ -103,7 +105,7 @@ impl Toolchain {
         let (wasi, linux) = (&package.wasi.tests, &package.linux.tests);
         let (mut files, mut uncompiled) = (linux - wasi, None::<Uncompiled>);
         while !files.is_empty() {
-            let errors = match self.compile(&["test", "-c"], package, flags, &with_linux_tests(package, &files)?) {
+            let errors = match self.compile(BuildKind::Tests, package, flags, &with_linux_tests(package, &files)?) {
                 Ok(module) => return Ok((Some(module), uncompiled, &(wasi & linux) | &files)),
                 Err(Failure(errors)) => errors,
             };

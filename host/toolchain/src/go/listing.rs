@@ -1,6 +1,7 @@
 //! Asks Go which packages and files a build has on some system. The standard library is left out.
 
-use super::{Toolchain, flags::Flags, printed};
+use super::command::{BuildKind, Platform, run_go};
+use super::{Toolchain, flags::Flags};
 use raftbox_programs::Failure;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
@@ -19,7 +20,7 @@ pub(super) struct Module {
 
 /// A package with its tests, if they are built. Files have their names below its folder.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(super) struct Listed {
+pub(super) struct ListedPackage {
     pub(super) path: String,
     pub(super) folder: PathBuf,
     pub(super) module: Module,
@@ -30,11 +31,15 @@ pub(super) struct Listed {
     pub(super) ignored: BTreeSet<String>,
     pub(super) assembler: BTreeSet<String>,
     /// The files that it embeds or includes.
-    pub(super) others: BTreeSet<String>,
+    pub(super) included_files: BTreeSet<String>,
     pub(super) imports: BTreeSet<String>,
 }
 
-impl Listed {
+impl ListedPackage {
+    pub(super) fn is_in_module(&self) -> bool {
+        !self.module.path.is_empty()
+    }
+
     pub(super) fn read(&self, file: &str) -> String {
         fs::read(self.folder.join(file)).map(|bytes| String::from_utf8_lossy(&bytes).into_owned()).unwrap_or_default()
     }
@@ -46,7 +51,14 @@ impl Listed {
 }
 
 /// Packages by their import paths.
-pub(super) type Listing = BTreeMap<String, Listed>;
+pub(super) type Listing = BTreeMap<String, ListedPackage>;
+
+/// The packages of one build, as Go lists them for each of the two platforms.
+#[derive(Default)]
+pub(super) struct Listings {
+    pub(super) linux: Listing,
+    pub(super) wasi: Listing,
+}
 
 const FORMAT: &str = "{{if and .Dir (not .Standard)}}{{.ImportPath}}\t{{.Dir}}\t{{.DepOnly}}\t\
     {{with .Module}}{{.Path}}\t{{.Version}}\t{{.Dir}}\t{{.GoMod}}{{else}}\t\t\t{{end}}\t\
@@ -66,11 +78,11 @@ fn read(lines: &str, listing: &mut Listing) {
         let vendored = || folder.strip_suffix(inner).unwrap_or(folder).trim_end_matches(['/', '\\']);
         let own = if own.is_empty() { vendored() } else { own }.into();
         let module = Module { path: path.into(), version: version.into(), folder: own, file: file.into() };
-        let new = || Listed { path: package.clone(), folder: folder.into(), module, ..Listed::default() };
-        let Listed { is_root, files, ignored, assembler, others, imports, .. } =
+        let new = || ListedPackage { path: package.clone(), folder: folder.into(), module, ..ListedPackage::default() };
+        let ListedPackage { is_root, files, ignored, assembler, included_files, imports, .. } =
             listing.entry(package.clone()).or_insert_with(new);
         *is_root |= is_dependency == "false";
-        for (set, list) in [files, ignored, assembler, others, imports].into_iter().zip(lists) {
+        for (set, list) in [files, ignored, assembler, included_files, imports].into_iter().zip(lists) {
             set.extend(list.split('|').filter(|name| !name.is_empty()).map(plain));
         }
     }
@@ -81,24 +93,25 @@ impl Toolchain {
     pub(super) fn list(
         &self,
         patterns: &[String],
-        with_tests: bool,
+        kind: BuildKind,
         flags: &Flags,
-        system: [&str; 2],
+        system: Platform,
         listing: &mut Listing,
     ) -> Result<(), Failure> {
-        let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
+        let build = flags.build_flags_without_vet();
+        let with_tests = kind == BuildKind::Tests;
         let list = ["list", "-e", "-deps", &format!("-test={with_tests}"), "-f", FORMAT].map(str::to_owned).to_vec();
-        let lines = printed(&[list, build, patterns.to_vec()].concat(), self.place(flags), system)?;
+        let lines = run_go(&[list, build, patterns.to_vec()].concat(), self.context(flags), system)?;
         read(&lines, listing);
         let mut inputs = self.inputs.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
         // A package of the standard library has only its folder.
         inputs
             .packages
             .extend(lines.lines().filter(|line| !line.is_empty() && !line.contains('\t')).map(PathBuf::from));
-        for package in listing.values().filter(|package| !package.folder.starts_with(&self.modules)) {
+        for package in listing.values().filter(|package| !package.folder.starts_with(&self.module_cache)) {
             inputs.packages.insert(package.folder.clone());
             inputs.files.insert(package.module.folder.join("go.mod"));
-            inputs.is_open |= !package.others.is_empty();
+            inputs.is_open |= !package.included_files.is_empty();
         }
         Ok(())
     }
@@ -119,7 +132,7 @@ mod tests {
         read(lines, &mut listing);
         let folders = Vec::from_iter(listing.values().map(|package| package.module.folder.to_str().unwrap()));
         assert_eq!(folders, ["/cache/b@v1", "/mine/vendor/c.org/sys", "/mine"]);
-        let Listed { files, imports, is_root, .. } = &listing["mine"];
+        let ListedPackage { files, imports, is_root, .. } = &listing["mine"];
         assert!(*is_root && files.iter().eq(["m.go", "m_test.go"]) && imports.iter().eq(["mine"]));
     }
 }

@@ -1,13 +1,34 @@
-//! Adds the changed files of modules to Go's overlay: those for Linux, and those with taps, failpoints or assertions.
+//! Shows Go the changed files of the user's module and of its dependencies, without touching the originals.
 //!
-//! Go refuses an overlay for files in its module cache. So the compiler sees the user's `go.mod` with a `replace`, which moves such a
-//! module to another folder with the files that the build needs. Go writes that path into the program. So a server with `-trimpath`
-//! gets a path relative to its `go.mod`, which is the same on any machine.
+//! An *overlay* is Go's list of files to read in place of others. The toolchain has one for the standard library.
+//! Before each attempt to compile, `build` calls [`Toolchain::write_build_overlay`], which extends it with:
+//!
+//! - each package's source files for Linux, which Go would skip when it compiles for WASI;
+//! - *patches*, which adapt a few known modules to the simulator;
+//! - *taps*, which make a Raft library report what each node does;
+//! - *failpoints*: the comments of gofail, turned into calls of the simulator;
+//! - a file that declares the assertions of the Antithesis SDK, including those that a run never reaches;
+//! - hooks that report the RPCs of a university course's Raft lab.
+//!
+//! Go refuses an overlay for files in its module cache. So a changed module from there is *relocated*: the compiler
+//! sees the user's `go.mod` with a `replace`, which names another folder with the files that the build needs.
+//!
+//! ```text
+//! original   GOMODCACHE/golang.org/x/sys@v0.13.0
+//! copied     replace golang.org/x/sys v0.13.0 => RAFTBOX_CACHE/go/modules/sys-HASH
+//! virtual    replace golang.org/x/sys v0.13.0 => ./.raftbox/golang.org_x_sys
+//! ```
+//!
+//! Go writes the new path into the program. A program with `-trimpath` must be the same on any machine, so it gets the
+//! *virtual* form: a relative path, to a folder that exists only in the overlay.
 
+use super::command::{BuildKind, WASI, run_go};
 use super::edits::{self, MODULES, STEADY, WATCH};
-use super::linux_files::Chosen;
-use super::listing::Module;
-use super::{Package, Toolchain, WASI, assertions, course, failpoints, flags::Flags, overlay, printed, taps};
+use super::flags::Flags;
+use super::linux_files::{BuildPackages, ChosenPackage};
+use super::listing::{ListedPackage, Module};
+use super::overlay::{self, MovedFile};
+use super::{Package, Toolchain, assertions, course, failpoints, taps};
 use crate::edit::Sources;
 use crate::tested;
 use raftbox_programs::Failure;
@@ -16,209 +37,353 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The new texts of some files of a package, by their names. A file without a text is hidden.
-pub(super) type Changes = BTreeMap<String, String>;
+/// The new texts of some files of a package, by their names. An empty text hides the file from Go.
+pub(super) type FileChanges = BTreeMap<String, String>;
 
-/// Returns the paths and texts of the files of some packages.
-fn sources<'a>(all: impl Iterator<Item = &'a Chosen<'a>>) -> Vec<(PathBuf, String)> {
-    let files = all.flat_map(|Chosen { package, .. }| package.files.iter().map(|file| package.folder.join(file)));
-    files.filter_map(|file| Some((fs::read_to_string(&file).ok()?, file))).map(|(text, file)| (file, text)).collect()
-}
-
-/// Returns the sources that the user's module has in the build of a test.
-pub(super) fn own_sources(all: &BTreeMap<&str, Chosen<'_>>, package: &Package) -> Vec<(PathBuf, String)> {
-    sources(
-        all.values()
-            .filter(|Chosen { package: one, .. }| one.module.path.is_empty() || one.module.folder == package.module),
-    )
-}
-
-/// Returns a file for a package that declares assertions, with its path. A test has only those of its own package.
-fn declaring(all: &BTreeMap<&str, Chosen<'_>>, package: &Package, is_test: bool) -> Option<(String, String)> {
-    let (mut sibling, mut lines) = (None, String::new());
-    let counts =
-        |one: &&Chosen<'_>| !one.package.module.path.is_empty() && (!is_test || one.package.folder == package.folder);
-    for (file, text) in sources(all.values().filter(counts)) {
-        lines += &assertions::declarations(&text);
-        sibling = sibling.or((file.parent() == Some(&package.folder)).then_some(text));
-    }
-    let name = if is_test { "raftbox_assertions_test.go" } else { "raftbox_assertions.go" };
-    Some((package.folder.join(name).to_string_lossy().into_owned(), assertions::declaring(&sibling?, &lines)?))
-}
-
-/// Returns the version of a module. `replace` can choose another one than `require`. The user's own module has none.
-fn version(Module { version, folder, .. }: &Module) -> String {
-    let name = folder.file_name().unwrap_or_default().to_string_lossy();
-    name.rsplit_once("@v").map_or(version.clone(), |(_, version)| format!("v{version}"))
-}
-
-/// Returns the edited files of a module, and a warning if the edits were not tested with its version, or do not fit.
-fn patched(module @ Module { path, folder, .. }: &Module) -> (Sources, Option<String>) {
-    let sources = Sources::new(folder);
-    let Some(patch) = MODULES.iter().find(|patch| patch.module == path) else { return (sources, None) };
-    let version = version(module);
-    let (edited, known) = (edits::apply(&sources, patch.edits), patch.versions[1]);
-    let warning = match edited {
-        None => Some(format!("has changed, so raftbox cannot adapt it. Version {known} works: go get {path}@{known}")),
-        Some(_) => tested::warning(&version, patch.versions).filter(|_| !version.is_empty()),
-    };
-    (edited.unwrap_or(sources), warning.map(|warning| format!("{path} {version} {warning}")))
-}
-
-/// Returns the files of a package that are among the edited ones of its module, and those with failpoints, by their names.
-fn edited_files(Chosen { package, .. }: &Chosen<'_>, edited: &Sources, has_failpoints: bool) -> Changes {
-    let Module { path, folder, .. } = &package.module;
-    let own = edited.texts.iter().filter_map(|(file, text)| {
-        let file = folder.join(file);
-        Some((
-            file.file_name().filter(|_| file.parent() == Some(&package.folder))?.to_string_lossy().into_owned(),
-            text.clone(),
-        ))
-    });
-    let files = package.files.iter().filter(|_| has_failpoints && !path.is_empty());
-    files.filter_map(|file| Some((file.clone(), failpoints::enable(&package.read(file))?))).chain(own).collect()
-}
-
-/// Copies a file, unless that is done. Another process can do the same meanwhile.
-fn copy(to: &Path, from: &Path) -> std::io::Result<()> {
-    if to.exists() {
-        return Ok(());
-    }
-    let begun = to.with_extension(format!("{}-{:?}", std::process::id(), std::thread::current().id()));
-    to.parent().map_or(Ok(()), fs::create_dir_all)?;
-    // The cache of modules is read-only, and this copy is not.
-    fs::write(&begun, fs::read(from)?)?;
-    fs::rename(&begun, to)
-}
-
-/// The additions of raftbox to a build.
-pub(super) struct Completed {
-    pub(super) overlay: PathBuf,
-    /// The packages that have other files than for WASI.
-    pub(super) changed: BTreeSet<String>,
-    /// The packages with a tap.
-    pub(super) tapped: Vec<String>,
-    /// Whether it is the lab of a course.
-    pub(super) is_course: bool,
-}
-
-/// The place at which Go sees a module.
-struct Shown {
-    folder: PathBuf,
-    /// Its name in `go.mod`, if that is not its own folder.
-    name: Option<String>,
-    /// Whether only the overlay has it.
-    is_virtual: bool,
+/// The overlay of one attempt to compile. It names the changed packages, so that `build` can undo a change that fails.
+pub(super) struct BuildOverlay {
+    /// The value for Go's flag `-overlay`.
+    pub(super) file: PathBuf,
+    /// The import paths of the packages that get other files than Go would choose for WASI.
+    pub(super) linux_packages: BTreeSet<String>,
+    /// The import paths of the packages with a tap.
+    pub(super) tapped_packages: Vec<String>,
+    /// Whether the sources are the Raft lab of a course, and got the hooks.
+    pub(super) is_course_lab: bool,
 }
 
 impl Toolchain {
-    /// Returns the place for a module with changes. Go runs `go vet` and the assembler in the folder of a package, so they need a real one.
-    fn shown(&self, module: &Module, package: &Package, can_be_virtual: bool) -> Shown {
-        if !module.folder.starts_with(&self.modules) {
-            return Shown { folder: module.folder.clone(), name: None, is_virtual: false };
-        } else if can_be_virtual {
-            let name = format!(".raftbox/{}", module.path.replace('/', "_"));
-            let beside = self.work.as_deref().and_then(Path::parent).unwrap_or(&package.module);
-            return Shown { folder: beside.join(&name), name: Some(format!("./{name}")), is_virtual: true };
-        }
-        let (name, key) = (module.path.rsplit('/').next().unwrap_or_default(), module.folder.to_string_lossy());
-        let name = format!("{name}-{:016x}", xxhash_rust::xxh3::xxh3_64(key.as_bytes()));
-        let folder = self.binaries.with_file_name("modules").join(name);
-        Shown { name: Some(folder.display().to_string()), folder, is_virtual: false }
-    }
-
-    /// Returns the edited files of a module, with the taps of these packages. Adds the packages with a tap to a list.
-    fn with_taps(&self, module: &Module, packages: &[&Chosen<'_>], flags: &Flags, tapped: &mut Vec<String>) -> Sources {
-        let (mut sources, warning) = patched(module);
-        warning.into_iter().for_each(|warning| self.warn(warning));
-        for chosen in packages.iter().filter(|_| flags.has_taps()) {
-            let (path, version) = (&chosen.package.path, version(module));
-            let Some(tap) = taps::of(chosen.package) else { continue };
-            match tap.apply(chosen, &sources) {
-                Err(file) => self.warn(taps::unfit(chosen.package, &format!("its {file} has changed"))),
-                Ok(with_tap) => {
-                    let warning =
-                        tested::warning(&version, tap.versions).filter(|_| !version.is_empty() && tap.package == path);
-                    warning.into_iter().for_each(|warning| self.warn(format!("{path} {version} {warning}")));
-                    sources = with_tap;
-                    tapped.push(path.clone());
-                }
-            }
-        }
-        sources
-    }
-
-    /// Adds the changes of the packages of a build to an overlay.
-    pub(super) fn complete(
+    /// Writes the overlay for a build of `root_package`. `packages` has that package and its dependencies.
+    /// `test_changes` replaces or hides test files of `root_package`.
+    pub(super) fn write_build_overlay(
         &self,
-        package: &Package,
-        is_test: bool,
-        all: &BTreeMap<&str, Chosen<'_>>,
+        root_package: &Package,
+        kind: BuildKind,
+        packages: &BuildPackages<'_>,
         flags: &Flags,
-        tests: &Changes,
-    ) -> Result<Completed, Failure> {
-        let (overlay, tested) = (self.overlay.as_path(), &package.folder);
-        let has_failpoints = !is_test && flags.is_steady() && !self.missing.contains(&STEADY.1);
-        let is_trimmed = !is_test && flags.build.iter().any(|flag| flag == "-trimpath");
-        let mut modules: BTreeMap<&Module, Vec<&Chosen<'_>>> = BTreeMap::new();
-        all.values().for_each(|chosen| modules.entry(&chosen.package.module).or_default().push(chosen));
-        let (mut texts, mut files, mut edits, mut changed) = (Vec::new(), Vec::new(), Vec::new(), BTreeSet::new());
-        let mut tapped = Vec::new();
-        for (module, packages) in modules {
-            let has_assembler = || packages.iter().any(|one| !one.is_for_linux() && one.package.has_assembler());
-            let shown = self.shown(module, package, is_trimmed && !has_assembler());
-            let (before, mut own) = (texts.len(), vec![(shown.folder.join("go.mod"), module.file.clone())]);
-            let patched = self.with_taps(module, &packages, flags, &mut tapped);
-            for chosen @ Chosen { package, .. } in packages {
-                let folder = shown.folder.join(package.folder.strip_prefix(&module.folder).unwrap_or(&package.folder));
-                let mut changes = edited_files(chosen, &patched, has_failpoints);
-                let edited = changes.clone();
-                // The text of a file reaches the program through a hash, so with `-trimpath` it must not name a folder of this machine.
-                let named = if is_trimmed { Path::new("/").join(&package.path) } else { package.folder.clone() };
-                chosen.select(&mut changes, &named);
-                changed.extend((changes != edited).then(|| package.path.clone()));
-                if package.folder == *tested {
-                    changes.extend(tests.clone());
-                }
-                texts.extend(
-                    changes.into_iter().map(|(file, text)| (folder.join(file).to_string_lossy().into_owned(), text)),
-                );
-                let assembler = package.assembler.iter().filter(|_| !shown.is_virtual);
-                let names = package.files.iter().chain(&package.others).chain(assembler);
-                own.extend(names.map(|file| (folder.join(file), package.folder.join(file))));
+        test_changes: &FileChanges,
+    ) -> Result<BuildOverlay, Failure> {
+        // Failpoints and a course's hooks need raftbox's *steady* Go runtime, in which printing does not change a run.
+        let is_test = kind == BuildKind::Tests;
+        let has_failpoints = !is_test && flags.is_steady() && self.has_edits(STEADY);
+        let can_hook_course = is_test && flags.is_steady() && !flags.is_unwatched && self.has_edits(WATCH);
+
+        let mut builder = OverlayBuilder {
+            toolchain: self,
+            root_package,
+            flags,
+            test_changes,
+            has_failpoints,
+            trims_paths: !is_test && flags.build.iter().any(|flag| flag == "-trimpath"),
+            new_texts: Vec::new(),
+            virtual_files: Vec::new(),
+            replace_flags: Vec::new(),
+            linux_packages: BTreeSet::new(),
+            tapped_packages: Vec::new(),
+        };
+        let mut packages_by_module: BTreeMap<&Module, Vec<&ChosenPackage<'_>>> = BTreeMap::new();
+        for chosen in packages.values() {
+            packages_by_module.entry(&chosen.package.module).or_default().push(chosen);
+        }
+        for (module, module_packages) in packages_by_module {
+            builder.add_module(module, &module_packages)?;
+        }
+        let OverlayBuilder { mut new_texts, virtual_files, replace_flags, linux_packages, tapped_packages, .. } =
+            builder;
+
+        // The remaining changes depend on the whole build, and go into the user's own module.
+        let course_files =
+            if can_hook_course { course::add_hooks(&read_user_sources(packages, root_package)) } else { None };
+        let is_course_lab = course_files.is_some();
+        if assertions::are_on(flags) {
+            new_texts.extend(assertion_declarations_file(packages, root_package, kind));
+        }
+        new_texts.extend(course_files.unwrap_or_default());
+        if !replace_flags.is_empty() {
+            new_texts.push(self.manifest_with_replacements(flags, replace_flags)?);
+        }
+
+        let file = if new_texts.is_empty() {
+            self.overlay.clone()
+        } else {
+            overlay::extend(&self.overlay, &virtual_files, &new_texts)?
+        };
+        Ok(BuildOverlay { file, linux_packages, tapped_packages, is_course_lab })
+    }
+
+    /// Returns the path of the user's `go.work`, or else `go.mod`, and its text with the `replace` directives.
+    fn manifest_with_replacements(
+        &self,
+        flags: &Flags,
+        replace_flags: Vec<String>,
+    ) -> Result<(PathBuf, String), Failure> {
+        let manifest = self.go_work.as_ref().unwrap_or(&self.go_mod);
+        let subcommand = if self.go_work.is_some() { "work" } else { "mod" };
+
+        // With `-print`, Go leaves the file as it is.
+        let mut args = [subcommand, "edit", "-print"].map(str::to_owned).to_vec();
+        args.extend(replace_flags);
+        args.push(manifest.to_string_lossy().into_owned());
+        Ok((manifest.clone(), run_go(&args, self.context(flags), WASI)?))
+    }
+}
+
+/// The folder in which Go sees a module, if the module has changes.
+struct ModuleLocation {
+    folder: PathBuf,
+    /// The same folder as the `replace` directive spells it. `None` if the module needs no relocation.
+    replacement: Option<String>,
+    /// Whether the folder exists only in the overlay.
+    is_virtual: bool,
+}
+
+/// Collects the changes of a build, module by module.
+struct OverlayBuilder<'a> {
+    toolchain: &'a Toolchain,
+    root_package: &'a Package,
+    flags: &'a Flags,
+    test_changes: &'a FileChanges,
+    has_failpoints: bool,
+    /// Whether this is a program with `-trimpath`, which must not depend on the folders of this machine.
+    trims_paths: bool,
+
+    /// The path and text of each changed file. A later entry for the same path wins.
+    new_texts: Vec<(PathBuf, String)>,
+    /// The original files of the modules in virtual folders. `new_texts` has priority over them.
+    virtual_files: Vec<MovedFile>,
+    /// A flag of `go mod edit` for each relocated module.
+    replace_flags: Vec<String>,
+    linux_packages: BTreeSet<String>,
+    tapped_packages: Vec<String>,
+}
+
+impl OverlayBuilder<'_> {
+    /// Adds the changes of a module's packages, and relocates the module if they require it.
+    fn add_module(&mut self, module: &Module, packages: &[&ChosenPackage<'_>]) -> Result<(), Failure> {
+        let location = self.choose_location(module, packages);
+
+        // Patches and taps name their files from the folder of the module, so they apply to it as a whole.
+        let (mut edited_sources, warning) = apply_patch(module);
+        if let Some(warning) = warning {
+            self.toolchain.warn(warning);
+        }
+        if self.flags.has_taps() {
+            for chosen in packages {
+                self.add_tap(chosen, &mut edited_sources);
             }
-            let Some(name) = shown.name.filter(|_| texts.len() > before) else { continue };
-            edits.push(format!("-replace={}@{}={name}", module.path, module.version));
-            if shown.is_virtual {
-                files.append(&mut own);
+        }
+
+        let mut has_changes = false;
+        for chosen in packages {
+            let folder = location.package_folder(chosen.package);
+            for (name, text) in self.collect_changes(chosen, &edited_sources) {
+                self.new_texts.push((folder.join(name), text));
+                has_changes = true;
+            }
+        }
+
+        // A module without changes can stay in the module cache.
+        if has_changes && let Some(replacement) = &location.replacement {
+            self.replace_flags.push(format!("-replace={}@{}={replacement}", module.path, module.version));
+            let files = location.files_to_move(module, packages);
+            if location.is_virtual {
+                self.virtual_files.extend(files);
             } else {
                 let failure = |error| Failure(format!("{}: cannot copy this module: {error}", module.folder.display()));
-                own.iter().try_for_each(|(to, from)| copy(to, from)).map_err(failure)?;
-                cache::mark_used(&shown.folder);
+                files.iter().try_for_each(copy_if_missing).map_err(failure)?;
+                cache::mark_used(&location.folder);
             }
         }
-        let can_watch = is_test && flags.is_steady() && !flags.is_unwatched && !self.missing.contains(&WATCH.1);
-        let watched = can_watch.then(|| course::watched(&own_sources(all, package))).flatten();
-        let is_course = watched.is_some();
-        texts.extend(assertions::are_on(flags).then(|| declaring(all, package, is_test)).flatten());
-        texts.extend(watched.into_iter().flatten().map(|(file, text)| (file.to_string_lossy().into_owned(), text)));
-        if !edits.is_empty() {
-            texts.push(self.edited(flags, edits)?);
-        }
-        let overlay = if texts.is_empty() { overlay.to_owned() } else { overlay::extend(overlay, &files, &texts)? };
-        Ok(Completed { overlay, changed, tapped, is_course })
+        Ok(())
     }
 
-    /// Returns the path of the user's `go.mod` or `go.work`, and its text with these changes.
-    fn edited(&self, flags: &Flags, edits: Vec<String>) -> Result<(String, String), Failure> {
-        let (verb, file) = match &self.work {
-            Some(work) => ("work", work.clone()),
-            None => ("mod", self.main.clone()),
-        };
-        let file = file.to_string_lossy().into_owned();
-        let args = [vec![verb.to_owned(), "edit".into(), "-print".into()], edits, vec![file.clone()]].concat();
-        Ok((file, printed(&args, self.place(flags), WASI)?))
+    /// Chooses among the module's original folder, a virtual one, and a copy in raftbox's cache.
+    fn choose_location(&self, module: &Module, packages: &[&ChosenPackage<'_>]) -> ModuleLocation {
+        // Go runs the assembler and, for tests, `go vet` in the folder of a package. So both need a real folder.
+        let runs_assembler = |chosen: &&ChosenPackage<'_>| !chosen.is_for_linux() && chosen.package.has_assembler();
+        let can_be_virtual = self.trims_paths && !packages.iter().any(runs_assembler);
+
+        if !module.folder.starts_with(&self.toolchain.module_cache) {
+            ModuleLocation { folder: module.folder.clone(), replacement: None, is_virtual: false }
+        } else if can_be_virtual {
+            let relative_path = format!(".raftbox/{}", module.path.replace('/', "_"));
+            let workspace_folder = self.toolchain.go_work.as_deref().and_then(Path::parent);
+            let folder = workspace_folder.unwrap_or(&self.root_package.module).join(&relative_path);
+            ModuleLocation { folder, replacement: Some(format!("./{relative_path}")), is_virtual: true }
+        } else {
+            let name = module.path.rsplit('/').next().unwrap_or_default();
+            let hash = xxhash_rust::xxh3::xxh3_64(module.folder.to_string_lossy().as_bytes());
+            let folder = self.toolchain.output_folder.with_file_name("modules").join(format!("{name}-{hash:016x}"));
+            ModuleLocation { replacement: Some(folder.display().to_string()), folder, is_virtual: false }
+        }
     }
+
+    /// Adds a tap to the module's sources, if the package is a known Raft library. A tap that does not fit only warns.
+    fn add_tap(&mut self, chosen: &ChosenPackage<'_>, sources: &mut Sources) {
+        let package = chosen.package;
+        let Some(tap) = taps::find(package) else { return };
+        match tap.apply(chosen, sources) {
+            Ok(tapped_sources) => *sources = tapped_sources,
+            Err(file) => {
+                self.toolchain.warn(taps::untapped_warning(package, &format!("its {file} has changed")));
+                return;
+            }
+        }
+        self.tapped_packages.push(package.path.clone());
+
+        // A fork has its own version numbers, which cannot be compared with the tested ones.
+        let is_fork = tap.package != package.path;
+        let version = effective_version(&package.module);
+        if !is_fork
+            && !version.is_empty()
+            && let Some(warning) = tested::warning(&version, tap.versions)
+        {
+            self.toolchain.warn(format!("{} {version} {warning}", package.path));
+        }
+    }
+
+    /// Returns all changes of one package. `edited_sources` has the patched and tapped files of its module.
+    fn collect_changes(&mut self, chosen: &ChosenPackage<'_>, edited_sources: &Sources) -> FileChanges {
+        let package = chosen.package;
+        let mut changes = FileChanges::new();
+        if self.has_failpoints && package.is_in_module() {
+            for name in &package.files {
+                if let Some(text) = failpoints::enable(&package.read(name)) {
+                    changes.insert(name.clone(), text);
+                }
+            }
+        }
+
+        // The patched or tapped text of a file replaces the one with failpoints.
+        for (path_in_module, text) in &edited_sources.texts {
+            let file = package.module.folder.join(path_in_module);
+            if file.parent() == Some(&package.folder)
+                && let Some(name) = file.file_name()
+            {
+                changes.insert(name.to_string_lossy().into_owned(), text.clone());
+            }
+        }
+
+        // A file such as `a_linux.go` gets another name, and a `//line` comment with its old path for stack traces.
+        // Its text reaches the program through a hash, so with `-trimpath` it must not name a folder of this machine.
+        let folder_in_traces =
+            if self.trims_paths { Path::new("/").join(&package.path) } else { package.folder.clone() };
+        let changes_for_wasi = changes.clone();
+        chosen.enable_chosen_files(&mut changes, &folder_in_traces);
+        if changes != changes_for_wasi {
+            self.linux_packages.insert(package.path.clone());
+        }
+
+        if package.folder == self.root_package.folder {
+            changes.extend(self.test_changes.clone());
+        }
+        changes
+    }
+}
+
+impl ModuleLocation {
+    /// Returns the folder in which Go sees a package of this module.
+    fn package_folder(&self, package: &ListedPackage) -> PathBuf {
+        self.folder.join(package.folder.strip_prefix(&package.module.folder).unwrap_or(&package.folder))
+    }
+
+    /// Returns the files that Go needs here to build these packages. The rest of the module is left behind.
+    fn files_to_move(&self, module: &Module, packages: &[&ChosenPackage<'_>]) -> Vec<MovedFile> {
+        let mut files = vec![MovedFile { from: module.file.clone(), to: self.folder.join("go.mod") }];
+        for ChosenPackage { package, .. } in packages {
+            let mut names: Vec<&String> = package.files.iter().chain(&package.included_files).collect();
+            if !self.is_virtual {
+                names.extend(&package.assembler);
+            }
+            let folder = self.package_folder(package);
+            files.extend(names.iter().map(|name| MovedFile { from: package.folder.join(name), to: folder.join(name) }));
+        }
+        files
+    }
+}
+
+/// Copies a file atomically, because another process or thread can do the same meanwhile.
+fn copy_if_missing(MovedFile { from, to }: &MovedFile) -> std::io::Result<()> {
+    if to.exists() {
+        return Ok(());
+    }
+    if let Some(folder) = to.parent() {
+        fs::create_dir_all(folder)?;
+    }
+
+    // `fs::copy` would keep the read-only permissions of the module cache.
+    let temporary = to.with_extension(format!("{}-{:?}", std::process::id(), std::thread::current().id()));
+    fs::write(&temporary, fs::read(from)?)?;
+    fs::rename(&temporary, to)
+}
+
+/// Returns the sources of a module, with its patch if it has one that fits. Also returns a warning if the patch does
+/// not fit, or was not tested with this version.
+fn apply_patch(module: &Module) -> (Sources, Option<String>) {
+    let path = &module.path;
+    let original = Sources::new(&module.folder);
+    let Some(patch) = MODULES.iter().find(|patch| patch.module == path) else { return (original, None) };
+
+    let version = effective_version(module);
+    let [_, newest] = patch.versions;
+    let patched = edits::apply(&original, patch.edits);
+    let problem = if patched.is_none() {
+        Some(format!("has changed, so raftbox cannot adapt it. Version {newest} works: go get {path}@{newest}"))
+    } else if version.is_empty() {
+        None
+    } else {
+        tested::warning(&version, patch.versions)
+    };
+    (patched.unwrap_or(original), problem.map(|problem| format!("{path} {version} {problem}")))
+}
+
+/// Returns the version of a module, which is empty for the user's own.
+///
+/// The name of its folder, such as `sys@v0.13.0`, has priority: `replace` can choose another version than `require`.
+fn effective_version(module: &Module) -> String {
+    let folder_name = module.folder.file_name().unwrap_or_default().to_string_lossy();
+    match folder_name.rsplit_once("@v") {
+        Some((_, number)) => format!("v{number}"),
+        None => module.version.clone(),
+    }
+}
+
+/// Returns the path and text of a new file in `root_package` that declares assertions, if there are any.
+/// A program declares those of all its modules, and a test only those of its own package.
+fn assertion_declarations_file(
+    packages: &BuildPackages<'_>,
+    root_package: &Package,
+    kind: BuildKind,
+) -> Option<(PathBuf, String)> {
+    let is_test = kind == BuildKind::Tests;
+    let sources =
+        read_sources(packages, |package| package.is_in_module() && (!is_test || package.folder == root_package.folder));
+    let declarations: String = sources.iter().map(|(_, text)| assertions::declarations(text)).collect();
+
+    // The new file takes its `package` clause from a file beside it.
+    let (_, sibling_text) = sources.iter().find(|(file, _)| file.parent() == Some(&root_package.folder))?;
+    let text = assertions::declarations_file(sibling_text, &declarations)?;
+    let name = if is_test { "raftbox_assertions_test.go" } else { "raftbox_assertions.go" };
+    Some((root_package.folder.join(name), text))
+}
+
+/// Returns the path and text of each Go file of a build that is in the module of `root_package`, or in no module.
+pub(super) fn read_user_sources(packages: &BuildPackages<'_>, root_package: &Package) -> Vec<(PathBuf, String)> {
+    read_sources(packages, |package| !package.is_in_module() || package.module.folder == root_package.module)
+}
+
+/// Returns the path and text of each readable Go file of the wanted packages.
+fn read_sources(packages: &BuildPackages<'_>, is_wanted: impl Fn(&ListedPackage) -> bool) -> Vec<(PathBuf, String)> {
+    let mut sources = Vec::new();
+    for ChosenPackage { package, .. } in packages.values().filter(|chosen| is_wanted(chosen.package)) {
+        for name in &package.files {
+            let file = package.folder.join(name);
+            if let Ok(text) = fs::read_to_string(&file) {
+                sources.push((file, text));
+            }
+        }
+    }
+    sources
 }
 
 #[cfg(test)]
@@ -230,7 +395,7 @@ mod tests {
         let warning = |path: &str, version: &str, folder: &str| {
             let module =
                 Module { path: path.into(), version: version.into(), folder: folder.into(), ..Module::default() };
-            patched(&module).1.unwrap_or_default()
+            apply_patch(&module).1.unwrap_or_default()
         };
         let sys = "golang.org/x/sys";
         assert!(warning(sys, "v0.999.0", "vendor/sys").starts_with("golang.org/x/sys v0.999.0 is newer than v0."));

@@ -2,8 +2,8 @@
 
 use super::code;
 use super::edits::MODULES;
-use super::linux_files::{Chosen, is_for_others, tags};
-use super::listing::Listed;
+use super::linux_files::{ChosenPackage, is_for_others, tags};
+use super::listing::ListedPackage;
 use std::collections::BTreeMap;
 
 /// Packages that compile without cgo, and then fail when they are used, with what to use instead.
@@ -24,7 +24,7 @@ pub(super) enum Certainty {
 
 /// A package that needs native code.
 #[derive(Debug)]
-pub(super) struct Need {
+pub(super) struct NativeNeed {
     pub(super) path: String,
     pub(super) certainty: Certainty,
     pub(super) text: String,
@@ -34,7 +34,7 @@ fn is_own_tag(tag: &str) -> bool {
     !SET.contains(&tag) && !is_for_others(tag) && !tag.starts_with("go1.")
 }
 
-fn uses_cgo(package: &Listed) -> bool {
+fn uses_cgo(package: &ListedPackage) -> bool {
     let is_cgo =
         |text: String| text.lines().any(|line| line.trim() == "import \"C\"") && !tags(&text).contains(&"ignore");
     package
@@ -46,7 +46,7 @@ fn uses_cgo(package: &Listed) -> bool {
 }
 
 /// Whether a package declares a function that it does not define.
-fn lacks_a_body(package: &Listed) -> bool {
+fn lacks_a_body(package: &ListedPackage) -> bool {
     let lacks = |text: String| {
         let is_bare =
             |line: &str| line.starts_with("func ") && !line.contains('{') && !line.trim_end().ends_with(['(', ',']);
@@ -56,7 +56,7 @@ fn lacks_a_body(package: &Listed) -> bool {
 }
 
 /// Returns advice on a tag with which a package imports another no more.
-fn way_around(importer: &Listed, imported: &str) -> Option<String> {
+fn way_around(importer: &ListedPackage, imported: &str) -> Option<String> {
     let texts = importer.files.iter().map(|file| importer.read(file));
     let texts = Vec::from_iter(texts.filter(|text| text.contains(&format!("\"{imported}\""))));
     let in_all =
@@ -68,7 +68,7 @@ fn way_around(importer: &Listed, imported: &str) -> Option<String> {
 }
 
 /// Returns advice on a tag with which a package has other files.
-fn portable_tag(package: &Listed) -> Option<String> {
+fn portable_tag(package: &ListedPackage) -> Option<String> {
     let texts =
         Vec::from_iter(package.ignored.iter().filter(|file| !is_for_others(file)).map(|file| package.read(file)));
     let portable = texts.iter().filter(|text| !text.contains("import \"C\""));
@@ -76,7 +76,7 @@ fn portable_tag(package: &Listed) -> Option<String> {
     Some(format!("with -tags {tag}, it has other files"))
 }
 
-fn need(all: &BTreeMap<&str, Chosen<'_>>, chosen: &Chosen<'_>) -> Option<Need> {
+fn need(all: &BTreeMap<&str, ChosenPackage<'_>>, chosen: &ChosenPackage<'_>) -> Option<NativeNeed> {
     let (package, linux) = (chosen.package, chosen.linux?);
     let stub = STUBS.iter().find(|(path, _)| *path == package.path);
     let has_replacement = || package.files.iter().any(|file| tags(&package.read(file)).contains(&"!cgo"));
@@ -113,7 +113,7 @@ fn need(all: &BTreeMap<&str, Chosen<'_>>, chosen: &Chosen<'_>) -> Option<Need> {
         .map(|(place, one)| format!("\n  {}{}", if place > 0 { "imports " } else { "" }, one.path));
     let lines: String = lines.chain(advice.iter().map(|advice| format!("\n  hint: {advice}"))).collect();
     let path = package.path.clone();
-    Some(Need {
+    Some(NativeNeed {
         text: format!("{path} needs {what}, which cannot run in raftbox: it compiles Go to WebAssembly{lines}"),
         path,
         certainty,
@@ -121,6 +121,6 @@ fn need(all: &BTreeMap<&str, Chosen<'_>>, chosen: &Chosen<'_>) -> Option<Need> {
 }
 
 /// Returns the packages of a build that need native code.
-pub(super) fn needs(all: &BTreeMap<&str, Chosen<'_>>) -> Vec<Need> {
+pub(super) fn needs(all: &BTreeMap<&str, ChosenPackage<'_>>) -> Vec<NativeNeed> {
     all.values().filter_map(|chosen| need(all, chosen)).collect()
 }

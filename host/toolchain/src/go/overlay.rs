@@ -1,11 +1,12 @@
 //! Writes an *overlay*: the changed copies of files, and the list that shows them to Go's compiler.
 
 use super::edits::{
-    self, COPIES, FILES, GOB, LIBRARY, LOOPS, NETWORK, NETWORK_0_1_3, OS, POINTS, SEED, SLICE, STEADY, SYSTEM, WATCH,
+    self, BASE_EDITS, COPIES, FILES, GOB, LOOPS, LibraryEdits, NETWORK, OS, POINTS, SEED, SLICE, STEADY, SYSTEM, WATCH,
     YIELD, ZONES,
 };
 use super::flags::Flags;
-use super::{SCHEDULE, linux_library};
+use super::linux_library;
+use crate::compat::{Quirks, v0_1_3};
 use crate::edit::{self, Sources};
 use raftbox_programs::Failure;
 use serde_json::{Map, Value, json};
@@ -21,9 +22,38 @@ pub(super) struct Overlay {
     pub(super) missing: Vec<&'static str>,
 }
 
+/// An unchanged file that Go sees under another path.
+pub(super) struct MovedFile {
+    pub(super) from: PathBuf,
+    pub(super) to: PathBuf,
+}
+
+/// Returns the edits for the Go in `root`, in the order in which they apply.
+fn select_edits(root: &Path, quirks: Quirks, user_replaces_runtime: bool) -> Vec<LibraryEdits> {
+    let has_current_library = !quirks.library_of_0_1_3;
+    let optional = [
+        (NETWORK, has_current_library),
+        (LibraryEdits { edits: v0_1_3::NETWORK_EDITS, ..NETWORK }, quirks.library_of_0_1_3),
+        (ZONES, has_current_library),
+        (POINTS, !quirks.no_interruptions),
+        (STEADY, !quirks.unsteady_runtime),
+        (WATCH, !quirks.unsteady_runtime),
+        (LOOPS, !quirks.no_loop_pauses),
+        (SLICE, !quirks.slow_locks),
+        (GOB, !quirks.slow_gob),
+        (OS, has_current_library),
+        // Earlier versions of Go lack the files that these edits change.
+        (COPIES, has_current_library && root.join("src/internal/syscall/unix/kernel_version_ge.go").exists()),
+        (FILES, !quirks.no_file_races),
+        (YIELD, !quirks.slow_spin_locks),
+        (SEED, !user_replaces_runtime),
+    ];
+    let wanted = optional.into_iter().filter(|(_, is_wanted)| *is_wanted).map(|(edits, _)| edits);
+    BASE_EDITS.into_iter().chain(wanted).collect()
+}
+
 /// Writes the changed copies for the Go in `root` to `folder`. An overlay of the user has priority.
 pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay, Failure> {
-    let schedule = flags.schedule.unwrap_or(SCHEDULE);
     let mut replace = match &flags.overlay {
         Some(file) => replaced(file)?,
         None => Map::new(),
@@ -31,32 +61,14 @@ pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay
     let name = |file: &str| root.join(file).to_string_lossy().into_owned();
     let has_own_runtime = replace.keys().any(|file| Path::new(file).starts_with(root.join("src/runtime")));
     let (mut sources, mut missing) = (Sources::new(root), Vec::new());
-    let optional = [
-        (NETWORK, schedule > 3),
-        (NETWORK_0_1_3, schedule <= 3),
-        (ZONES, schedule > 3),
-        (POINTS, schedule > 1),
-        (STEADY, schedule > 2),
-        (WATCH, schedule > 2),
-        (LOOPS, schedule > 3 || flags.is_for_cluster),
-        (SLICE, flags.has_schedule_5()),
-        (GOB, schedule > 2),
-        (OS, schedule > 3),
-        // Earlier versions of Go lack the files that these edits change.
-        (COPIES, schedule > 3 && root.join("src/internal/syscall/unix/kernel_version_ge.go").exists()),
-        (FILES, schedule > 4),
-        (YIELD, schedule > 4),
-        (SEED, !has_own_runtime),
-    ];
-    let optional = optional.map(|(edits, is_wanted)| is_wanted.then_some(edits));
-    for (edits, consequence) in LIBRARY.into_iter().chain(optional.into_iter().flatten()) {
+    for LibraryEdits { edits, if_missing } in select_edits(root, flags.quirks(), has_own_runtime) {
         let is_free = |changed: &Sources| changed.texts.keys().all(|file| !replace.contains_key(&name(file)));
         match edits::apply(&sources, edits).filter(is_free) {
             Some(changed) => sources = changed,
-            None => missing.push(consequence),
+            None => missing.push(if_missing),
         }
     }
-    if !missing.contains(&SYSTEM.1) {
+    if !missing.contains(&SYSTEM.if_missing) {
         let lacks = || Failure("this version of Go has other files in its package syscall; Go 1.26 works".into());
         sources = linux_library::merge(&sources).ok_or_else(lacks)?;
     }
@@ -73,7 +85,7 @@ pub(super) fn write(root: &Path, folder: &Path, flags: &Flags) -> Result<Overlay
 /// Writes a file, and returns its path.
 fn keep(folder: &Path, name: &str, text: &str) -> Result<PathBuf, Failure> {
     let file = folder.join(name);
-    edit::keep(&file, text).map_err(Failure)?;
+    edit::write_if_changed(&file, text).map_err(Failure)?;
     Ok(file)
 }
 
@@ -85,14 +97,10 @@ fn list(folder: &Path, replace: &Map<String, Value>) -> Result<PathBuf, Failure>
 
 /// Adds files to an overlay: first some with the path of their source, then some with their text. A file without a text is hidden. Returns
 /// the new list.
-pub(super) fn extend(
-    overlay: &Path,
-    shown: &[(PathBuf, PathBuf)],
-    files: &[(String, String)],
-) -> Result<PathBuf, Failure> {
+pub(super) fn extend(overlay: &Path, moved: &[MovedFile], files: &[(PathBuf, String)]) -> Result<PathBuf, Failure> {
     let folder = overlay.parent().unwrap_or(Path::new("."));
     let mut replace = replaced(overlay)?;
-    replace.extend(shown.iter().map(|(name, source)| (name.to_string_lossy().into(), source.to_string_lossy().into())));
+    replace.extend(moved.iter().map(|file| (file.to.to_string_lossy().into(), file.from.to_string_lossy().into())));
     for (name, text) in files {
         let copy = match text.as_str() {
             "" => String::new(),
@@ -101,7 +109,7 @@ pub(super) fn extend(
                 keep(folder, &own, text)?.to_string_lossy().into_owned()
             }
         };
-        replace.insert(name.clone(), copy.into());
+        replace.insert(name.to_string_lossy().into_owned(), copy.into());
     }
     list(folder, &replace)
 }

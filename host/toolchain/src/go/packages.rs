@@ -1,7 +1,9 @@
 //! Lists the packages that the user names, with their files for WASI, for Linux and for the user's machine.
 
+use super::Toolchain;
+use super::command::{LINUX, NATIVE, Platform, WASI, run_go};
 use super::flags::Flags;
-use super::{LINUX, NATIVE, Toolchain, WASI, printed, relative};
+use super::paths::relative_pattern;
 use raftbox_programs::Failure;
 use serde::Deserialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -74,11 +76,11 @@ impl Entry {
 }
 
 impl Toolchain {
-    fn entries(&self, flags: &Flags, system: [&str; 2]) -> Result<BTreeMap<String, Entry>, Failure> {
+    fn entries(&self, flags: &Flags, system: Platform) -> Result<BTreeMap<String, Entry>, Failure> {
         // `go list` is no part of `go test`, so it does not know this flag.
         let build = flags.build.iter().filter(|flag| !flag.starts_with("-vet=")).cloned().collect();
         let args = [["list", "-e", FIELDS].map(str::to_owned).into(), build, flags.packages.clone()];
-        let text = printed(&args.concat(), self.place(flags), system)?;
+        let text = run_go(&args.concat(), self.context(flags), system)?;
         let entries = serde_json::Deserializer::from_str(&text).into_iter::<Entry>();
         let entries: Result<_, _> =
             entries.map(|entry| entry.map(|entry| (entry.import_path.clone(), entry))).collect();
@@ -105,7 +107,7 @@ impl Toolchain {
             let module = entry.module["Dir"].as_str().map(Path::new).or_else(around).unwrap_or(&entry.dir).to_owned();
             let words = match path.as_str() {
                 LISTED => flags.packages.clone(),
-                _ => Vec::from_iter(path.starts_with("_/").then(|| relative(flags, &entry.dir))),
+                _ => Vec::from_iter(path.starts_with("_/").then(|| relative_pattern(flags, &entry.dir))),
             };
             Ok(Package { path: path.clone(), folder: entry.dir.clone(), module, has_tests, wasi, linux, native, words })
         };

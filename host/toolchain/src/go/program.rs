@@ -76,17 +76,17 @@ fn key(flags: &Flags, variables: &[(String, String)]) -> Option<String> {
         |name: &str| name.starts_with("GO") || name.starts_with("CGO") || ["HOME", "XDG_CONFIG_HOME"].contains(&name);
     let own = BTreeSet::from_iter(variables.iter().filter(|(name, _)| is_for_go(name)));
     let go = released_go(&variables.iter().find(|(name, _)| name.eq_ignore_ascii_case("PATH"))?.1)?;
-    Some(format!("{flags:?} {:?} {own:?} {go:?} {:?}", super::current(flags)?, Stamp::of(&go)?))
+    Some(format!("{flags:?} {:?} {own:?} {go:?} {:?}", super::paths::working_folder(flags)?, Stamp::of(&go)?))
 }
 
 impl Toolchain {
     /// Returns the places that its builds have read, if it knows all.
     fn inputs(&self, flags: &Flags) -> Option<Inputs> {
         let mut inputs = self.inputs.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        let current = super::current(flags)?;
+        let current = super::paths::working_folder(flags)?;
         let modules = current.ancestors().chain(self.workspace.iter().map(PathBuf::as_path));
         inputs.files.extend(modules.flat_map(|folder| OF_MODULES.map(|name| folder.join(name))));
-        inputs.files.extend(self.work.iter().cloned().chain([self.root.join("go.env"), self.settings_file.clone()]));
+        inputs.files.extend(self.go_work.iter().cloned().chain([self.root.join("go.env"), self.settings_file.clone()]));
         let mut words = flags.build.iter().chain([&self.default_flags]);
         let has_vcs =
             flags.build.iter().rfind(|flag| flag.starts_with("-buildvcs")).is_none_or(|flag| flag != "-buildvcs=false");

@@ -1,10 +1,10 @@
 //! Puts a *tap* into the copy of a Raft library. It reports what each node does, and the folder `go/taps` has its files.
 
 use super::edits;
-use super::linux_files::Chosen;
-use super::listing::Listed;
+use super::linux_files::ChosenPackage;
+use super::listing::ListedPackage;
 use crate::edit::Sources;
-use crate::patches::UNTAPPED;
+use crate::patches::{Fingerprint, UNTAPPED};
 use crate::tested::Versions;
 
 /// The tap of a library.
@@ -13,40 +13,45 @@ pub(super) struct Tap {
     pub(super) package: &'static str,
     pub(super) versions: Versions,
     /// A file of the package, and a text in it, by which raftbox recognises a fork.
-    signature: (&'static str, &'static str),
+    fingerprint: Fingerprint,
     edits: &'static str,
 }
 
 const ETCD: &str = include_str!("../../go/taps/etcd.edits");
-const ETCD_SIGNATURE: (&str, &str) = ("rawnode.go", "func NewRawNode(");
+const ETCD_FINGERPRINT: Fingerprint = Fingerprint { file: "rawnode.go", text: "func NewRawNode(" };
 const TAPS: [Tap; 4] = [
     Tap {
         package: "github.com/hashicorp/raft",
         versions: ["v1.1.2", "v1.8.0"],
-        signature: ("api.go", "func RecoverCluster("),
+        fingerprint: Fingerprint { file: "api.go", text: "func RecoverCluster(" },
         edits: include_str!("../../go/taps/hashicorp.edits"),
     },
-    Tap { package: "go.etcd.io/etcd/raft/v3", versions: ["v3.5.0", "v3.5.99"], signature: ETCD_SIGNATURE, edits: ETCD },
-    Tap { package: "go.etcd.io/raft/v3", versions: ["v3.6.0", "v3.7.0"], signature: ETCD_SIGNATURE, edits: ETCD },
+    Tap {
+        package: "go.etcd.io/etcd/raft/v3",
+        versions: ["v3.5.0", "v3.5.99"],
+        fingerprint: ETCD_FINGERPRINT,
+        edits: ETCD,
+    },
+    Tap { package: "go.etcd.io/raft/v3", versions: ["v3.6.0", "v3.7.0"], fingerprint: ETCD_FINGERPRINT, edits: ETCD },
     Tap {
         package: "github.com/lni/dragonboat/v4/internal/raft",
         versions: ["v4.0.0", "v4.0.0"],
-        signature: ("logentry.go", "type entryLog struct"),
+        fingerprint: Fingerprint { file: "logentry.go", text: "type entryLog struct" },
         edits: include_str!("../../go/taps/dragonboat.edits"),
     },
 ];
 
 /// Returns the tap of a package, which can be a fork or a copy of its library.
-pub(super) fn of(package: &Listed) -> Option<&'static Tap> {
-    let is_fork = |Tap { signature: (file, text), .. }: &&Tap| {
+pub(super) fn find(package: &ListedPackage) -> Option<&'static Tap> {
+    let is_fork = |Tap { fingerprint: Fingerprint { file, text }, .. }: &&Tap| {
         package.files.iter().any(|own| own == file) && package.read(file).contains(text)
     };
     TAPS.iter().find(|tap| tap.package == package.path).or_else(|| TAPS.iter().rfind(is_fork))
 }
 
 /// Returns the warning that a build has no tap.
-pub(super) fn unfit(package: &Listed, why: &str) -> String {
-    let tap = of(package).expect("only a package with a tap can lack it");
+pub(super) fn untapped_warning(package: &ListedPackage, why: &str) -> String {
+    let tap = find(package).expect("only a package with a tap can lack it");
     let [oldest, newest] = tap.versions;
     let original = if tap.package == package.path { String::new() } else { format!("{} ", tap.package) };
     format!("{} {UNTAPPED}: {why}; the tap fits {original}{oldest} to {newest}", package.path)
@@ -54,7 +59,11 @@ pub(super) fn unfit(package: &Listed, why: &str) -> String {
 
 impl Tap {
     /// Returns the sources of a module with the tap in one of its packages, or the file that does not fit.
-    pub(super) fn apply(&self, Chosen { package, .. }: &Chosen<'_>, plain: &Sources) -> Result<Sources, String> {
+    pub(super) fn apply(
+        &self,
+        ChosenPackage { package, .. }: &ChosenPackage<'_>,
+        plain: &Sources,
+    ) -> Result<Sources, String> {
         let (mut sources, inner) = (plain.clone(), package.folder.strip_prefix(&package.module.folder));
         for file in package.files.iter().filter(|file| !file.ends_with("_test.go")) {
             let name =

@@ -1,7 +1,26 @@
-//! Runs the tests of a Rust test program: each in an instance of its own, or all in one, as `cargo test` does.
+//! Runs the tests of a Rust test program for one seed, and reports them as `cargo test` does.
+//!
+//! The program contains libtest, Rust's test harness. [`Tests::list`] asks it once which tests the user's arguments
+//! select. [`Tests::run`] then runs them for each seed, and reads their results from libtest's JSON events.
+//!
+//! An *instance* is one simulated process of the program, and a *group* is the tests that share an instance. Usually
+//! each test is a group of its own. Every fifth seed puts all into one group, as `cargo test` does, so that they share
+//! their statics, ports and files.
+//!
+//! A test can end its instance with `exit(0)`. Such an *early exit* is neither a pass nor a failure. It must not hide
+//! the other tests, so their group is split:
+//!
+//! ```text
+//! seed 2, with the tests a, b and c, of which b exits early
+//!
+//! instances      result
+//! [a b c]        exit code 0, but not all tests have ended: discarded
+//! [a] [b] [c]    trials, which show that b exits by itself: discarded
+//! [b] [a c]      reported
+//! ```
 
 use super::symptoms;
-use crate::census::{Census, Reason};
+use crate::census::{Census, LeftOut, Reason};
 use crate::surroundings::ASSERTIONS;
 use raftbox_check::assertions;
 use raftbox_check::reasons::rust_panic;
@@ -10,256 +29,87 @@ use raftbox_programs::{Ending, Failure, Outcome, Program, Schedule, Settings, Wr
 use serde_json::Value;
 use std::collections::BTreeSet;
 
-/// A text that only Rust's own harness has.
-const HARNESS: &str = "RUST_TEST_SHUFFLE_SEED";
-/// The arguments with which it runs the named tests, and reports events.
-const ARGUMENTS: [&str; 4] = ["--exact", "--include-ignored", "-Zunstable-options", "--format=json"];
-/// The start of an event.
-const EVENT: &str = "{ \"type\": \"";
+/// A text that only programs with libtest contain.
+const LIBTEST_MARKER: &str = "RUST_TEST_SHUFFLE_SEED";
+/// The arguments with which libtest runs exactly the named tests, and prints events.
+const LIBTEST_ARGUMENTS: [&str; 4] = ["--exact", "--include-ignored", "-Zunstable-options", "--format=json"];
+/// The start of each JSON event of libtest.
+const EVENT_PREFIX: &str = "{ \"type\": \"";
 /// Rust prints this after a panic, but has no backtraces on WASI.
 const BACKTRACE_HINT: &str = "note: run with `RUST_BACKTRACE=1` environment variable to display a backtrace";
-/// The flags of the harness whose value can be the next word, beside `--skip`.
-const VALUES: [&str; 6] = ["--test-threads", "--color", "--format", "--logfile", "--shuffle-seed", "-Z"];
+/// The flags of libtest whose value can be the next word, beside `--skip`.
+const FLAGS_WITH_VALUE: [&str; 6] = ["--test-threads", "--color", "--format", "--logfile", "--shuffle-seed", "-Z"];
 
-/// The failed tests of a run, each with its message.
-type Failed = Vec<(String, String)>;
+/// The name and the message of each failed test.
+type FailedTests = Vec<(String, String)>;
 
-/// The tests of a program that its arguments select.
+/// Runs one instance with the named tests. An error is a failure of the simulator, not of a test.
+type RunInstance<'a> = &'a dyn Fn(&[&str]) -> Result<Outcome, Failure>;
+
+/// The tests of a program that the user's arguments select.
 #[derive(Debug)]
 pub struct Tests {
-    /// The name of each test, and whether it is ignored.
-    all: Vec<(String, bool)>,
+    selected: Vec<ListedTest>,
     /// Whether the output of passing tests is printed.
     shows_output: bool,
-    /// The user's argument for the number of tests at a time.
-    threads: Option<String>,
+    /// The user's `--test-threads=N`.
+    threads_flag: Option<String>,
 }
 
-/// The result of one test.
-struct Tested {
+#[derive(Clone, Debug)]
+struct ListedTest {
     name: String,
-    /// `None` if it has not ended.
-    has_passed: Option<bool>,
-    output: Vec<u8>,
-}
-
-/// Takes the events out of the output of an instance. Returns the tests that have begun, each with the output that the harness kept.
-fn take_tests(output: &mut Vec<u8>) -> Vec<Tested> {
-    let (mut tests, mut rest) = (Vec::<Tested>::new(), Vec::new());
-    for line in output.split_inclusive(|byte| *byte == b'\n') {
-        let start = memchr::memmem::rfind(line, EVENT.as_bytes());
-        let event = start.and_then(|start| serde_json::from_slice::<Value>(&line[start..]).ok());
-        let event =
-            event.filter(|event| event["event"].is_string() && (event["type"] == "test" || event["type"] == "suite"));
-        rest.extend(&line[..start.filter(|_| event.is_some()).unwrap_or(line.len())]);
-        let text = |key| event.as_ref().and_then(|event| event[key].as_str()).unwrap_or_default();
-        match (text("event"), tests.iter_mut().rfind(|test| test.name == text("name"))) {
-            ("started", _) if text("type") == "test" => {
-                tests.push(Tested { name: text("name").into(), has_passed: None, output: Vec::new() });
-            }
-            (result @ ("ok" | "failed"), Some(test)) => {
-                (test.has_passed, test.output) =
-                    (Some(result == "ok"), [text("stdout"), text("message")].concat().into());
-            }
-            _ => {}
-        }
-    }
-    *output = rest;
-    tests
-}
-
-/// Gives the rest of the output of an instance to the tests that it is about. Those that have not ended fail.
-fn share_output(tests: &mut Vec<Tested>, rest: &[u8]) {
-    // One thread can end the instance while other tests run. These have no result.
-    let text = String::from_utf8_lossy(rest);
-    let is_named = |test: &Tested| test.has_passed.is_none() && text.contains(&format!("'{}'", test.name));
-    if tests.iter().any(is_named) {
-        tests.retain(|test| test.has_passed.is_some() || is_named(test));
-    }
-    let is_alone = tests.len() == 1;
-    for test in tests.iter_mut().filter(|test| is_alone || test.has_passed.is_none()) {
-        test.output.splice(..0, rest.iter().copied());
-    }
-}
-
-/// Runs a group of tests in one instance. Returns it with the tests that have begun.
-fn run_group(
-    names: &[&str],
-    run: &dyn Fn(&[&str]) -> Result<Outcome, Failure>,
-) -> Result<(Outcome, Vec<Tested>), Failure> {
-    let mut one = run(names)?;
-    let mut tests = take_tests(&mut one.output);
-    // A thread that outlives its test can end the instance while no test runs.
-    let has_crashed = matches!(one.ending, Ending::Exit(1..) | Ending::Trap(_));
-    if tests.is_empty() || has_crashed && tests.iter().all(|test| test.has_passed == Some(true)) {
-        let name = tests.pop().map_or_else(|| names[0].to_owned(), |last| last.name);
-        tests.push(Tested { name, has_passed: None, output: Vec::new() });
-    }
-    share_output(&mut tests, &one.output);
-    Ok((one, tests))
-}
-
-/// Runs an instance. In half of the seeds, a passing one whose threads competed for files or sockets runs again, and can then be
-/// interrupted at those calls. The first run has no such interruptions, so that the failing seeds of 0.1.3 keep their runs.
-///
-/// # Errors
-/// If `run` fails.
-pub fn with_calls(
-    seed: u64,
-    settings: &Settings,
-    run: &dyn Fn(&Settings) -> Result<Outcome, Failure>,
-) -> Result<Outcome, Failure> {
-    let first = run(settings)?;
-    if first.ending != Ending::Exit(0)
-        || !first.interruptions.has_contended_calls
-        || seed.count_ones().is_multiple_of(2)
-    {
-        return Ok(first);
-    }
-    let interrupt = Plan { at_calls: true, ..settings.interrupt.clone() };
-    let second = run(&Settings { interrupt, ..settings.clone() })?;
-    Ok(if second.ending == Ending::Exit(0) { first } else { second })
-}
-
-/// Splits a group that an early exit has ended. Each test that exits runs alone, and the others stay together.
-fn apart_from_exits<'a>(
-    group: &[&'a str],
-    run: &dyn Fn(&[&str]) -> Result<Outcome, Failure>,
-) -> Result<Vec<Vec<&'a str>>, Failure> {
-    let (mut groups, mut others) = (Vec::new(), Vec::new());
-    for name in group {
-        let (one, tests) = run_group(&[name], run)?;
-        if one.ending == Ending::Exit(0) && tests.iter().all(|test| test.has_passed.is_none()) {
-            groups.push(vec![*name]);
-        } else {
-            others.push(*name);
-        }
-    }
-    // If no test exits by itself, only their combination does. Then each one runs alone.
-    groups.extend(others.chunks(if groups.is_empty() { 1 } else { usize::MAX }).map(<[_]>::to_vec));
-    Ok(groups)
-}
-
-/// Returns the reason why a test has failed, and adds to its output the parts that are missing there.
-fn reason(output: &mut String, ending: &Ending, Settings { mounts, disk, .. }: &Settings) -> String {
-    let read = |file: &str| {
-        mounts
-            .first()
-            .map_or(String::new(), |(_, workspace)| String::from_utf8_lossy(&disk.read(&workspace.join(file))).into())
-    };
-    let limit = symptoms::of_failure(output, &read);
-    let reason = message(output).unwrap_or_else(|| {
-        let reason = if let Ending::Exit(code) = ending {
-            format!("the test exits with code {code}")
-        } else {
-            "the test ends".into()
-        };
-        *output += &format!("\n{reason}");
-        reason
-    });
-    let Some(limit) = limit else { return reason };
-    *output += &format!("\nnote: perhaps no bug: {limit}");
-    format!("{reason} (perhaps no bug: {limit})")
-}
-
-/// Returns the last line of the output, for a seed that was to run `wanted` tests.
-fn result_line(wanted: usize, passed: usize, failed: usize, ignored: usize) -> String {
-    let word = match (passed, failed) {
-        (0, 0) => "none",
-        (_, 0) => "ok",
-        _ => "FAILED",
-    };
-    let unfinished = match wanted.saturating_sub(passed + failed) {
-        0 => String::new(),
-        count => format!("; {count} not finished"),
-    };
-    format!("test result: {word}. {passed} passed; {failed} failed; {ignored} ignored{unfinished}")
-}
-
-/// Whether the arguments of a program would select a test that it lacks.
-#[must_use]
-pub fn selects(args: &[String], name: &str) -> bool {
-    let (mut wanted, mut skipped, mut words) = (Vec::new(), Vec::new(), args.iter().skip(1).map(String::as_str));
-    while let Some(word) = words.next() {
-        match word {
-            "--skip" => skipped.extend(words.next()),
-            flag if VALUES.contains(&flag) => _ = words.next(),
-            flag if flag.starts_with('-') => skipped.extend(flag.strip_prefix("--skip=")),
-            filter => wanted.push(filter),
-        }
-    }
-    let has = |flag: &str| args.iter().any(|arg| arg == flag);
-    let matches = |filter: &&str| if has("--exact") { name == *filter } else { name.contains(filter) };
-    (wanted.is_empty() || wanted.iter().any(matches)) && !skipped.iter().any(matches) && !has("--ignored")
-}
-
-/// Returns the first message of a failure in the output of a Rust program.
-#[must_use]
-pub fn message(output: &str) -> Option<String> {
-    let other = |start: &str| output.lines().find(|line| line.starts_with(start)).map(str::to_owned);
-    ["raftbox: ", "Error: ", "panic did not contain", "test did not panic"]
-        .into_iter()
-        .find_map(other)
-        .or_else(|| rust_panic(output))
+    is_ignored: bool,
 }
 
 impl Tests {
-    /// Lists the tests. Returns `None` for a program without Rust's harness.
+    /// Lists the tests of `program`, which is compiled from `wasm`. Returns `None` for a program without libtest.
     ///
     /// # Errors
-    /// If the harness rejects the arguments.
-    pub fn list(program: &Program, module: &[u8], settings: &Settings) -> Result<Option<Self>, Failure> {
-        if memchr::memmem::find(module, HARNESS.as_bytes()).is_none() {
+    /// If libtest rejects the arguments.
+    pub fn list(program: &Program, wasm: &[u8], settings: &Settings) -> Result<Option<Self>, Failure> {
+        if memchr::memmem::find(wasm, LIBTEST_MARKER.as_bytes()).is_none() {
             return Ok(None);
         }
-        let has = |flags: &[&str]| settings.args.iter().any(|arg| flags.contains(&arg.as_str()));
-        let list = |flags: &[&str]| {
-            let mut settings = settings.clone();
-            settings.args.extend(flags.iter().map(|flag| (*flag).to_owned()));
-            let Outcome { ending, output, .. } = program.run(&settings, 0, Schedule::USUAL)?;
-            let output = String::from_utf8_lossy(&output);
-            match ending {
-                Ending::Exit(0) => {
-                    Ok(output.lines().filter_map(|line| Some(line.strip_suffix(": test")?.to_owned())).collect())
-                }
-                _ => Err(Failure(output.trim().trim_start_matches("error: ").into())),
-            }
-        };
-        let names: Vec<String> = list(&["--list"])?;
-        let ignored =
-            if has(&["--ignored", "--include-ignored"]) { Vec::new() } else { list(&["--list", "--ignored"])? };
-        let all = names.into_iter().map(|name| (name.clone(), ignored.contains(&name))).collect();
-        let mut args = settings.args.iter().skip_while(|arg| !arg.starts_with("--test-threads"));
-        let threads = args.next().map(|flag| {
-            if flag.contains('=') { flag.clone() } else { format!("{flag}={}", args.next().map_or("", |count| count)) }
-        });
-        Ok(Some(Self { all, shows_output: has(&["--nocapture", "--no-capture", "--show-output"]), threads }))
+        let has_any_flag = |flags: &[&str]| settings.args.iter().any(|arg| flags.contains(&arg.as_str()));
+
+        // The list does not mark ignored tests, so they need a second one, unless the user wants to run them.
+        let names = list_names(program, settings, &["--list"])?;
+        let runs_ignored = has_any_flag(&["--ignored", "--include-ignored"]);
+        let ignored = if runs_ignored { Vec::new() } else { list_names(program, settings, &["--list", "--ignored"])? };
+
+        Ok(Some(Self {
+            selected: names.into_iter().map(|name| ListedTest { is_ignored: ignored.contains(&name), name }).collect(),
+            shows_output: has_any_flag(&["--nocapture", "--no-capture", "--show-output"]),
+            threads_flag: find_threads_flag(&settings.args),
+        }))
     }
 
-    /// Returns one of the tests alone, if there is one of this name.
+    /// Narrows the selection to the test of this name, if there is one.
     #[must_use]
     pub fn only(&self, name: &str) -> Option<Self> {
-        let test = self.all.iter().find(|(other, _)| other == name)?;
-        Some(Self { all: vec![test.clone()], threads: self.threads.clone(), ..*self })
+        let test = self.selected.iter().find(|test| test.name == name)?;
+        Some(Self { selected: vec![test.clone()], threads_flag: self.threads_flag.clone(), ..*self })
     }
 
     /// Whether no test is selected.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.all.is_empty()
+        self.selected.is_empty()
     }
 
-    /// Whether a function is selected. A macro can turn it into a module of tests.
+    /// Whether a test function is selected. A macro can turn `parses` into a module of tests, such as `parses::case_1`.
+    // RENAME: contains_function
     #[must_use]
     pub fn has(&self, function: &str) -> bool {
-        self.all
-            .iter()
-            .filter_map(|(name, _)| name.strip_prefix(function))
-            .any(|rest| rest.is_empty() || rest.starts_with("::"))
+        let mut suffixes = self.selected.iter().filter_map(|test| test.name.strip_prefix(function));
+        suffixes.any(|suffix| suffix.is_empty() || suffix.starts_with("::"))
     }
 
-    /// Runs the tests, each by a call of `run`. Every fifth seed runs all by one call, so they share their statics, ports and files.
-    /// Returns their sum, with an output like that of `cargo test`. The interruptions are those of the first failed test.
+    /// Runs the tests for one seed. Each call of `run` simulates one instance.
+    ///
+    /// Returns the sum of the instances, with an output like that of `cargo test`. Also returns the failed tests, and
+    /// the census: which tests ran, and which were left out.
     ///
     /// # Errors
     /// If `run` fails.
@@ -268,83 +118,428 @@ impl Tests {
         seed: u64,
         settings: &Settings,
         run: impl Fn(&Settings) -> Result<Outcome, Failure>,
-    ) -> Result<(Outcome, Failed, Census), Failure> {
-        let mut sum = Outcome::new(Ending::Exit(0), Vec::new(), 0, 0);
-        let (mut results, mut outputs, mut failures, mut passed) =
-            (String::new(), String::new(), Vec::new(), Vec::new());
-        let mut tell = |text: String| {
-            results += &text;
-            settings.listener.iter().for_each(|listener| drop(listener.send(text.clone().into())));
-        };
-        let (ignored, names): (Vec<_>, Vec<_>) = self.all.iter().partition(|(_, is_ignored)| *is_ignored);
-        ignored.iter().for_each(|(name, _)| tell(format!("test {name} ... ignored\n")));
-        // The reports of Antithesis' SDK do not name their test, so such tests never share an instance.
-        let has_reports = settings.environment.iter().any(|(name, _)| name == ASSERTIONS);
-        let names = Vec::from_iter(names.iter().map(|(name, _)| name.as_str()));
-        let mut left_out = Vec::from_iter(ignored.iter().map(|(name, _)| (Reason::Ignored, name.clone())));
-        let size = if seed % 5 == 2 && !has_reports { usize::MAX } else { 1 };
-        let mut groups = Vec::from_iter(names.chunks(size).rev().map(<[_]>::to_vec));
-        let run = |names: &[&str]| run(&self.selecting(settings, names));
-        while let Some(group) = groups.pop() {
-            let (mut one, tests) = run_group(&group, &run)?;
-            let (failed_before, ended) =
-                (failures.len(), tests.iter().filter(|test| test.has_passed.is_some()).count());
-            let exits_early = one.ending == Ending::Exit(0) && ended < group.len();
-            if exits_early && group.len() > 1 {
-                groups.extend(apart_from_exits(&group, &run)?.into_iter().rev());
+    ) -> Result<(Outcome, FailedTests, Census), Failure> {
+        let mut report = SeedReport::new(settings, self.shows_output);
+        let mut names = Vec::new();
+        for test in &self.selected {
+            if test.is_ignored {
+                report.add_ignored(&test.name);
+            } else {
+                names.push(test.name.as_str());
+            }
+        }
+
+        // The assertions of the Antithesis SDK do not name their test, so tests with that SDK never share an instance.
+        let has_sdk_assertions = settings.environment.iter().any(|(name, _)| name == ASSERTIONS);
+        let shares_instance = seed % 5 == 2 && !has_sdk_assertions;
+        let group_size = if shares_instance { usize::MAX } else { 1 };
+
+        // This is a stack, so groups are pushed in reverse order.
+        let mut pending_groups: Vec<Vec<&str>> = names.chunks(group_size).rev().map(<[_]>::to_vec).collect();
+        let run_instance = |group: &[&str]| run(&self.instance_settings(settings, group));
+        while let Some(group) = pending_groups.pop() {
+            let (instance, results) = run_group(&group, &run_instance)?;
+            if instance.has_exited_early && instance.is_shared {
+                pending_groups.extend(isolate_early_exits(&group, &run_instance)?.into_iter().rev());
                 continue;
             }
-            for Tested { name, has_passed, mut output } in tests {
-                let violation = assertions::take(&mut output, &mut sum.assertions);
-                let mut output = String::from_utf8_lossy(&output).replace(BACKTRACE_HINT, "").trim_end().to_owned();
-                if exits_early && violation.is_none() && rust_panic(&output).is_none() {
-                    tell(format!("test {name} ... exits with code 0\n"));
-                    left_out.push((Reason::EarlyExit, name));
-                    continue;
-                }
-                let has_passed = has_passed == Some(true) && violation.is_none();
-                tell(format!("test {name} ... {}\n", if has_passed { "ok" } else { "FAILED" }));
-                passed.extend(has_passed.then(|| name.clone()));
-                if !has_passed {
-                    let moved = |file: WrittenFile| WrittenFile { path: name.replace("::", ".") + &file.path, ..file };
-                    sum.files.extend(one.files.drain(..).map(moved));
-                    let shared = if group.len() > 1 { " (with the other tests in one process)" } else { "" };
-                    let what = violation.unwrap_or_else(|| reason(&mut output, &one.ending, settings));
-                    failures.push((name.clone(), what + shared));
-                }
-                if !has_passed || self.shows_output && !output.is_empty() {
-                    outputs += &format!("\n---- {name} stdout ----\n{}\n", output.trim());
-                }
-            }
-            sum.add(&one, &group.join(", "));
-            if failed_before == 0 && !failures.is_empty() {
-                sum.interruptions = Report { covered: BTreeSet::new(), ..one.interruptions };
-            }
-            if one.ending == Ending::Interrupted {
+
+            // This ending means that the run was stopped from outside, as by Ctrl-C.
+            let is_cancelled = instance.outcome.ending == Ending::Interrupted;
+            report.add_instance(&group, instance, results);
+            if is_cancelled {
                 break;
             }
         }
-        let failed = failures.len();
-        tell(format!("{outputs}\n{}\n", result_line(names.len(), passed.len(), failed, ignored.len())));
-        sum.output = results.into();
-        // As for cargo, a test that exits with code 0 has run.
-        let exited = left_out.iter().filter(|(reason, _)| *reason == Reason::EarlyExit).count();
-        Ok((sum, failures, Census { ran: (passed.len() + failed + exited) as u64, names: passed, left_out }))
+        Ok(report.finish(names.len()))
     }
 
-    /// Returns the settings of an instance for these tests. They do not depend on the arguments that have selected them.
-    fn selecting(&self, settings: &Settings, names: &[&str]) -> Settings {
+    /// Returns the settings of an instance. It drops the user's filters, so a test runs alike however it was selected.
+    fn instance_settings(&self, settings: &Settings, group: &[&str]) -> Settings {
         let mut settings = Settings { listener: None, ..settings.clone() };
         settings.args.truncate(1);
-        settings.args.extend(ARGUMENTS.map(Into::into));
-        // A single test runs with `--nocapture`: if it never ends, the harness would never print its output.
-        match names.len() {
-            1 => settings.args.extend(["--nocapture", "--test-threads=1"].map(Into::into)),
-            _ => settings.args.extend(["--show-output".into()].into_iter().chain(self.threads.clone())),
+        settings.args.extend(LIBTEST_ARGUMENTS.map(Into::into));
+
+        if group.len() == 1 {
+            // If the test never ends, libtest would never print its captured output.
+            settings.args.extend(["--nocapture", "--test-threads=1"].map(Into::into));
+        } else {
+            settings.args.push("--show-output".into());
+            settings.args.extend(self.threads_flag.clone());
         }
-        settings.args.extend(names.iter().map(|name| (*name).to_owned()));
+        settings.args.extend(group.iter().copied().map(str::to_owned));
         settings
     }
+}
+
+/// Runs the program with `list_flags` after the user's arguments, and returns the names of the tests that it prints.
+fn list_names(program: &Program, settings: &Settings, list_flags: &[&str]) -> Result<Vec<String>, Failure> {
+    let mut settings = settings.clone();
+    settings.args.extend(list_flags.iter().copied().map(str::to_owned));
+    let outcome = program.run(&settings, 0, Schedule::USUAL)?;
+
+    let output = String::from_utf8_lossy(&outcome.output);
+    if outcome.ending != Ending::Exit(0) {
+        return Err(Failure(output.trim().trim_start_matches("error: ").into()));
+    }
+    Ok(output.lines().filter_map(|line| line.strip_suffix(": test")).map(str::to_owned).collect())
+}
+
+/// Returns `--test-threads` with its value, as one word.
+fn find_threads_flag(args: &[String]) -> Option<String> {
+    let index = args.iter().position(|arg| arg.starts_with("--test-threads"))?;
+    let flag = &args[index];
+    if flag.contains('=') {
+        return Some(flag.clone());
+    }
+    let count = args.get(index + 1).map_or("", String::as_str);
+    Some(format!("{flag}={count}"))
+}
+
+/// An instance that has ended.
+struct Instance {
+    outcome: Outcome,
+    /// Whether its group has several tests.
+    is_shared: bool,
+    /// Whether it exited with code 0 before all tests of its group had ended.
+    has_exited_early: bool,
+}
+
+/// A test that has started in an instance.
+struct TestResult {
+    name: String,
+    status: TestStatus,
+    output: Vec<u8>,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum TestStatus {
+    /// The instance ended before the test did. That is a failure, unless it is an early exit.
+    Unfinished,
+    Passed,
+    Failed,
+}
+
+impl TestResult {
+    fn unfinished(name: String) -> Self {
+        Self { name, status: TestStatus::Unfinished, output: Vec::new() }
+    }
+
+    fn has_ended(&self) -> bool {
+        self.status != TestStatus::Unfinished
+    }
+}
+
+/// Runs a group in one instance. Returns the instance, and the results of the tests that have started.
+fn run_group(group: &[&str], run_instance: RunInstance<'_>) -> Result<(Instance, Vec<TestResult>), Failure> {
+    let mut outcome = run_instance(group)?;
+    let mut results = extract_results(&mut outcome.output);
+
+    // An instance can end while no test runs, and some test must report that. Before any has started, it is the first.
+    // If a thread outlives its test and crashes, it is the last that started.
+    let has_crashed = matches!(outcome.ending, Ending::Exit(1..) | Ending::Trap(_));
+    let all_passed = results.iter().all(|test| test.status == TestStatus::Passed);
+    match results.last_mut() {
+        None => results.push(TestResult::unfinished(group[0].to_owned())),
+        Some(last) if has_crashed && all_passed => *last = TestResult::unfinished(last.name.clone()),
+        Some(_) => {}
+    }
+    attribute_uncaptured_output(&mut results, &outcome.output);
+
+    let ended_count = results.iter().filter(|test| test.has_ended()).count();
+    let has_exited_early = outcome.ending == Ending::Exit(0) && ended_count < group.len();
+    Ok((Instance { outcome, is_shared: group.len() > 1, has_exited_early }, results))
+}
+
+/// Removes libtest's events from the output of an instance, and returns the results in them.
+/// Only the output that libtest did not capture remains.
+fn extract_results(output: &mut Vec<u8>) -> Vec<TestResult> {
+    let mut results = Vec::new();
+    let mut uncaptured = Vec::new();
+    for line in output.split_inclusive(|byte| *byte == b'\n') {
+        let Some((text_before, event)) = split_off_event(line) else {
+            uncaptured.extend_from_slice(line);
+            continue;
+        };
+        uncaptured.extend_from_slice(text_before);
+
+        let field = |key| event[key].as_str().unwrap_or_default();
+        match field("event") {
+            "started" if field("type") == "test" => results.push(TestResult::unfinished(field("name").into())),
+            verdict @ ("ok" | "failed") => {
+                if let Some(test) = results.iter_mut().rfind(|test| test.name == field("name")) {
+                    test.status = if verdict == "ok" { TestStatus::Passed } else { TestStatus::Failed };
+                    test.output = [field("stdout"), field("message")].concat().into();
+                }
+            }
+            _ => {}
+        }
+    }
+    *output = uncaptured;
+    results
+}
+
+/// Splits a line that ends with an event of libtest. Text comes before it if a test has printed no line break.
+fn split_off_event(line: &[u8]) -> Option<(&[u8], Value)> {
+    let start = memchr::memmem::rfind(line, EVENT_PREFIX.as_bytes())?;
+    let event: Value = serde_json::from_slice(&line[start..]).ok()?;
+    let is_from_libtest = event["event"].is_string() && (event["type"] == "test" || event["type"] == "suite");
+    if is_from_libtest { Some((&line[..start], event)) } else { None }
+}
+
+/// Prepends the uncaptured output of an instance to that of its only test, or else of its unfinished tests.
+fn attribute_uncaptured_output(results: &mut Vec<TestResult>, uncaptured: &[u8]) {
+    // One thread can end the instance while other tests run. If the output names its test, as in `thread 'NAME'`, the
+    // other unfinished tests are not at fault, and get no result.
+    let text = String::from_utf8_lossy(uncaptured);
+    let is_culprit = |test: &TestResult| !test.has_ended() && text.contains(&format!("'{}'", test.name));
+    if results.iter().any(is_culprit) {
+        results.retain(|test| test.has_ended() || is_culprit(test));
+    }
+
+    let is_alone = results.len() == 1;
+    for test in results.iter_mut().filter(|test| is_alone || !test.has_ended()) {
+        test.output.splice(..0, uncaptured.iter().copied());
+    }
+}
+
+/// Splits a group that an early exit has ended. Each test that exits by itself runs alone, and the others stay together.
+fn isolate_early_exits<'a>(group: &[&'a str], run_instance: RunInstance<'_>) -> Result<Vec<Vec<&'a str>>, Failure> {
+    let mut groups = Vec::new();
+    let mut other_tests = Vec::new();
+    for &name in group {
+        let (trial, _) = run_group(&[name], run_instance)?;
+        if trial.has_exited_early {
+            groups.push(vec![name]);
+        } else {
+            other_tests.push(name);
+        }
+    }
+
+    if groups.is_empty() {
+        // Only the combination of the tests exits, so each one must run alone.
+        groups.extend(other_tests.into_iter().map(|name| vec![name]));
+    } else if !other_tests.is_empty() {
+        groups.push(other_tests);
+    }
+    Ok(groups)
+}
+
+/// Collects the results of one seed, and prints them in the format of `cargo test`.
+struct SeedReport<'a> {
+    settings: &'a Settings,
+    shows_passing_output: bool,
+    /// The sum of the instances so far.
+    total: Outcome,
+    printed: String,
+    /// The sections `---- NAME stdout ----`, which are printed after all verdicts.
+    output_sections: String,
+    passed: Vec<String>,
+    failed: FailedTests,
+    /// The tests that are ignored or have exited early.
+    left_out: LeftOut,
+}
+
+impl<'a> SeedReport<'a> {
+    fn new(settings: &'a Settings, shows_passing_output: bool) -> Self {
+        Self {
+            settings,
+            shows_passing_output,
+            total: Outcome::new(Ending::Exit(0), Vec::new(), 0, 0),
+            printed: String::new(),
+            output_sections: String::new(),
+            passed: Vec::new(),
+            failed: Vec::new(),
+            left_out: Vec::new(),
+        }
+    }
+
+    /// Appends to the output of the seed. A listener gets the text at once, so that it can show the progress.
+    fn print(&mut self, text: String) {
+        self.printed += &text;
+        if let Some(listener) = &self.settings.listener {
+            drop(listener.send(text.into()));
+        }
+    }
+
+    fn add_ignored(&mut self, name: &str) {
+        self.print(format!("test {name} ... ignored\n"));
+        self.left_out.push((Reason::Ignored, name.to_owned()));
+    }
+
+    fn add_instance(&mut self, group: &[&str], mut instance: Instance, results: Vec<TestResult>) {
+        let had_failure = !self.failed.is_empty();
+        for result in results {
+            self.add_test(result, &mut instance);
+        }
+        self.total.add(&instance.outcome, &group.join(", "));
+
+        // *Interruptions* are the points at which the scheduler preempted a thread. The seed reports those of its
+        // first failed instance.
+        if !had_failure && !self.failed.is_empty() {
+            self.total.interruptions = Report { covered: BTreeSet::new(), ..instance.outcome.interruptions };
+        }
+    }
+
+    /// Decides the verdict of one test, and prints it.
+    fn add_test(&mut self, result: TestResult, instance: &mut Instance) {
+        // The Antithesis SDK reports through the output, and does not panic. Its violation fails even a passing test.
+        let TestResult { name, status, mut output } = result;
+        let violation = assertions::take(&mut output, &mut self.total.assertions);
+        let mut output = String::from_utf8_lossy(&output).replace(BACKTRACE_HINT, "").trim_end().to_owned();
+
+        if instance.has_exited_early && violation.is_none() && rust_panic(&output).is_none() {
+            self.print(format!("test {name} ... exits with code 0\n"));
+            self.left_out.push((Reason::EarlyExit, name));
+            return;
+        }
+
+        let has_passed = status == TestStatus::Passed && violation.is_none();
+        if has_passed {
+            self.print(format!("test {name} ... ok\n"));
+            self.passed.push(name.clone());
+        } else {
+            self.print(format!("test {name} ... FAILED\n"));
+
+            // The files that the instance wrote are kept in a folder that is named after its first failed test.
+            for file in instance.outcome.files.drain(..) {
+                self.total.files.push(WrittenFile { path: name.replace("::", ".") + &file.path, ..file });
+            }
+
+            let mut reason =
+                violation.unwrap_or_else(|| explain_failure(&mut output, &instance.outcome.ending, self.settings));
+            if instance.is_shared {
+                reason += " (with the other tests in one process)";
+            }
+            self.failed.push((name.clone(), reason));
+        }
+
+        if !has_passed || (self.shows_passing_output && !output.is_empty()) {
+            self.output_sections += &format!("\n---- {name} stdout ----\n{}\n", output.trim());
+        }
+    }
+
+    /// Prints the outputs of the tests and the summary. `planned_count` is the number of tests that should have run.
+    fn finish(mut self, planned_count: usize) -> (Outcome, FailedTests, Census) {
+        self.print(format!("{}\n{}\n", self.output_sections, self.summary_line(planned_count)));
+
+        // As for cargo, a test that exits with code 0 has run.
+        let ran = self.passed.len() + self.failed.len() + self.count_left_out(Reason::EarlyExit);
+        self.total.output = self.printed.into();
+        (self.total, self.failed, Census { ran: ran as u64, names: self.passed, left_out: self.left_out })
+    }
+
+    fn summary_line(&self, planned_count: usize) -> String {
+        let passed = self.passed.len();
+        let failed = self.failed.len();
+        let ignored = self.count_left_out(Reason::Ignored);
+
+        let verdict = match (passed, failed) {
+            (0, 0) => "none",
+            (_, 0) => "ok",
+            _ => "FAILED",
+        };
+        let unfinished = match planned_count.saturating_sub(passed + failed) {
+            0 => String::new(),
+            count => format!("; {count} not finished"),
+        };
+        format!("test result: {verdict}. {passed} passed; {failed} failed; {ignored} ignored{unfinished}")
+    }
+
+    fn count_left_out(&self, wanted: Reason) -> usize {
+        self.left_out.iter().filter(|(reason, _)| *reason == wanted).count()
+    }
+}
+
+/// Returns the reason why a test has failed. Appends to `output` the parts of that reason that it lacks.
+fn explain_failure(output: &mut String, ending: &Ending, settings: &Settings) -> String {
+    // The cause may be a limit of raftbox. The diagnosis reads the failed code in the workspace, the first mount.
+    let read_source = |file: &str| match settings.mounts.first() {
+        Some((_, workspace)) => String::from_utf8_lossy(&settings.disk.read(&workspace.join(file))).into_owned(),
+        None => String::new(),
+    };
+    let limit = symptoms::diagnose_test_failure(output, &read_source);
+
+    let mut reason = if let Some(printed_reason) = message(output) {
+        printed_reason
+    } else {
+        let ending_text = match ending {
+            Ending::Exit(code) => format!("the test exits with code {code}"),
+            _ => "the test ends".into(),
+        };
+        *output += &format!("\n{ending_text}");
+        ending_text
+    };
+
+    if let Some(limit) = limit {
+        *output += &format!("\nnote: perhaps no bug: {limit}");
+        reason += &format!(" (perhaps no bug: {limit})");
+    }
+    reason
+}
+
+/// Returns the message of a failure in the output of a Rust program.
+///
+/// In order of priority, that is a report of the simulator, a returned `Err`, an unmet `#[should_panic]`, or a panic.
+// RENAME: failure_message
+#[must_use]
+pub fn message(output: &str) -> Option<String> {
+    for prefix in ["raftbox: ", "Error: ", "panic did not contain", "test did not panic"] {
+        if let Some(line) = output.lines().find(|line| line.starts_with(prefix)) {
+            return Some(line.to_owned());
+        }
+    }
+    rust_panic(output)
+}
+
+/// Runs an instance, and perhaps a second one that searches for races between system calls.
+///
+/// In half of the seeds, a passing instance whose threads competed for files or sockets runs again. The scheduler can
+/// then preempt threads at those calls. The second outcome counts only if it is a failure. The first run has no such
+/// preemptions, so that the failing seeds of raftbox 0.1.3 keep their runs.
+///
+/// # Errors
+/// If `run` fails.
+// RENAME: run_with_syscall_races
+pub fn with_calls(
+    seed: u64,
+    settings: &Settings,
+    run: &dyn Fn(&Settings) -> Result<Outcome, Failure>,
+) -> Result<Outcome, Failure> {
+    let first = run(settings)?;
+    let has_odd_parity = !seed.count_ones().is_multiple_of(2);
+    let runs_again = has_odd_parity && first.ending == Ending::Exit(0) && first.interruptions.has_contended_calls;
+    if !runs_again {
+        return Ok(first);
+    }
+
+    let interrupt = Plan { at_calls: true, ..settings.interrupt.clone() };
+    let second = run(&Settings { interrupt, ..settings.clone() })?;
+    Ok(if second.ending == Ending::Exit(0) { first } else { second })
+}
+
+/// Whether libtest would run a test of this name, without `#[ignore]`. `args` begins with the name of the program.
+///
+/// This imitates libtest's filters for the tests that the build has left out, about which the program knows nothing.
+// RENAME: would_select
+#[must_use]
+pub fn selects(args: &[String], name: &str) -> bool {
+    let mut filters = Vec::new();
+    let mut skip_filters = Vec::new();
+    let mut words = args.iter().skip(1).map(String::as_str);
+    while let Some(word) = words.next() {
+        match word {
+            "--skip" => skip_filters.extend(words.next()),
+            flag if FLAGS_WITH_VALUE.contains(&flag) => _ = words.next(),
+            flag if flag.starts_with('-') => skip_filters.extend(flag.strip_prefix("--skip=")),
+            filter => filters.push(filter),
+        }
+    }
+
+    let has_flag = |flag: &str| args.iter().any(|arg| arg == flag);
+    let matches = |filter: &&str| if has_flag("--exact") { name == *filter } else { name.contains(filter) };
+    let is_wanted = filters.is_empty() || filters.iter().any(matches);
+    is_wanted && !skip_filters.iter().any(matches) && !has_flag("--ignored")
 }
 
 #[cfg(test)]
@@ -353,11 +548,12 @@ mod tests {
 
     /// Runs tests that do what their names say.
     fn run(seed: u64, names: &[&str]) -> (usize, Census) {
-        let all = names.iter().map(|name| ((*name).to_owned(), *name == "ignored")).collect();
+        let selected =
+            names.iter().map(|name| ListedTest { name: (*name).to_owned(), is_ignored: *name == "ignored" }).collect();
         let instance = |settings: &Settings| {
             let (mut output, mut code) = (String::new(), 0);
             for name in settings.args[1..].iter().filter(|arg| !arg.starts_with('-')) {
-                let event = |event| format!("{EVENT}test\", \"event\": \"{event}\", \"name\": \"{name}\" }}\n");
+                let event = |event| format!("{EVENT_PREFIX}test\", \"event\": \"{event}\", \"name\": \"{name}\" }}\n");
                 output += &event("started");
                 if name == "exits" {
                     break;
@@ -368,7 +564,7 @@ mod tests {
             }
             Ok(Outcome::new(Ending::Exit(code), output.into(), 0, 0))
         };
-        let tests = Tests { all, shows_output: false, threads: None };
+        let tests = Tests { selected, shows_output: false, threads_flag: None };
         let (_, failed, census) = tests.run(seed, &Settings::new("a".into()), instance).unwrap();
         (failed.len(), census)
     }

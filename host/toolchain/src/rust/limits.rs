@@ -1,38 +1,220 @@
-//! Finds the dependencies and the lines of a package that cannot work in raftbox, before the build.
+//! Finds the dependencies and source lines of a Rust workspace that cannot work in raftbox, before the slow build.
+//!
+//! raftbox compiles to 32-bit WebAssembly, without C++, OpenSSL or epoll. C code needs the compiler zig. The build
+//! works around some of these *limits*. It *patches* crates such as tokio, by editing a copy, which works only for
+//! certain versions. It *empties* some crates with native code: it compiles an empty library in their place.
+//!
+//! `Cargo::limits` passes the output of `cargo tree --prefix=depth`, in which each line begins with its depth.
+//! For example, without a C compiler:
+//!
+//! ```text
+//! 0app v0.1.0 (/home/app)   a local package: its sources are searched too
+//! 1reqwest v0.13.5
+//! 2rustls v0.23.1           emptied, but harmless here: raftbox builds reqwest without TLS
+//! 3ring v0.17.0             never visited
+//! 1db v1.0.0
+//! 2rustls v0.23.1 (*)       error: "rustls 0.23.1, which db uses, needs C code"
+//! ```
 
-use super::zig::INSTALL;
-use crate::c::{AVOID, NO_CXX};
+use super::zig::INSTALL_ADVICE;
+use crate::c::{AVOID_ADVICE, NO_CXX};
+use crate::edit::files_below;
 use crate::patches::{OPENSSL, Patch, ZSTD, is_emptied};
-use crate::tested::{self, release};
+use crate::tested::{self, parse_release};
 use semver::VersionReq;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::fs;
 use std::path::{Path, PathBuf};
 
 /// Common crates with C code, beside those of TLS and zstd. Others fail only in the build.
-const C: [&str; 4] = ["libsqlite3-sys", "libz-sys", "lmdb-master-sys", "lz4-sys"];
+const CRATES_WITH_C: [&str; 4] = ["libsqlite3-sys", "libz-sys", "lmdb-master-sys", "lz4-sys"];
 /// Crates that describe the machine, and have no code for WASI.
-const OF_MACHINE: [&str; 4] = ["memory-stats", "sys-info", "sysinfo", "systemstat"];
-/// Texts in sources whose code differs from that on Linux.
-const FOR_WASM: [&str; 3] = ["target_arch", "target_pointer_width", "target_family = \"wasm\""];
+const SYSTEM_INFO_CRATES: [&str; 4] = ["memory-stats", "sys-info", "sysinfo", "systemstat"];
+/// The `cfg` conditions that select other code in raftbox than on Linux.
+const TARGET_CONDITIONS: [&str; 3] = ["target_arch", "target_pointer_width", "target_family = \"wasm\""];
 
-/// The parts of a package that cannot work. Each begins with its file and line.
+/// The parts of a workspace that cannot work. Each message begins with its file and line.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Limits {
-    /// These prevent the build.
+    /// The limits that prevent the build.
     pub errors: Vec<String>,
-    /// These matter only if the program gets there.
+    /// The limits that matter only if the program reaches that code.
     pub warnings: Vec<String>,
 }
 
-/// A name and a version.
-type Package<'a> = (&'a str, &'a str);
+impl Limits {
+    /// Checks the packages in `tree`, which is the output of `cargo tree` for the folder `workspace`.
+    pub(super) fn find(tree: &str, workspace: &Path, for_tests: bool, has_c_compiler: bool) -> Self {
+        let graph = DependencyGraph::parse(tree);
+        let lock_file = fs::read_to_string(workspace.join("Cargo.lock")).unwrap_or_default();
+        let mut limits = Self::default();
+        limits.check_dependencies(&graph, &lock_file, has_c_compiler);
 
-/// Says how to get a newer version. `cargo update` only chooses a compatible one.
-fn upgrade(name: &str, version: &str, wanted: &str) -> String {
-    if VersionReq::parse(version)
-        .ok()
-        .zip(release(wanted))
-        .is_some_and(|(compatible, wanted)| compatible.matches(&wanted))
+        let source_folders = graph.local_folders.iter().flat_map(|folder| [folder.join("src"), folder.join("tests")]);
+        for file in source_folders.flat_map(|folder| files_below(&folder)) {
+            if file.extension().is_some_and(|extension| extension == "rs") {
+                let source = fs::read_to_string(&file).unwrap_or_default();
+                limits.check_source(file.strip_prefix(workspace).unwrap_or(&file), &source, for_tests);
+            }
+        }
+        limits
+    }
+
+    /// Checks each package once. The search is breadth-first, so a message names the dependent nearest to a root.
+    fn check_dependencies(&mut self, graph: &DependencyGraph<'_>, lock_file: &str, has_c_compiler: bool) {
+        let mut queue: VecDeque<_> =
+            graph.roots.iter().map(|&root| Edge { dependent: root.name, package: root }).collect();
+        let mut visited = BTreeSet::new();
+        while let Some(edge) = queue.pop_front() {
+            // A disabled edge does not count as a visit, because another dependent may really need the package.
+            let package = edge.package;
+            if edge.is_disabled(has_c_compiler) || !visited.insert(package) {
+                continue;
+            }
+
+            // One error is enough for a crate whose native code cannot build, so its dependencies are skipped.
+            if let Some(problem) = native_code_problem(package.name, has_c_compiler) {
+                self.errors.push(edge.describe(&problem, lock_file));
+                continue;
+            }
+
+            self.check_package(edge, lock_file);
+            for &dependency in graph.dependencies.get(&package).into_iter().flatten() {
+                queue.push_back(Edge { dependent: package.name, package: dependency });
+            }
+        }
+    }
+
+    /// Reports a version that raftbox's patch may not fit, or a crate that needs more than the simulated machine has.
+    fn check_package(&mut self, edge: Edge<'_>, lock_file: &str) {
+        let Package { name, version } = edge.package;
+        if let Some(patch) = Patch::of(name) {
+            let [oldest, _] = patch.versions;
+            if parse_release(version) < parse_release(oldest) {
+                let advice = upgrade_advice(name, version, oldest);
+                let problem = format!("is too old; raftbox needs {oldest} or later: {advice}");
+                self.errors.push(edge.describe(&problem, lock_file));
+            } else if let Some(untested) = tested::warning(version, patch.versions) {
+                self.warnings.push(edge.describe(&untested, lock_file));
+            }
+        } else if SYSTEM_INFO_CRATES.contains(&name) {
+            let problem = "does not know the simulated machine, so it can report no memory, processors or processes";
+            self.warnings.push(edge.describe(problem, lock_file));
+        } else if name == "async-io" {
+            self.errors.push(edge.describe("needs epoll; raftbox supports the runtime of tokio", lock_file));
+        }
+    }
+
+    /// Warns of the first use of each of [`TARGET_CONDITIONS`] in a file, outside of `//` comments.
+    fn check_source(&mut self, file: &Path, source: &str, for_tests: bool) {
+        let is_test_code = for_tests || file.iter().any(|component| component == "tests");
+        for condition in TARGET_CONDITIONS {
+            // A build of tests makes `target_family = "wasm"` false, as on Linux, so it needs no warning there.
+            if is_test_code && condition.contains("wasm") {
+                continue;
+            }
+
+            let mut code_lines = source.lines().map(|line| line.split("//").next().unwrap_or_default());
+            if let Some(index) = code_lines.position(|code| code.contains(condition)) {
+                let problem = "differs from that on Linux, because the target is 32-bit WebAssembly";
+                self.warnings.push(format!("{}:{}: the code with `{condition}` {problem}", file.display(), index + 1));
+            }
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Package<'a> {
+    name: &'a str,
+    version: &'a str,
+}
+
+/// The parsed output of `cargo tree`.
+#[derive(Default)]
+struct DependencyGraph<'a> {
+    /// The packages that the user builds.
+    roots: Vec<Package<'a>>,
+    /// The direct dependencies of each package.
+    dependencies: BTreeMap<Package<'a>, Vec<Package<'a>>>,
+    /// The locations that cargo prints in parentheses. The URL of a Git dependency lands here too, and has no files.
+    local_folders: BTreeSet<PathBuf>,
+}
+
+impl<'a> DependencyGraph<'a> {
+    fn parse(tree: &'a str) -> Self {
+        let mut graph = Self::default();
+        let mut ancestors = Vec::new();
+        for line in tree.lines() {
+            // Cargo appends `(*)` to a package whose dependencies it has printed before.
+            let digit_count = line.bytes().take_while(u8::is_ascii_digit).count();
+            let (depth, description) = line.split_at(digit_count);
+            let Some((name, rest)) = description.trim_end_matches(" (*)").split_once(" v") else { continue };
+            let (version, location) = rest.split_once(" (").unwrap_or((rest, ""));
+            if let Some(folder) = location.strip_suffix(')') {
+                graph.local_folders.insert(folder.into());
+            }
+
+            // A package at depth N has N ancestors, of which the last depends on it directly.
+            let package = Package { name, version };
+            ancestors.truncate(depth.parse().unwrap_or(0));
+            match ancestors.last() {
+                Some(&parent) => graph.dependencies.entry(parent).or_default().push(package),
+                None => graph.roots.push(package),
+            }
+            ancestors.push(package);
+        }
+        graph
+    }
+}
+
+/// One use of a package.
+#[derive(Clone, Copy)]
+struct Edge<'a> {
+    /// The name of the package that depends on it. A root has its own name here.
+    dependent: &'a str,
+    package: Package<'a>,
+}
+
+impl Edge<'_> {
+    /// Whether the package is emptied, and raftbox switches off the feature for which this dependent needs it.
+    /// It does so for zstd in actix-http, and for TLS in reqwest.
+    fn is_disabled(&self, has_c_compiler: bool) -> bool {
+        let adapted_dependent = if ZSTD.contains(&self.package.name) { "actix-http" } else { "reqwest" };
+        is_emptied(self.package.name, has_c_compiler) && self.dependent == adapted_dependent
+    }
+
+    /// Returns the message for a problem of the package. It points at the entry in `Cargo.lock`, or else at line 1.
+    fn describe(&self, problem: &str, lock_file: &str) -> String {
+        let Package { name, version } = self.package;
+        let entry = [format!("name = \"{name}\""), format!("version = \"{version}\"")];
+        let lines: Vec<&str> = lock_file.lines().collect();
+        let line_number = lines.windows(2).position(|pair| pair == entry).unwrap_or(0) + 1;
+
+        let used_by = if self.dependent == name { String::new() } else { format!(", which {} uses,", self.dependent) };
+        format!("Cargo.lock:{line_number}: {name} {version}{used_by} {problem}")
+    }
+}
+
+/// Says why the native code of a crate does not build, and what to do. Returns `None` if no problem is known.
+fn native_code_problem(name: &str, has_c_compiler: bool) -> Option<String> {
+    if name.ends_with("librocksdb-sys") {
+        Some(format!("{NO_CXX}. SQLite and LMDB work. {AVOID_ADVICE}"))
+    } else if OPENSSL.contains(&name) {
+        Some(format!(
+            "needs OpenSSL, which raftbox cannot build. rustls works, if a feature selects it. {AVOID_ADVICE}"
+        ))
+    } else if !has_c_compiler && (is_emptied(name, has_c_compiler) || CRATES_WITH_C.contains(&name)) {
+        Some(format!("needs C code. {INSTALL_ADVICE}"))
+    } else {
+        None
+    }
+}
+
+/// Says how to get a newer version. `cargo update` only chooses a compatible one: 1.51 for 1.9, but not 1.2 for 0.8.
+fn upgrade_advice(name: &str, current_version: &str, wanted_version: &str) -> String {
+    if let Ok(compatible) = VersionReq::parse(current_version)
+        && let Some(wanted) = parse_release(wanted_version)
+        && compatible.matches(&wanted)
     {
         format!("cargo update {name}")
     } else {
@@ -40,110 +222,18 @@ fn upgrade(name: &str, version: &str, wanted: &str) -> String {
     }
 }
 
-/// Says why the native code of a crate does not build, and what to do.
-fn refusal(name: &str, has_c: bool) -> Option<String> {
-    if name.ends_with("librocksdb-sys") {
-        Some(format!("{NO_CXX}. SQLite and LMDB work. {AVOID}"))
-    } else if OPENSSL.contains(&name) {
-        Some(format!("needs OpenSSL, which raftbox cannot build. rustls works, if a feature selects it. {AVOID}"))
-    } else if !has_c && (is_emptied(name, has_c) || C.contains(&name)) {
-        Some(format!("needs C code. {INSTALL}"))
-    } else {
-        None
-    }
-}
-
-impl Limits {
-    /// Reads the output of `cargo tree --prefix depth` for the workspace in a folder. `has_c` says whether there is a C compiler.
-    pub(super) fn find(tree: &str, workspace: &Path, of_tests: bool, has_c: bool) -> Self {
-        let (mut uses, mut path) = (BTreeMap::<_, Vec<Package<'_>>>::new(), Vec::new());
-        let mut folders = BTreeSet::new();
-        for line in tree.lines() {
-            let text = line.trim_start_matches(|letter: char| letter.is_ascii_digit());
-            let Some((name, rest)) = text.trim_end_matches(" (*)").split_once(" v") else { continue };
-            let (version, source) = rest.split_once(" (").unwrap_or((rest, ""));
-            folders.extend(source.strip_suffix(')').map(PathBuf::from));
-            path.truncate(line[..line.len() - text.len()].parse().unwrap_or(0));
-            uses.entry(path.last().copied()).or_default().push((name, version));
-            path.push((name, version));
-        }
-        let mut limits = Self::default();
-        limits.dependencies(uses, &std::fs::read_to_string(workspace.join("Cargo.lock")).unwrap_or_default(), has_c);
-        let folders = folders.iter().flat_map(|folder| ["src", "tests"].map(|part| folder.join(part)));
-        for file in folders.flat_map(|folder| crate::edit::files_below(&folder)) {
-            if file.extension().is_some_and(|end| end == "rs") {
-                let text = std::fs::read_to_string(&file).unwrap_or_default();
-                limits.source(file.strip_prefix(workspace).unwrap_or(&file), &text, of_tests);
-            }
-        }
-        limits
-    }
-
-    fn dependencies<'a>(&mut self, mut uses: BTreeMap<Option<Package<'a>>, Vec<Package<'a>>>, lock: &str, has_c: bool) {
-        let lock: Vec<&str> = lock.lines().collect();
-        let (mut users, mut seen) = (VecDeque::from([None]), BTreeSet::new());
-        while let Some(user) = users.pop_front() {
-            for (name, version) in uses.remove(&user).unwrap_or_default() {
-                let (user, _) = user.unwrap_or((name, ""));
-                let is_left_out =
-                    is_emptied(name, has_c) && user == if ZSTD.contains(&name) { "actix-http" } else { "reqwest" };
-                if is_left_out || !seen.insert((name, version)) {
-                    continue;
-                }
-                let about = |what: &str| {
-                    let entry = [format!("name = \"{name}\""), format!("version = \"{version}\"")];
-                    let line = lock.windows(2).position(|pair| pair == entry).unwrap_or(0) + 1;
-                    let used = if user == name { String::new() } else { format!(", which {user} uses,") };
-                    format!("Cargo.lock:{line}: {name} {version}{used} {what}")
-                };
-                let tested = Patch::of(name).map(|patch| patch.versions);
-                if let Some(reason) = refusal(name, has_c) {
-                    self.errors.push(about(&reason));
-                    continue;
-                } else if let Some([oldest, _]) = tested.filter(|[oldest, _]| release(version) < release(oldest)) {
-                    self.errors.push(about(&format!(
-                        "is too old; raftbox needs {oldest} or later: {}",
-                        upgrade(name, version, oldest)
-                    )));
-                } else if let Some(warning) = tested.and_then(|tested| tested::warning(version, tested)) {
-                    self.warnings.push(about(&warning));
-                } else if OF_MACHINE.contains(&name) {
-                    self.warnings.push(about(
-                        "does not know the simulated machine, so it can report no memory, processors or processes",
-                    ));
-                } else if name == "async-io" {
-                    self.errors.push(about("needs epoll; raftbox supports the runtime of tokio"));
-                }
-                users.push_back(Some((name, version)));
-            }
-        }
-    }
-
-    /// Reports the first line of a file with each text.
-    fn source(&mut self, file: &Path, source: &str, of_tests: bool) {
-        // In tests, the overlay makes `target_family = "wasm"` false, so that text needs no warning.
-        let is_test = of_tests || file.iter().any(|part| part == "tests");
-        for text in FOR_WASM.into_iter().filter(|text| !is_test || !text.contains("wasm")) {
-            let has_text = |line: &str| line.split("//").next().is_some_and(|code| code.contains(text));
-            if let Some(line) = source.lines().position(has_text) {
-                let what = "differs from that on Linux, because the target is 32-bit WebAssembly";
-                self.warnings.push(format!("{}:{}: the code with `{text}` {what}", file.display(), line + 1));
-            }
-        }
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::rust::keep;
+    use crate::rust::write_if_changed;
 
     #[test]
     fn each_limit_has_its_line_and_the_tls_of_reqwest_is_none() {
         let folder = tempfile::tempdir().unwrap();
         let root = folder.path();
-        keep(&root.join("Cargo.lock"), "[[package]]\r\nname = \"rustls\"\r\nversion = \"0.23.1\"\r\n").unwrap();
-        keep(&root.join("src/main.rs"), "// #[cfg(target_family = \"wasm\")]\n").unwrap();
+        write_if_changed(&root.join("Cargo.lock"), "[[package]]\r\nname = \"rustls\"\r\nversion = \"0.23.1\"\r\n")
+            .unwrap();
+        write_if_changed(&root.join("src/main.rs"), "// #[cfg(target_family = \"wasm\")]\n").unwrap();
         let tree = format!("0app v0.1.0 ({})\n1reqwest v0.13.5\n2rustls v0.23.1\n3ring v0.17.0\n", root.display());
         assert_eq!(Limits::find(&format!("{tree}1tokio v1.52.0"), root, false, false), Limits::default());
         let newer = Limits::find(&format!("{tree}1tokio v1.100.0"), root, false, false).warnings;
@@ -152,12 +242,12 @@ mod tests {
             Limits::find(&format!("{tree}1sysinfo v0.37.0"), root, true, false).warnings[0]
                 .contains("report no memory")
         );
-        keep(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
+        write_if_changed(&root.join("src/main.rs"), "\n#[cfg(target_family = \"wasm\")]\n").unwrap();
         let Limits { errors, warnings } =
             Limits::find(&format!("{tree}1db v1.0.0\n2rustls v0.23.1 (*)\n2tokio v1.9.0"), root, false, false);
         assert!(errors[0].starts_with("Cargo.lock:2: rustls 0.23.1, which db uses, needs C code"), "{errors:?}");
         assert!(errors.len() == 2 && errors[1].ends_with("needs 1.51.0 or later: cargo update tokio"), "{errors:?}");
-        assert!(upgrade("mio", "0.8.11", "1.2.0").starts_with("raise the version in Cargo.toml"));
+        assert!(upgrade_advice("mio", "0.8.11", "1.2.0").starts_with("raise the version in Cargo.toml"));
         assert!(
             matches!(&warnings[..], [one] if one.starts_with("src/main.rs:2: the code with `target_f")),
             "{warnings:?}"

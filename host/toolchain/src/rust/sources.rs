@@ -17,7 +17,7 @@ pub(super) struct Crate<'a> {
 
 /// The surroundings of an item, with the effects of its attributes.
 #[derive(Clone, Default)]
-struct Place {
+struct ItemScope {
     /// Its file, after those of the enclosing modules.
     files: Vec<PathBuf>,
     /// The folder with the files of its modules.
@@ -31,7 +31,7 @@ struct Place {
     reason: Option<Reason>,
 }
 
-impl Place {
+impl ItemScope {
     fn file(&self) -> &Path {
         self.files.last().expect("an item is in a file")
     }
@@ -40,7 +40,7 @@ impl Place {
 /// The attributes of an item so far.
 #[derive(Default)]
 struct Item {
-    place: Place,
+    scope: ItemScope,
     docs: String,
     path: Option<String>,
     is_test: bool,
@@ -78,16 +78,20 @@ impl Crate<'_> {
     /// Returns its doc tests, and the tests whose `cfg` depends on the machine. The program may still have the latter.
     pub(super) fn doubtful_tests(&self, root: &Path) -> LeftOut {
         let mut found = Vec::new();
-        self.file(root, Place { folder: root.with_file_name(""), reason: self.reason, ..Place::default() }, &mut found);
+        self.file(
+            root,
+            ItemScope { folder: root.with_file_name(""), reason: self.reason, ..ItemScope::default() },
+            &mut found,
+        );
         found
     }
 
-    fn file(&self, file: &Path, mut place: Place, found: &mut LeftOut) {
+    fn file(&self, file: &Path, mut scope: ItemScope, found: &mut LeftOut) {
         // The compiler has not seen the modules for other machines, so they can be missing or form a cycle.
         let Ok(text) = read_to_string(file) else { return };
-        if place.files.iter().all(|outer| outer.canonicalize().ok() != file.canonicalize().ok()) {
-            place.files.push(file.to_owned());
-            self.items(&super::tokens::read(&mut text.as_str()), Place { is_inline: false, ..place }, found);
+        if scope.files.iter().all(|outer| outer.canonicalize().ok() != file.canonicalize().ok()) {
+            scope.files.push(file.to_owned());
+            self.items(&super::tokens::read(&mut text.as_str()), ItemScope { is_inline: false, ..scope }, found);
         }
     }
 
@@ -108,17 +112,17 @@ impl Crate<'_> {
             [Word(name @ ("cfg" | "cfg_attr")), Group(_, list)] => {
                 let condition = parts(list).next().unwrap_or_default();
                 if self.holds(condition) {
-                    item.place.reason = item.place.reason.or(names_machine(condition).then_some(Reason::Cfg));
+                    item.scope.reason = item.scope.reason.or(names_machine(condition).then_some(Reason::Cfg));
                     parts(list).skip(1).for_each(|attribute| self.apply(attribute, item));
                 } else if *name == "cfg" {
-                    item.place.is_off = true;
+                    item.scope.is_off = true;
                 }
             }
             [Word("path"), Word("="), Text(path)] => item.path = Some((*path).to_owned()),
             [Word("doc"), Word("="), Text(text)] => item.docs += &(text.replace("\\n", "\n") + "\n"),
             [Word("doc"), Word("="), Word("include_str"), Word("!"), Group(_, file)] => {
                 if let [Text(file)] = file[..] {
-                    item.docs.extend(read_to_string(item.place.file().with_file_name(file)));
+                    item.docs.extend(read_to_string(item.scope.file().with_file_name(file)));
                 }
             }
             [.., Word(name)] | [.., Word(name), Group(..)] => {
@@ -128,10 +132,10 @@ impl Crate<'_> {
         }
     }
 
-    fn items(&self, mut rest: &[Token<'_>], place: Place, found: &mut LeftOut) {
-        let (mut outer, mut next) = (Item { place, ..Item::default() }, None);
-        while !rest.is_empty() && !outer.place.is_off {
-            let new = || Item { place: outer.place.clone(), ..Item::default() };
+    fn items(&self, mut rest: &[Token<'_>], scope: ItemScope, found: &mut LeftOut) {
+        let (mut outer, mut next) = (Item { scope, ..Item::default() }, None);
+        while !rest.is_empty() && !outer.scope.is_off {
+            let new = || Item { scope: outer.scope.clone(), ..Item::default() };
             let length = match rest {
                 [Doc(text, is_inner), ..] => {
                     let item = if *is_inner { &mut outer } else { next.get_or_insert_with(new) };
@@ -159,10 +163,10 @@ impl Crate<'_> {
         self.doc_tests(&outer, "", found);
     }
 
-    fn doc_tests(&self, Item { place, docs, .. }: &Item, name: &str, found: &mut LeftOut) {
-        if !place.is_off && !docs.is_empty() {
-            let file = place.file().strip_prefix(self.workspace).unwrap_or(place.file());
-            let name = format!("{} - {}{name}", file.display(), place.prefix);
+    fn doc_tests(&self, Item { scope, docs, .. }: &Item, name: &str, found: &mut LeftOut) {
+        if !scope.is_off && !docs.is_empty() {
+            let file = scope.file().strip_prefix(self.workspace).unwrap_or(scope.file());
+            let name = format!("{} - {}{name}", file.display(), scope.prefix);
             found.extend(vec![(Reason::Doc, name.trim_end_matches([':', ' ', '-']).to_owned()); examples(docs)]);
         }
     }
@@ -175,36 +179,36 @@ impl Crate<'_> {
         });
         let (kind, name) = named.unwrap_or_default();
         self.doc_tests(&item, name, found);
-        let Item { mut place, path, is_test, .. } = item;
+        let Item { mut scope, path, is_test, .. } = item;
         match (kind, tokens.last()) {
-            _ if place.is_off || kind == "macro_rules" => {}
-            ("fn", _) => found.extend(place.reason.filter(|_| is_test).map(|reason| (reason, place.prefix + name))),
+            _ if scope.is_off || kind == "macro_rules" => {}
+            ("fn", _) => found.extend(scope.reason.filter(|_| is_test).map(|reason| (reason, scope.prefix + name))),
             ("mod", body) => {
                 let path =
                     path.map(
                         |path| {
-                            if place.is_inline { place.folder.join(path) } else { place.file().with_file_name(path) }
+                            if scope.is_inline { scope.folder.join(path) } else { scope.file().with_file_name(path) }
                         },
                     );
-                place.prefix += &format!("{name}::");
-                place.folder.push(name.trim_start_matches("r#"));
+                scope.prefix += &format!("{name}::");
+                scope.folder.push(name.trim_start_matches("r#"));
                 match (body, path) {
                     (Some(Group(_, body)), path) => {
                         self.items(
                             body,
-                            Place { is_inline: true, folder: path.unwrap_or(place.folder), ..place },
+                            ItemScope { is_inline: true, folder: path.unwrap_or(scope.folder), ..scope },
                             found,
                         );
                     }
-                    (_, Some(file)) => self.file(&file, Place { folder: file.with_file_name(""), ..place }, found),
+                    (_, Some(file)) => self.file(&file, ItemScope { folder: file.with_file_name(""), ..scope }, found),
                     (_, None) => {
-                        for file in [place.folder.with_extension("rs"), place.folder.join("mod.rs")] {
-                            self.file(&file, place.clone(), found);
+                        for file in [scope.folder.with_extension("rs"), scope.folder.join("mod.rs")] {
+                            self.file(&file, scope.clone(), found);
                         }
                     }
                 }
             }
-            (_, Some(Group(_, body))) => self.items(body, place, found),
+            (_, Some(Group(_, body))) => self.items(body, scope, found),
             _ => {}
         }
     }
@@ -213,11 +217,11 @@ impl Crate<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edit::keep;
+    use crate::edit::write_if_changed;
 
     fn found(files: &[(&str, &str)], wanted: Reason) -> Vec<String> {
         let folder = tempfile::tempdir().unwrap();
-        files.iter().for_each(|(name, text)| keep(&folder.path().join(name), text).unwrap());
+        files.iter().for_each(|(name, text)| write_if_changed(&folder.path().join(name), text).unwrap());
         let cfg = ["unix", "target_pointer_width=\"64\"", "feature=\"on\""].map(Into::into).into();
         let all = Crate { cfg, workspace: folder.path(), reason: None }.doubtful_tests(&folder.path().join("lib.rs"));
         assert!(all.iter().all(|(reason, _)| *reason == wanted), "{all:?}");

@@ -1,159 +1,247 @@
-//! Recognises a limit of raftbox in a failed test or build. Many messages also have ordinary causes, so the failed code must fit too.
+//! Guesses whether a Rust test or build has failed because of a limit of raftbox, and not because of a bug.
+//!
+//! raftbox compiles to 32-bit WebAssembly, and lacks some system calls. So code that is correct on Linux can fail here.
+//! Each `diagnose_` function searches one kind of output for the symptoms of such a *limit*, and returns a sentence
+//! about it. `harness` and `Cargo::build` print that sentence after "perhaps no bug:". The failure remains a failure.
+//!
+//! Many messages also have ordinary causes, so the failed code must fit too:
+//!
+//! ```text
+//! message of the panic   failed statement                    diagnosis
+//! TryFromIntError(())    usize::try_from(offset).unwrap()    `usize` has 32 bits
+//! TryFromIntError(())    u8::try_from(300_usize).unwrap()    none: it fails on Linux too
+//! ```
+//!
+//! All checks search for substrings. A pattern such as `size::MAX` is cut short to match both `usize` and `isize`.
 
-use super::zig::INSTALL;
-use crate::c::{AVOID, CXX, NO_CXX};
+use super::zig::INSTALL_ADVICE;
+use crate::c::{AVOID_ADVICE, CXX, NO_CXX};
 use crate::wrapper::TARGET;
 use serde_json::Value;
 
-const USIZE: &str = "a limit of raftbox is its 32-bit `usize`";
-const MEMORY: &str = "a limit of raftbox is its 32-bit `usize`, with at most 4 GiB of memory";
-const CHILDREN: &str = "a limit of raftbox is that Rust cannot start child processes";
-const SOCKETS: &str = "a limit of raftbox is that Rust has only plain Unix sockets, and no pipes or `AsyncFd`";
-const CALL: &str = "a limit of raftbox is that Rust lacks some calls, such as those for child processes and pipes";
-const PROCESSOR: &str = "a limit of raftbox is that it compiles to WebAssembly, without the code for your processor";
+const USIZE_LIMIT: &str = "a limit of raftbox is its 32-bit `usize`";
+const MEMORY_LIMIT: &str = "a limit of raftbox is its 32-bit `usize`, with at most 4 GiB of memory";
+const CHILDREN_LIMIT: &str = "a limit of raftbox is that Rust cannot start child processes";
+const SOCKETS_LIMIT: &str = "a limit of raftbox is that Rust has only plain Unix sockets, and no pipes or `AsyncFd`";
+const SYSCALL_LIMIT: &str =
+    "a limit of raftbox is that Rust lacks some calls, such as those for child processes and pipes";
+const PROCESSOR_LIMIT: &str =
+    "a limit of raftbox is that it compiles to WebAssembly, without the code for your processor";
 
-/// Names in code that needs a missing call.
-const CALLS: [(&[&str], &str); 2] = [
-    (&["Command::new", "unix::process", "libc::fork"], CHILDREN),
-    (&["UnixSocket", "peer_cred", "linux::net", "AsyncFd", "unix::pipe", "io::pipe"], SOCKETS),
-];
+/// The ways in which an `io::Error` reports a missing call. In WASI, errno 58 is `ENOTSUP`, and 52 is `ENOSYS`.
+const UNSUPPORTED_ERRORS: [&str; 6] =
+    ["not supported on this platform", "Kind(Unsupported)", "code: 58,", "code: 52,", "(os error 58)", "(os error 52)"];
 
-fn has(text: &str, parts: &[&str]) -> bool {
-    parts.iter().any(|part| text.contains(part))
-}
+/// The words of rustc before the name of a crate that it cannot find.
+const MISSING_CRATE_ERRORS: [&str; 3] = ["can't find crate for", "unlinked crate", "unresolved import"];
 
-fn call_in(code: &str) -> Option<&'static str> {
-    CALLS.iter().find(|(names, _)| has(code, names)).map(|(_, limit)| *limit)
-}
-
-/// Returns the function of a panic up to its line, and the last statement of that. `report` begins with the place.
-fn failed_code(report: &str, read: &dyn Fn(&str) -> String) -> Option<[String; 2]> {
-    let mut place = report.split(':');
-    let (file, line) = (place.next()?, place.next()?.parse().ok()?);
-    let source = read(file);
-    let lines = Vec::from_iter(source.lines().take(line).filter_map(|line| line.split("//").next()));
-    let function = lines.iter().rposition(|line| line.contains("fn "))?;
-    let before = lines[..lines.len() - 1].iter().rposition(|line| line.trim_end().ends_with([';', '{', '}']));
-    Some([function, before.map_or(0, |end| end + 1)].map(|start| lines[start..].join("\n")))
-}
-
-/// Returns the limit that a failed test has probably met. `read` returns a source file, or an empty text.
-pub(super) fn of_failure(output: &str, read: &dyn Fn(&str) -> String) -> Option<&'static str> {
+/// Returns the limit that a failed test has probably met. `read_source` returns the text of a file, or an empty one.
+pub(super) fn diagnose_test_failure(output: &str, read_source: &dyn Fn(&str) -> String) -> Option<&'static str> {
     if output.lines().any(|line| line.starts_with("memory allocation of ")) {
-        return Some(MEMORY);
+        return Some(MEMORY_LIMIT);
     }
-    // Only the panic or the last error counts: the test went on after earlier ones.
+
+    // The report begins at the first panic, or else at the last error: the test went on after earlier errors.
+    // Without a source position, the code is empty, and matches no pattern.
     let (_, report) = output.split_once(" panicked at ").or(output.rsplit_once("Error: "))?;
-    let [function, statement] = failed_code(report, read).unwrap_or_default();
-    let says = |parts: &[&str]| has(report, parts);
-    let is_narrow = has(&function, &["u32", "i32"]);
-    let has_only_usize =
-        has(&function, &["usize", "isize"]) && !is_narrow && !has(&function, &["u8", "i8", "u16", "i16", "::MAX"]);
-    let is_about_usize = [
-        says(&["length (4)"]) && says(&["length (8)"]) && !is_narrow && has(&function, &["e_bytes"]),
-        says(&["TryFromSliceError"]) && has(&statement, &["size::from_"]),
-        says(&["TryFromIntError", "PosOverflow"])
-            && has(&statement, &["size::try_from", ": usize", ": isize", "::<usize>"]),
-        says(&["add with overflow", "multiply with overflow", "shift left with", "shift right with"]) && has_only_usize,
-        says(&["assertion"])
-            && has(&statement, &["_of::<usize>", "_of::<isize>", "_of::<*", "_of::<&", "size::BITS", "size::MAX as"]),
-    ];
-    if says(&[
-        "not supported on this platform",
-        "Kind(Unsupported)",
-        "code: 58,",
-        "code: 52,",
-        "(os error 58)",
-        "(os error 52)",
-    ]) {
-        call_in(&function).or(Some(CALL))
-    } else if says(&["capacity overflow"]) && !has(&function, &["size::MAX"]) {
-        Some(MEMORY)
-    } else if is_about_usize.contains(&true) {
-        Some(USIZE)
-    } else {
-        call_in(&statement).filter(|_| has(&statement, &[".output()", ".status()", ".spawn()"]))
-    }
-}
+    let code = FailedCode::find(report, read_source).unwrap_or_default();
 
-/// Returns the limit that the errors of the compiler show.
-pub(super) fn of_build(messages: &str) -> Option<&'static str> {
-    messages.split("\n\n").filter(|message| !message.starts_with("warning")).find_map(|error| {
-        let says = |parts: &[&str]| has(error, parts);
-        let is_about_usize = [
-            says(&["out of range for `usize`", "out of range for `isize`", "too big for the target architecture"]),
-            says(&["usize", "isize", "len()"])
-                && !says(&["u32"])
-                && says(&[
-                    "size of 8, found one with a size of 4",
-                    "size of 4, found one with a size of 8",
-                    "(32 bits)",
-                ]),
-            says(&["usize"]) && (32..64).any(|bits| error.contains(&format!("attempt to shift left by `{bits}_"))),
-            says(&["evaluation panicked"]) && says(&["_of::<usize>", "usize::BITS"]),
-            says(&["target_pointer_width"]) && says(&["configured out"]),
-        ];
-        if is_about_usize.contains(&true) {
-            Some(USIZE)
-        } else if says(&["` in `arch`", "inline assembly", "is_x86_feature"])
-            || says(&["target_arch"]) && says(&["configured out"])
-        {
-            Some(PROCESSOR)
-        } else if says(&["` in `unix`", "` in `os::unix`", "`linux` in `os`", "in crate `libc`"]) {
-            call_in(error).or(Some(CALL))
-        } else {
-            call_in(error).filter(|_| says(&["configured out"]))
-        }
-    })
-}
-
-/// Returns the limit in the errors of a build script or the linker. `has_c` says whether there is a C compiler.
-pub(super) fn of_native(messages: &str, has_c: bool) -> Option<String> {
-    let is_from_cc = has(messages, &["error occurred in cc-rs", "CC_wasm32_wasip2", "CXX_wasm32_wasip2"]);
-    // Cargo adds the folder of a local package in parentheses.
-    let is_script_of_download = |line: &str| line.contains("failed to run custom build command") && !line.contains('(');
-    // A script that finds no library often compiles its own. So a message of pkg-config counts only if the C compiler did not fail.
-    if messages.contains("unable to find library -l")
-        || !is_from_cc && messages.contains("pkg-config has not been configured")
-    {
-        Some(format!(
-            "raftbox cannot link the libraries of your system. Many crates compile their own copy with a feature such as `bundled` or \
-             `vendored`. {AVOID}"
-        ))
-    } else if is_from_cc && has(messages, &[CXX, NO_CXX, "clang++"]) {
-        Some(format!("a limit of raftbox is that it does not build C++. {AVOID}"))
-    } else if is_from_cc && !has_c {
-        Some(INSTALL.into())
-    } else if is_from_cc || messages.contains("undefined symbol: ") {
-        Some(format!(
-            "a limit of raftbox is that C code has no assembler, signals, child processes or headers of Linux. {AVOID}"
-        ))
-    } else if messages.lines().any(is_script_of_download) {
-        Some(format!("a limit of raftbox is that build scripts see the target {TARGET}, which some refuse. {AVOID}"))
+    if contains_any(report, &UNSUPPORTED_ERRORS) {
+        Some(limit_of_api_in(&code.function).unwrap_or(SYSCALL_LIMIT))
+    } else if report.contains("capacity overflow") && !code.function.contains("size::MAX") {
+        // A capacity of `usize::MAX` would overflow on any machine.
+        Some(MEMORY_LIMIT)
+    } else if is_usize_panic(report, &code) {
+        Some(USIZE_LIMIT)
+    } else if contains_any(&code.statement, &[".output()", ".status()", ".spawn()"]) {
+        // A statement such as `assert!(Command::new("ls").status().is_ok())` fails without printing the error.
+        limit_of_api_in(&code.statement)
     } else {
         None
     }
 }
 
-/// Returns the limit if a crate misses a dependency that it has only for Unix. `metadata` returns the output of `cargo metadata`.
-pub(super) fn of_dependency(messages: &str, metadata: &dyn Fn() -> Option<Value>) -> Option<String> {
-    const MISSING: [&str; 3] = ["can't find crate for", "unlinked crate", "unresolved import"];
-    let metadata = has(messages, &MISSING).then(metadata)??;
-    let text = |value: &Value, key: &str| value[key].as_str().map(str::to_owned);
-    metadata["packages"].as_array()?.iter().find_map(|package| {
-        let user = text(package, "name").filter(|name| messages.contains(&format!("could not compile `{name}`")))?;
-        package["dependencies"].as_array()?.iter().find_map(|dependency| {
-            let condition = text(dependency, "target").filter(|condition| has(condition, &["unix", "linux"]))?;
-            let name = text(dependency, "rename").or(text(dependency, "name"))?;
-            let is_missed =
-                MISSING.iter().any(|words| messages.contains(&format!("{words} `{}`", name.replace('-', "_"))));
-            is_missed.then(|| {
-                format!(
-                    "a limit of raftbox is that {user} does not get {name}, which it depends on only for `{condition}`"
-                )
-            })
-        })
-    })
+/// The source code that leads up to a panic, without `//` comments. Both parts end with the line of the panic.
+#[derive(Default)]
+struct FailedCode {
+    /// The lines from the nearest `fn`.
+    function: String,
+    /// The lines after the previous statement or brace.
+    statement: String,
+}
+
+impl FailedCode {
+    /// Reads the code at the position with which `report` begins, such as `src/log.rs:12:5`.
+    fn find(report: &str, read_source: &dyn Fn(&str) -> String) -> Option<Self> {
+        let mut position = report.split(':');
+        let file = position.next()?;
+        let line_number = position.next()?.parse().ok()?;
+        let source = read_source(file);
+        let lines: Vec<&str> = source.lines().take(line_number).filter_map(|line| line.split("//").next()).collect();
+
+        let function_start = lines.iter().rposition(|line| line.contains("fn "))?;
+        let (_panic_line, earlier_lines) = lines.split_last()?;
+        let previous_end = earlier_lines.iter().rposition(|line| line.trim_end().ends_with([';', '{', '}']));
+        let statement_start = previous_end.map_or(0, |index| index + 1);
+        Some(Self { function: lines[function_start..].join("\n"), statement: lines[statement_start..].join("\n") })
+    }
+}
+
+/// Whether a panic looks as if the code assumed a 64-bit `usize`.
+fn is_usize_panic(report: &str, FailedCode { function, statement }: &FailedCode) -> bool {
+    // If the function names another narrow type, that type can be the cause, on Linux too.
+    let has_32_bit_type = contains_any(function, &["u32", "i32"]);
+    let has_other_overflow_cause = has_32_bit_type || contains_any(function, &["u8", "i8", "u16", "i16", "::MAX"]);
+
+    // For example `header[..8].copy_from_slice(&len.to_be_bytes())`. `e_bytes` matches each byte order.
+    let has_length_mismatch = report.contains("length (4)") && report.contains("length (8)");
+    let encoding_failed = has_length_mismatch && function.contains("e_bytes") && !has_32_bit_type;
+
+    // For example `usize::from_be_bytes(header[..8].try_into().unwrap())`.
+    let decoding_failed = report.contains("TryFromSliceError") && statement.contains("size::from_");
+
+    // For example `"5000000000".parse::<usize>().unwrap()`.
+    let conversion_failed = contains_any(report, &["TryFromIntError", "PosOverflow"])
+        && contains_any(statement, &["size::try_from", ": usize", ": isize", "::<usize>"]);
+
+    // For example `let bytes: usize = count * GIB`.
+    let overflows = ["add with overflow", "multiply with overflow", "shift left with", "shift right with"];
+    let arithmetic_failed =
+        contains_any(report, &overflows) && contains_any(function, &["usize", "isize"]) && !has_other_overflow_cause;
+
+    // For example `assert_eq!(size_of::<usize>(), 8)`.
+    let width_queries = ["_of::<usize>", "_of::<isize>", "_of::<*", "_of::<&", "size::BITS", "size::MAX as"];
+    let width_assertion_failed = report.contains("assertion") && contains_any(statement, &width_queries);
+
+    encoding_failed || decoding_failed || conversion_failed || arithmetic_failed || width_assertion_failed
+}
+
+/// Returns the limit behind the first error of rustc that shows one. Empty lines separate rustc's messages.
+pub(super) fn diagnose_compile_errors(messages: &str) -> Option<&'static str> {
+    messages.split("\n\n").filter(|message| !message.starts_with("warning")).find_map(diagnose_compile_error)
+}
+
+/// Diagnoses one error. rustc quotes the failed code in it, so no source file is needed.
+fn diagnose_compile_error(error: &str) -> Option<&'static str> {
+    // rustc adds this note if a missing item exists under a `cfg` that is false.
+    let is_configured_out = error.contains("configured out");
+    let is_missing_for = |cfg: &str| is_configured_out && error.contains(cfg);
+
+    if is_usize_compile_error(error) || is_missing_for("target_pointer_width") {
+        Some(USIZE_LIMIT)
+    } else if contains_any(error, &["` in `arch`", "inline assembly", "is_x86_feature"])
+        || is_missing_for("target_arch")
+    {
+        Some(PROCESSOR_LIMIT)
+    } else if contains_any(error, &["` in `unix`", "` in `os::unix`", "`linux` in `os`", "in crate `libc`"]) {
+        Some(limit_of_api_in(error).unwrap_or(SYSCALL_LIMIT))
+    } else if is_configured_out {
+        limit_of_api_in(error)
+    } else {
+        None
+    }
+}
+
+/// Whether an error of rustc looks as if the code assumed a 64-bit `usize`.
+fn is_usize_compile_error(error: &str) -> bool {
+    let range_errors = ["out of range for `usize`", "out of range for `isize`", "too big for the target architecture"];
+    let is_too_large = contains_any(error, &range_errors);
+
+    // For example `let header: [u8; 8] = data.len().to_be_bytes()`, or a `transmute` to `u64`.
+    let size_errors = ["size of 8, found one with a size of 4", "size of 4, found one with a size of 8", "(32 bits)"];
+    let has_wrong_size = contains_any(error, &size_errors)
+        && contains_any(error, &["usize", "isize", "len()"])
+        && !error.contains("u32");
+
+    // For example `1_usize << 40`. A shift by 64 or more fails on Linux too.
+    let shifts_too_far =
+        error.contains("usize") && (32..64).any(|bits| error.contains(&format!("attempt to shift left by `{bits}_")));
+
+    // For example `const _: () = assert!(usize::BITS == 64)`.
+    let asserts_width = error.contains("evaluation panicked") && contains_any(error, &["_of::<usize>", "usize::BITS"]);
+
+    is_too_large || has_wrong_size || shifts_too_far || asserts_width
+}
+
+/// Returns the limit behind the errors of a build script or of the linker, with advice.
+pub(super) fn diagnose_native_build(messages: &str, has_c_compiler: bool) -> Option<String> {
+    // Build scripts compile C and C++ through the crate `cc`.
+    let cc_failed = contains_any(messages, &["error occurred in cc-rs", "CC_wasm32_wasip2", "CXX_wasm32_wasip2"]);
+
+    // A script that finds no library often compiles its own. So pkg-config's message counts only if `cc` did not fail.
+    let lacks_system_library = messages.contains("unable to find library -l")
+        || (!cc_failed && messages.contains("pkg-config has not been configured"));
+
+    // Cargo adds the folder of a local package in parentheses. A failure of the user's own script is no symptom.
+    let downloaded_script_failed =
+        messages.lines().any(|line| line.contains("failed to run custom build command") && !line.contains('('));
+
+    let limit = if lacks_system_library {
+        "raftbox cannot link the libraries of your system. Many crates compile their own copy with a feature such as \
+         `bundled` or `vendored`"
+    } else if cc_failed && contains_any(messages, &[CXX, NO_CXX, "clang++"]) {
+        // `CXX` is the name of raftbox's stand-in for a C++ compiler, and `NO_CXX` is its error.
+        "a limit of raftbox is that it does not build C++"
+    } else if cc_failed && !has_c_compiler {
+        return Some(INSTALL_ADVICE.into());
+    } else if cc_failed || messages.contains("undefined symbol: ") {
+        "a limit of raftbox is that C code has no assembler, signals, child processes or headers of Linux"
+    } else if downloaded_script_failed {
+        &format!("a limit of raftbox is that build scripts see the target {TARGET}, which some refuse")
+    } else {
+        return None;
+    };
+    Some(format!("{limit}. {AVOID_ADVICE}"))
+}
+
+/// Returns the limit if a crate misses a dependency that it declares only for Unix, which cargo omits for WASI.
+///
+/// `query_metadata` runs `cargo metadata`. It is called only if the messages report a missing crate.
+pub(super) fn diagnose_missing_dependency(
+    messages: &str,
+    query_metadata: &dyn Fn() -> Option<Value>,
+) -> Option<String> {
+    if !contains_any(messages, &MISSING_CRATE_ERRORS) {
+        return None;
+    }
+    let metadata = query_metadata()?;
+    metadata["packages"].as_array()?.iter().find_map(|package| diagnose_package_dependencies(messages, package))
+}
+
+/// Returns the limit if this package of `cargo metadata` has failed for lack of one of its dependencies for Unix.
+fn diagnose_package_dependencies(messages: &str, package: &Value) -> Option<String> {
+    let dependent = package["name"].as_str()?;
+    if !messages.contains(&format!("could not compile `{dependent}`")) {
+        return None;
+    }
+
+    for dependency in package["dependencies"].as_array()? {
+        let Some(condition) = dependency["target"].as_str() else { continue };
+        let Some(name) = dependency["rename"].as_str().or(dependency["name"].as_str()) else { continue };
+        let crate_name = name.replace('-', "_");
+        let is_missing = MISSING_CRATE_ERRORS.iter().any(|error| messages.contains(&format!("{error} `{crate_name}`")));
+        if is_missing && contains_any(condition, &["unix", "linux"]) {
+            return Some(format!(
+                "a limit of raftbox is that {dependent} does not get {name}, which it depends on only for `{condition}`"
+            ));
+        }
+    }
+    None
+}
+
+/// Returns the specific limit, if the code names an API that raftbox is known to lack.
+fn limit_of_api_in(code: &str) -> Option<&'static str> {
+    if contains_any(code, &["Command::new", "unix::process", "libc::fork"]) {
+        Some(CHILDREN_LIMIT)
+    } else if contains_any(code, &["UnixSocket", "peer_cred", "linux::net", "AsyncFd", "unix::pipe", "io::pipe"]) {
+        Some(SOCKETS_LIMIT)
+    } else {
+        None
+    }
+}
+
+fn contains_any(text: &str, patterns: &[&str]) -> bool {
+    patterns.iter().any(|pattern| text.contains(pattern))
 }
 
 #[cfg(test)]
@@ -166,7 +254,10 @@ mod tests {
         let dependencies = dependencies.map(|(name, target)| serde_json::json!({ "name": name, "target": target }));
         let metadata = || Some(serde_json::json!({ "packages": [{ "name": "app", "dependencies": dependencies }] }));
         let of = |name, user| {
-            of_dependency(&format!("can't find crate for `{name}`\nerror: could not compile `{user}`"), &metadata)
+            diagnose_missing_dependency(
+                &format!("can't find crate for `{name}`\nerror: could not compile `{user}`"),
+                &metadata,
+            )
         };
         let limit = "a limit of raftbox is that app does not get unix-only, which it depends on only for `cfg(unix)`";
         assert_eq!(of("unix_only", "app").unwrap(), limit);
@@ -178,42 +269,45 @@ mod tests {
         let lengths = "source slice length (4) does not match destination slice length (8)";
         let unsupported = "Error { kind: Unsupported, message: \"operation not supported on this platform\" }";
         for (message, code, limit) in [
-            (lengths, "head.copy_from_slice(&size.to_be_bytes());", Some(USIZE)),
+            (lengths, "head.copy_from_slice(&size.to_be_bytes());", Some(USIZE_LIMIT)),
             (lengths, "head.copy_from_slice(&(size as u32).to_be_bytes());", None),
             (lengths, "head.copy_from_slice(b\"four\");", None),
-            ("TryFromIntError(())", "usize::try_from(offset).unwrap();", Some(USIZE)),
+            ("TryFromIntError(())", "usize::try_from(offset).unwrap();", Some(USIZE_LIMIT)),
             ("TryFromIntError(())", "u8::try_from(300_usize).unwrap();", None),
-            ("attempt to multiply with overflow", "let bytes: usize = count * GIB;", Some(USIZE)),
+            ("attempt to multiply with overflow", "let bytes: usize = count * GIB;", Some(USIZE_LIMIT)),
             ("attempt to multiply with overflow", "let bytes = (count * 200_u8) as usize;", None),
-            (unsupported, "Command::new(\"ls\").output().unwrap();", Some(CHILDREN)),
-            ("assertion failed", "assert!(Command::new(\"ls\").status().is_ok());", Some(CHILDREN)),
+            (unsupported, "Command::new(\"ls\").output().unwrap();", Some(CHILDREN_LIMIT)),
+            ("assertion failed", "assert!(Command::new(\"ls\").status().is_ok());", Some(CHILDREN_LIMIT)),
             ("assertion failed", "assert!(Command::new(\"put\").is_read());", None),
             ("Custom { kind: Unsupported, error: \"version 3\" }", "open().unwrap();", None),
         ] {
             let output = format!("survived: {unsupported}\nthread 'a' panicked at a.rs:2:5:\n{message}\n");
-            assert_eq!(of_failure(&output, &|_| format!("fn a() {{\n{code}\n}}")), limit, "{code}");
+            assert_eq!(diagnose_test_failure(&output, &|_| format!("fn a() {{\n{code}\n}}")), limit, "{code}");
         }
     }
 
     #[test]
     fn a_failed_build_script_gets_the_advice_for_its_last_step() {
         let (search, compile) = ("pkg-config has not been configured", "error occurred in cc-rs");
-        assert!(of_native(search, true).unwrap().contains("`bundled`"));
-        assert_eq!(of_native(&[search, compile].concat(), false).unwrap(), INSTALL);
-        assert!(of_native(&[search, compile].concat(), true).unwrap().contains("C code has no"));
-        assert!(of_native(&[NO_CXX, compile].concat(), true).unwrap().contains("does not build C++"));
-        let script = |package| of_native(&format!("failed to run custom build command for `{package}`"), true);
+        assert!(diagnose_native_build(search, true).unwrap().contains("`bundled`"));
+        assert_eq!(diagnose_native_build(&[search, compile].concat(), false).unwrap(), INSTALL_ADVICE);
+        assert!(diagnose_native_build(&[search, compile].concat(), true).unwrap().contains("C code has no"));
+        assert!(diagnose_native_build(&[NO_CXX, compile].concat(), true).unwrap().contains("does not build C++"));
+        let script =
+            |package| diagnose_native_build(&format!("failed to run custom build command for `{package}`"), true);
         assert!(script("mlua-sys v0.6.8").unwrap().contains(TARGET) && script("app v0.1.0 (/app)").is_none());
-        assert_eq!(of_native("error[E0425]: cannot find value `nme`", false), None);
+        assert_eq!(diagnose_native_build("error[E0425]: cannot find value `nme`", false), None);
     }
 
     #[test]
     fn a_typo_is_no_limit() {
         assert_eq!(
-            of_build("error[E0433]: cannot find `pipe` in `unix`\n1 | use tokio::net::unix::pipe::pipe;"),
-            Some(SOCKETS)
+            diagnose_compile_errors(
+                "error[E0433]: cannot find `pipe` in `unix`\n1 | use tokio::net::unix::pipe::pipe;"
+            ),
+            Some(SOCKETS_LIMIT)
         );
-        assert_eq!(of_build("error: literal out of range for `usize`"), Some(USIZE));
-        assert_eq!(of_build("error[E0425]: cannot find value `nme`\n1 | Command::new(nme);"), None);
+        assert_eq!(diagnose_compile_errors("error: literal out of range for `usize`"), Some(USIZE_LIMIT));
+        assert_eq!(diagnose_compile_errors("error[E0425]: cannot find value `nme`\n1 | Command::new(nme);"), None);
     }
 }

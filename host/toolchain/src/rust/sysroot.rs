@@ -1,6 +1,7 @@
 //! Builds the standard library with threads and unwinding, once for each Rust. All workspaces share it.
 
-use super::{keep, run};
+use super::command::{run, run_and_explain};
+use super::write_if_changed;
 use crate::edit::{self, Edit, Sources, files_below};
 use crate::wrapper::TARGET;
 use raftbox_programs::Failure;
@@ -30,14 +31,14 @@ pub(super) struct Rust {
     /// The folder in which rustup chooses it.
     pub(super) folder: PathBuf,
     /// Its folder `lib/rustlib`.
-    pub(super) parts: PathBuf,
+    pub(super) rustlib: PathBuf,
     /// The answer to `rustc --version --verbose`.
     pub(super) version: String,
 }
 
 impl Rust {
     /// Says that this Rust does not work, and which one does.
-    pub(super) fn unfit(&self, why: &str) -> Failure {
+    pub(super) fn unsupported(&self, why: &str) -> Failure {
         let name = self.version.lines().next().unwrap_or_default();
         let remedy =
             format!("Rust {KNOWN} works: run `rustup toolchain install {KNOWN}`, and set RUSTUP_TOOLCHAIN={KNOWN}");
@@ -52,20 +53,21 @@ impl Rust {
 
     /// Writes a changed copy of the sources of the standard library.
     fn copy_library(&self, to: &Path) -> Result<(), Failure> {
-        let from = self.parts.join("src/rust/library");
+        let from = self.rustlib.join("src/rust/library");
         let add = |edit: &Edit<'_>, _: &str, _: &Sources| {
             ADDED.iter().find(|(name, _)| *name == edit.argument).map(|(_, text)| (*text).to_owned())
         };
         let changed = Sources::new(&from).edited(EDITS, &add);
-        let changed = changed.map_err(|file| self.unfit(&format!("{file} of its standard library has changed")))?;
+        let changed =
+            changed.map_err(|file| self.unsupported(&format!("{file} of its standard library has changed")))?;
         for file in files_below(&from) {
             let copy = to.join(file.strip_prefix(&from).unwrap_or(&file));
             edit::copy(&file, &copy).map_err(Failure)?;
         }
-        changed.texts.iter().try_for_each(|(name, text)| keep(&to.join(name), text))
+        changed.texts.iter().try_for_each(|(name, text)| write_if_changed(&to.join(name), text))
     }
 
-    fn build_library(&self, work: &Path, is_shown: bool) -> Result<Vec<PathBuf>, Failure> {
+    fn build_library(&self, work: &Path, shows_progress: bool) -> Result<Vec<PathBuf>, Failure> {
         self.copy_library(&work.join("library"))?;
         eprintln!("building Rust's standard library with threads; this happens once, and takes about a minute");
         let mut flags = FLAGS.map(str::to_owned).to_vec();
@@ -89,8 +91,12 @@ impl Rust {
             .arg(work.join("target"));
         cargo.envs([("RUSTC_BOOTSTRAP", "1"), ("CARGO_INCREMENTAL", "0"), ("RUSTC_WRAPPER", "")]);
         cargo.env("CARGO_ENCODED_RUSTFLAGS", flags.join("\x1f")).env("__CARGO_DEFAULT_LIB_METADATA", "raftbox");
-        let unfit = |failure| self.unfit(&format!("its standard library does not build with threads: {failure}"));
-        super::run_or(if is_shown { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") }, &unfit)?;
+        let unsupported =
+            |failure| self.unsupported(&format!("its standard library does not build with threads: {failure}"));
+        run_and_explain(
+            if shows_progress { cargo.stderr(Stdio::inherit()) } else { cargo.arg("--quiet") },
+            &unsupported,
+        )?;
         let files = files_below(&work.join("target").join(TARGET).join("release/deps"));
         Ok(files.into_iter().filter(|file| file.extension().is_some_and(|end| end == "rlib")).collect())
     }
@@ -105,18 +111,18 @@ impl Rust {
         cache.join(format!("rust-std-{:016x}", xxhash_rust::xxh3::xxh3_64(self.key().as_bytes())))
     }
 
-    /// Builds that library, unless the cache has it. Cargo shows its progress if `is_shown`.
-    pub(super) fn prepare(&self, cache: &Path, is_shown: bool) -> Result<(), Failure> {
+    /// Builds that library, unless the cache has it. Cargo shows its progress if `shows_progress`.
+    pub(super) fn prepare_std(&self, cache: &Path, shows_progress: bool) -> Result<(), Failure> {
         let root = self.sysroot(cache);
-        let _lock = super::lock(&root);
+        let _lock = super::lock_folder(&root);
         let (work, done) = (root.join("work"), root.join("done"));
         if !done.exists() {
             let to = root.join("lib/rustlib").join(TARGET).join("lib");
-            for file in self.build_library(&work, is_shown)? {
+            for file in self.build_library(&work, shows_progress)? {
                 edit::copy(&file, &to.join(file.file_name().unwrap_or_default())).map_err(Failure)?;
             }
             drop(fs::remove_dir_all(&work));
-            keep(&done, "")?;
+            write_if_changed(&done, "")?;
         }
         cache::mark_used(&root);
         Ok(())
@@ -131,7 +137,7 @@ mod tests {
     fn a_rust_that_the_edits_do_not_fit_names_one_that_works() {
         let folder = tempfile::tempdir().unwrap();
         let rust =
-            Rust { folder: folder.path().into(), parts: folder.path().into(), version: "rustc 1.99.0\nx".into() };
+            Rust { folder: folder.path().into(), rustlib: folder.path().into(), version: "rustc 1.99.0\nx".into() };
         let Failure(text) = rust.prepare(folder.path(), false).unwrap_err();
         assert!(text.starts_with("raftbox cannot use rustc 1.99.0: core/src/sync/atomic.rs of"), "{text}");
         assert!(text.ends_with("RUSTUP_TOOLCHAIN=1.95.0"), "{text}");

@@ -1,6 +1,6 @@
 //! Finds zig, the compiler of C code, and gives it to the build scripts of a workspace.
 
-use super::keep;
+use super::write_if_changed;
 use crate::c;
 use crate::edit::Sources;
 use crate::tested::Versions;
@@ -8,7 +8,7 @@ use raftbox_programs::Failure;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-pub(super) const INSTALL: &str = "raftbox compiles C with zig, and has none. Install it: pip install ziglang";
+pub(super) const INSTALL_ADVICE: &str = "raftbox compiles C with zig, and has none. Install it: pip install ziglang";
 pub(super) const TESTED: Versions = ["0.15.2", "0.17.1"];
 pub(super) const HEADERS: &str = include_str!("../../rust/headers.edits");
 /// The commands that start zig after its usual installations.
@@ -56,19 +56,19 @@ impl Zig {
     }
 
     /// Writes the headers into that folder.
-    pub(super) fn prepare(&self, cache: &Path) -> Result<(), Failure> {
+    pub(super) fn prepare_headers(&self, cache: &Path) -> Result<(), Failure> {
         let folder = self.folder(cache);
-        let _lock = super::lock(&folder);
+        let _lock = super::lock_folder(&folder);
         let headers = Sources::new(&folder).edited(HEADERS, &|_, _, _| None).map_err(Failure)?;
         for (name, text) in &headers.texts {
-            keep(&folder.join("include").join(name), &format!("#pragma clang system_header\n{text}\n"))?;
+            write_if_changed(&folder.join("include").join(name), &format!("#pragma clang system_header\n{text}\n"))?;
         }
         raftbox_sim::cache::mark_used(&folder);
         Ok(())
     }
 
     /// Sets the variables of a build. `tool` returns the path of the wrapper under a name.
-    pub(super) fn offer(&self, cargo: &mut Command, cache: &Path, tool: &dyn Fn(&str) -> PathBuf) {
+    pub(super) fn set_compiler_variables(&self, cargo: &mut Command, cache: &Path, tool: &dyn Fn(&str) -> PathBuf) {
         cargo.env(c::ZIG, &self.program).env(c::FOLDER, self.folder(cache));
         for (variable, name) in [("CC", c::CC), ("CXX", c::CXX), ("AR", c::AR)] {
             cargo.env(format!("{variable}_wasm32_wasip2"), tool(name));

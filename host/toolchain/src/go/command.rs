@@ -1,0 +1,72 @@
+//! Runs the command `go` for a platform, and captures its output. Each call of Go in this crate goes through here.
+
+use raftbox_programs::Failure;
+use std::path::Path;
+use std::process::{Command, Output};
+
+/// The values of `GOOS` and `GOARCH`.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) struct Platform {
+    os: &'static str,
+    arch: &'static str,
+}
+
+/// The platform for which programs are compiled.
+pub(super) const WASI: Platform = Platform { os: "wasip1", arch: "wasm" };
+/// The platform whose source files the packages get, so that a run has the code of production.
+pub(super) const LINUX: Platform = Platform { os: "linux", arch: "arm64" };
+/// The user's machine, with its own setting for cgo.
+pub(super) const NATIVE: Platform = Platform { os: "", arch: "" };
+
+/// Whether Go builds the tests of a package, or its program.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum BuildKind {
+    Tests,
+    Program,
+}
+
+/// Selects which Go runs, and where. The default is the `go` in `PATH`, in the current folder.
+#[derive(Clone, Copy, Default)]
+pub(super) struct GoContext<'a> {
+    /// The working folder.
+    pub(super) folder: Option<&'a Path>,
+    /// The `GOROOT` of another Go than the one in `PATH`.
+    pub(super) root: Option<&'a Path>,
+    /// The value of `GOPATH` for sources without a module.
+    pub(super) gopath: Option<&'a Path>,
+}
+
+/// Runs `go`, and returns its standard output. If it fails, both of its outputs become the failure.
+pub(super) fn run_go(args: &[String], context: GoContext<'_>, platform: Platform) -> Result<String, Failure> {
+    let Output { status, stdout, stderr } = go_command(context, platform)
+        .args(args)
+        .output()
+        .map_err(|error| Failure(format!("cannot run `go`: {error}; install Go from https://go.dev/dl")))?;
+    let stdout = String::from_utf8_lossy(&stdout);
+    if status.success() {
+        return Ok(stdout.into_owned());
+    }
+
+    // Go's own `FAIL` lines are dropped, because raftbox prints the result itself.
+    let output = format!("{}\n{}", stdout.trim(), String::from_utf8_lossy(&stderr).trim());
+    let errors: Vec<&str> = output.lines().filter(|line| line.split('\t').next() != Some("FAIL")).collect();
+    Err(Failure(errors.join("\n").trim().into()))
+}
+
+fn go_command(context: GoContext<'_>, platform: Platform) -> Command {
+    let program = context.root.map_or_else(|| "go".into(), |root| root.join("bin/go"));
+    let mut command = Command::new(program);
+    command.current_dir(context.folder.unwrap_or(Path::new(".")));
+    command.env("GOOS", platform.os).env("GOARCH", platform.arch);
+
+    if let Some(root) = context.root {
+        command.env("GOROOT", root).env("GOTOOLCHAIN", "local");
+    }
+    if let Some(gopath) = context.gopath {
+        command.env("GO111MODULE", "off").env("GOPATH", gopath);
+    }
+    if platform != NATIVE {
+        command.env("CGO_ENABLED", "0");
+    }
+    command
+}

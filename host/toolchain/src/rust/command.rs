@@ -1,0 +1,82 @@
+//! Runs cargo, rustc and rustup, and selects those of the user's flags that a subcommand of cargo accepts.
+
+use crate::patches::UNTAPPED;
+use crate::systems::LEFT_OUT;
+use raftbox_programs::Failure;
+use std::collections::BTreeSet;
+use std::process::Command;
+
+/// Runs a command, and returns its standard output. Its error messages become the failure.
+pub(super) fn run(command: &mut Command) -> Result<String, Failure> {
+    run_and_explain(command, &|failure| failure)
+}
+
+/// Like [`run`], but `explain` can reword the failure if the command exits with an error.
+/// It is not called if the command cannot start, or if a signal ends it.
+pub(super) fn run_and_explain(command: &mut Command, explain: &dyn Fn(Failure) -> Failure) -> Result<String, Failure> {
+    let name = command.get_program().to_string_lossy().into_owned();
+    let output = command
+        .output()
+        .map_err(|error| Failure(format!("cannot run `{name}`: {error}; install Rust from https://rustup.rs")))?;
+    let stderr = String::from_utf8_lossy(&output.stderr);
+
+    if output.status.success() {
+        // raftbox's wrapper of rustc warns about code that it leaves out. Each such warning is passed on once, so that
+        // missing tests do not look as if they had passed.
+        let warnings: BTreeSet<&str> =
+            stderr.lines().filter(|line| line.contains(LEFT_OUT) || line.contains(UNTAPPED)).collect();
+        for warning in warnings {
+            eprintln!("{warning}");
+        }
+        return Ok(String::from_utf8_lossy(&output.stdout).into_owned());
+    }
+
+    if output.status.code().is_none() {
+        return Err(Failure(format!("a signal ended `{name}`")));
+    }
+    let message = match stderr.trim().trim_start_matches("error: ") {
+        "" => format!("`{name}` failed; its errors are above"),
+        errors => errors.into(),
+    };
+    Err(explain(Failure(message)))
+}
+
+/// Returns the flags with these names, and their values. A name that ends with `=` has a value.
+///
+/// For example, `-p=` selects `-p a` and `-pa`, and `--features=` selects `--features a` and `--features=a`.
+pub(super) fn select_flags(flags: &[String], names: &[&str]) -> Vec<String> {
+    let mut selected = Vec::new();
+    let mut flags = flags.iter();
+    while let Some(flag) = flags.next() {
+        let is_value_next = names.contains(&format!("{flag}=").as_str());
+        if is_value_next {
+            selected.push(flag.clone());
+            selected.extend(flags.next().cloned());
+        } else if names.iter().any(|name| flag == name || has_attached_value(flag, name)) {
+            selected.push(flag.clone());
+        }
+    }
+    selected
+}
+
+/// Whether `flag` is the flag `name` with its value in the same word. A short flag needs no `=` for that.
+fn has_attached_value(flag: &str, name: &str) -> bool {
+    let Some(bare_name) = name.strip_suffix('=') else { return false };
+    let is_short = !name.starts_with("--");
+    flag.starts_with(if is_short { bare_name } else { name })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_flag_is_selected_with_its_value_in_each_form() {
+        let flags: Vec<String> =
+            "-p a --lib -pb --features=c --test d --locked --features e".split(' ').map(Into::into).collect();
+        assert_eq!(
+            select_flags(&flags, &["-p=", "--features=", "--locked"]).join(" "),
+            "-p a -pb --features=c --locked --features e"
+        );
+    }
+}
