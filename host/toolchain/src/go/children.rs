@@ -48,15 +48,15 @@ pub(super) fn programs(module: &Path, sources: &[(PathBuf, String)]) -> BTreeMap
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::edit::keep;
+    use crate::edit::write_if_changed;
 
     #[test]
     fn a_program_is_a_named_folder_or_file_with_a_function_main() {
         let module = tempfile::tempdir().unwrap();
         for file in ["cmd/server/main.go", "main/raftd.go", "main/other.go", "cmd/comment/main.go"] {
-            keep(&module.path().join(file), "package main\nfunc main() {}").unwrap();
+            write_if_changed(&module.path().join(file), "package main\nfunc main() {}").unwrap();
         }
-        keep(&module.path().join("library/a.go"), "package library\nfunc main() {}").unwrap();
+        write_if_changed(&module.path().join("library/a.go"), "package library\nfunc main() {}").unwrap();
         let found = |text: &str| {
             let all = programs(module.path(), &[("a_test.go".into(), text.into())]);
             Vec::from_iter(all.values().map(|path| path.strip_prefix(module.path()).unwrap().to_owned()))
