@@ -61,6 +61,8 @@ mod checked_lesson;
 #[cfg(feature = "run")]
 mod cluster;
 #[cfg(feature = "run")]
+mod compat;
+#[cfg(feature = "run")]
 mod environment;
 #[cfg(feature = "run")]
 mod inputs;

@@ -8,7 +8,6 @@
 //! | `count` | counts the tests that ran, for the scope |
 //! | `judge` | the trait `Judge`, which runs a test and can add a diagnosis to its failure |
 //! | `needs` | finds the unusual parts of a schedule that a failure needs |
-//! | `v0_1_4` | runs a failed test of schedule 4 again, without the pauses in its loops |
 //! | `lab` | the judge for the Raft lab of a course, and raftbox's own faults in it |
 //! | `course` | shrinks those faults, and records a run for the page |
 
@@ -16,12 +15,11 @@ pub(crate) mod build;
 pub(crate) mod count;
 mod course;
 mod go;
-mod judge;
+pub(crate) mod judge;
 mod lab;
 mod needs;
 mod raft;
 mod runner;
-mod v0_1_4;
 
 pub(crate) use build::{Binary, Language};
 pub(crate) use course::Fewest;

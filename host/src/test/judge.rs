@@ -6,7 +6,7 @@ use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Setti
 /// The failed tests of a run, each with its reason.
 pub(super) type Failed = Vec<(String, String)>;
 
-pub(super) trait Judge {
+pub(crate) trait Judge {
     /// Its observations of one instance.
     type Notes;
 

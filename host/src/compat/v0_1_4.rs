@@ -1,13 +1,13 @@
 //! Schedule 4 (raftbox 0.1.4) pauses long loops, which can make a correct test time out. This file runs such a failed test again.
 
-use super::judge::Judge;
+use crate::test::judge::Judge;
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
 
 /// The instructions in loops that take no virtual time in the second run. They take some seconds of real time.
 const FREE_WORK: u64 = 20_000_000_000;
 
 /// Runs one instance. The pauses of a loop can make a finite piece of work miss its timeout. Then a run without them counts instead.
-pub(super) fn run_fairly<J: Judge>(
+pub(crate) fn run_fairly<J: Judge>(
     judge: &J,
     program: &Program,
     settings: &Settings,
