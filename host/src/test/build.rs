@@ -1,4 +1,17 @@
-//! Builds test programs with the user's Go or cargo, or reads them from a file.
+//! Builds test programs as WebAssembly modules, with the user's Go or cargo, or reads them from a file.
+//!
+//! `Test` and the commands for tests call this file. Each source gives them [`Binary`] values, which `runner` runs:
+//!
+//! | source | binaries |
+//! |---|---|
+//! | Go packages | one for each package |
+//! | a cargo workspace | one for each test target |
+//! | a WASI command, which is any `.wasm` file with a `main` | one |
+//! | a *pack*, the file in which raftbox saves built tests for other machines | all that it holds |
+//!
+//! The crate `raftbox_toolchain` drives the compilers. This file adds progress messages and warnings, and sorts the
+//! errors: a failed compilation is an `Error::Build`, and [`wrong`] reports a mistake in the user's input or setup.
+//! Clusters also find their Go and cargo here.
 
 use crate::environment::{Environment, variables};
 use crate::{Error, pack};
@@ -6,7 +19,7 @@ use raftbox_programs::Settings;
 use raftbox_toolchain::census::LeftOut;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{Package, Tests, Toolchain, Uncompiled, harness};
-use raftbox_toolchain::rust::{Artifact, Cargo, Limits, built_with};
+use raftbox_toolchain::rust::{Cargo, Limits, built_with};
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::scope::{Item, Scope, Topic};
@@ -14,11 +27,15 @@ use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::path::Path;
 
-/// The description of a module in errors.
+/// The kind of file that an error asks for, if a module cannot be read.
+// RENAME: WASI_COMMAND_DESCRIPTION
 pub(crate) const COMMAND: &str = "WASI command; `cargo build --target wasm32-wasip1` makes one";
 
+/// The first bytes of every WebAssembly module.
+const WASM_MAGIC: &[u8] = b"\0asm";
+
 /// The flags of `cargo test` whose value can be the next word.
-const VALUES: [&str; 17] = [
+const CARGO_FLAGS_WITH_VALUE: [&str; 17] = [
     "-p",
     "--package",
     "--exclude",
@@ -37,8 +54,9 @@ const VALUES: [&str; 17] = [
     "--lockfile-path",
     "-m",
 ];
-/// The flags that raftbox refuses, each with the reason.
-const REFUSED: [(&str, &str); 4] = [
+
+/// The flags of cargo that raftbox refuses, each with the reason.
+const REFUSED_CARGO_FLAGS: [(&str, &str); 4] = [
     ("--doc", "raftbox does not run doctests; use `cargo test --doc`"),
     ("--target", "raftbox always builds for WASI"),
     ("--target-dir", "raftbox builds in its cache; see `raftbox cache`"),
@@ -51,10 +69,11 @@ const REFUSED: [(&str, &str); 4] = [
 pub(crate) enum Language {
     Go,
     Rust,
+    /// A WASI command in any language. It fails if its exit code is not 0.
     Wasi,
 }
 
-/// A test program as a module.
+/// A test program as WebAssembly, with all that is needed to run it. Packs store these fields by name.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Binary {
     /// Its package, its main source file or its path.
@@ -63,19 +82,20 @@ pub(crate) struct Binary {
     /// The module. It is empty if raftbox can run none of the tests.
     #[serde(skip)]
     pub(crate) module: Vec<u8>,
+    /// Its arguments, its environment variables, and the folders that it sees.
     pub(crate) settings: Settings,
     /// Whether the user wants the output of a run that passes.
     pub(crate) is_verbose: bool,
-    /// Whether each Go test runs in an instance of its own.
+    /// Whether each Go test runs in a process of its own.
     #[serde(default)]
     pub(crate) runs_apart: bool,
-    /// Whether some seeds also run them in one instance.
+    /// Whether some seeds also run all Go tests in one process, as `go test` does.
     #[serde(default)]
     pub(crate) also_together: bool,
-    /// Whether seed 0 also runs them twice in one instance.
+    /// Whether seed 0 also runs all Go tests twice in one process, because the user passed a `-count` above 1.
     #[serde(default)]
     pub(crate) repeats: bool,
-    /// The tests that the build has left out.
+    /// The tests that the build has left out because raftbox cannot run them, each with the reason.
     #[serde(default)]
     pub(crate) left_out: LeftOut,
 }
@@ -96,56 +116,73 @@ impl Binary {
         }
     }
 
-    /// Returns its package, or nothing for a WASI command: that has only a path, and its first argument already names the file.
+    /// Returns the name that identifies the program in saved results.
+    ///
+    /// It is empty for a WASI command: that has only a path, and its first argument already names the file.
     pub(super) fn package(&self) -> String {
         if self.language == Language::Wasi { String::new() } else { self.name.clone() }
     }
 }
 
-/// Reads a WASI command that sees `root`, or the programs in a pack. They get these arguments and variables.
+/// Reads a WASI command, or the programs in a pack. Only a command uses `root`, the folder that it sees as `/`.
+// RENAME: read_command_or_pack
 pub(crate) fn command(
     file: &Path,
     args: &[String],
     env: &[(String, String)],
     root: &Path,
 ) -> Result<Vec<Binary>, Error> {
-    let mut binaries = if pack::is_one(file) {
-        pack::read_tests(file)?
-    } else {
-        let (name, module) = (file.to_string_lossy().into_owned(), files::read(file, COMMAND)?);
-        if !module.starts_with(b"\0asm") {
-            let others = "`raftbox hunt` runs scenarios and cluster files, and `raftbox replay` runs saved runs";
-            return Err(wrong(format!("{name}: this is not a WebAssembly module; {others}")));
-        }
-        let mut settings = Settings::new(name.rsplit(['/', '\\']).next().unwrap_or(&name).to_owned());
-        settings.mounts = vec![("/".into(), root.to_owned())];
-        vec![Binary::new(name, Language::Wasi, module, settings)]
-    };
+    let is_pack = pack::is_one(file);
+    let mut binaries = if is_pack { pack::read_tests(file)? } else { vec![read_wasi_command(file, root)?] };
+
+    // A pack has settings already. The user's arguments follow its own, and the user's variables override its own.
     for Binary { settings, .. } in &mut binaries {
-        settings.args.extend(args.iter().cloned());
-        settings.environment.retain(|(name, _)| env.iter().all(|(given, _)| given != name));
-        settings.environment.extend(env.iter().cloned());
+        settings.args.extend_from_slice(args);
+        settings.environment.retain(|(name, _)| env.iter().all(|(overridden, _)| overridden != name));
+        settings.environment.extend_from_slice(env);
     }
     Ok(binaries)
 }
 
-/// Finds the user's Go, and warns about changes that this version does not allow.
+fn read_wasi_command(file: &Path, root: &Path) -> Result<Binary, Error> {
+    let path = file.to_string_lossy().into_owned();
+    let module = files::read(file, COMMAND)?;
+    if !module.starts_with(WASM_MAGIC) {
+        let advice = "`raftbox hunt` runs scenarios and cluster files, and `raftbox replay` runs saved runs";
+        return Err(wrong(format!("{path}: this is not a WebAssembly module; {advice}")));
+    }
+
+    // `argv[0]` is only the name of the file, so its folder cannot affect a run.
+    let file_name = path.rsplit(['/', '\\']).next().unwrap_or(&path);
+    let mut settings = Settings::new(file_name.to_owned());
+    settings.mounts = vec![("/".into(), root.to_owned())];
+    Ok(Binary::new(path, Language::Wasi, module, settings))
+}
+
+/// Finds the user's Go. raftbox edits a copy of Go's library, and warns of edits that this version does not allow.
+// RENAME: find_go
 pub(crate) fn toolchain(
     flags: &Flags,
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<Toolchain, Error> {
-    let go = Toolchain::find(&environment.builds().join("go"), flags).map_err(|failure| wrong(failure.0))?;
+    let cache_folder = environment.builds().join("go");
+    let go = Toolchain::find(&cache_folder, flags).map_err(|failure| wrong(failure.0))?;
     warn_of_builds(&go, warnings)?;
     Ok(go)
 }
 
-/// Prints the new warnings of the builds.
+/// Prints the warnings that the toolchain has collected since the last call.
+// RENAME: print_go_warnings
 pub(crate) fn warn_of_builds(go: &Toolchain, warnings: &mut dyn Write) -> std::io::Result<()> {
-    go.take_warnings().iter().try_for_each(|warning| writeln!(warnings, "warning: {warning}"))
+    for warning in go.take_warnings() {
+        writeln!(warnings, "warning: {warning}")?;
+    }
+    Ok(())
 }
 
-/// Builds the tests of a Go package.
+/// Builds the tests of a Go package. Also returns the test files that it left out because they do not compile for WASI.
+// RENAME: build_go_package
 pub(crate) fn go_package(
     go: &Toolchain,
     flags: &Flags,
@@ -153,43 +190,66 @@ pub(crate) fn go_package(
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Binary, Option<Uncompiled>), Error> {
-    let shown = environment.show_progress(&format!("compiling {}", package.path));
-    let built = go.build_tests(package, flags);
-    drop(shown);
+    let name = &package.path;
+    let progress_line = environment.show_progress(&format!("compiling {name}"));
+    let build_result = go.build_tests(package, flags);
+    drop(progress_line);
+
+    // The user gets the warnings even if the build has failed.
     warn_of_builds(go, warnings)?;
-    let Tests { module, uncompiled, left_out } = built.map_err(|failure| Error::Build(failure.0))?;
+    let Tests { module, uncompiled, left_out } = build_result.map_err(|failure| Error::Build(failure.0))?;
     if let Some(Uncompiled { files, reason }) = &uncompiled {
-        let (name, files) = (&package.path, files.join(", "));
+        let files = files.join(", ");
         writeln!(
             warnings,
             "warning: {name}: the tests in {files} do not run: they do not compile for wasip1: {reason}"
         )?;
     }
+
+    // `--schedule` can select the rules of an earlier release, so that its seeds repeat. By default, both hold.
+    let isolates_tests = flags.is_steady();
+    let imitates_go_test = flags.has_overlap();
+
     let module = module.unwrap_or_default();
-    let (name, mut settings) = (package.path.clone(), go.layout(package).settings(&module, flags, &variables()));
-    let (is_verbose, runs_apart, also_together) = (flags.is_verbose, flags.is_steady(), flags.has_overlap());
-    if flags.has_overlap() {
+    let mut settings = go.layout(package).settings(&module, flags, &variables());
+    if imitates_go_test {
+        // Under `go test`, the program is a file with an absolute path, and tests with `t.Parallel` overlap.
         harness::install(&mut settings);
         harness::allow_overlap(&mut settings, &module);
     }
-    let binary = Binary::new(name, Language::Go, module, settings);
-    Ok((Binary { is_verbose, runs_apart, also_together, repeats: flags.repeats(), left_out, ..binary }, uncompiled))
+
+    let binary = Binary {
+        is_verbose: flags.is_verbose,
+        runs_apart: isolates_tests,
+        also_together: imitates_go_test,
+        repeats: flags.repeats(),
+        left_out,
+        ..Binary::new(name.clone(), Language::Go, module, settings)
+    };
+    Ok((binary, uncompiled))
 }
 
-/// Builds the tests of all Go packages in some flags.
-pub(crate) fn go_packages(
+/// Builds the tests of all Go packages that the flags select. Stops at the first package that fails to build.
+pub(super) fn build_go_packages(
     flags: &Flags,
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<Vec<Binary>, Error> {
-    let (go, mut binaries) = (toolchain(flags, environment, warnings)?, Vec::new());
-    for package in go.packages(flags).map_err(|failure| wrong(failure.0))? {
-        binaries.push(go_package(&go, flags, &package, environment, warnings)?.0);
+    let go = toolchain(flags, environment, warnings)?;
+    let packages = go.packages(flags).map_err(|failure| wrong(failure.0))?;
+
+    let mut binaries = Vec::new();
+    for package in packages {
+        let (binary, _uncompiled) = go_package(&go, flags, &package, environment, warnings)?;
+        binaries.push(binary);
     }
     Ok(binaries)
 }
 
-/// Finds the workspace of a folder, and reports the parts of it that cannot work.
+/// Finds the cargo workspace of a folder, and checks that raftbox can build it with these flags.
+///
+/// `for_tests` is false for the servers of a cluster. Warnings go to `out`.
+// RENAME: find_cargo_workspace
 pub(crate) fn cargo(
     folder: &Path,
     flags: Vec<String>,
@@ -197,20 +257,81 @@ pub(crate) fn cargo(
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<Cargo, Error> {
-    let is_given = |name: &str| flags.iter().any(|flag| flag.split('=').next() == Some(name));
-    if let Some((flag, why)) = REFUSED.iter().find(|(name, _)| is_given(name)) {
-        return Err(wrong(format!("{flag}: {why}")));
+    for (refused, reason) in REFUSED_CARGO_FLAGS {
+        if flags.iter().any(|flag| flag.split('=').next() == Some(refused)) {
+            return Err(wrong(format!("{refused}: {reason}")));
+        }
     }
-    let cargo = Cargo::find(folder, flags, &environment.builds()).map_err(|failure| wrong(failure.0))?;
-    let Limits { errors, warnings } = cargo.limits(for_tests).map_err(|failure| wrong(failure.0))?;
+    let workspace = Cargo::find(folder, flags, &environment.builds()).map_err(|failure| wrong(failure.0))?;
+
+    // Report the parts of the workspace that cannot work in raftbox, before a long build starts.
+    let Limits { errors, warnings } = workspace.limits(for_tests).map_err(|failure| wrong(failure.0))?;
     for warning in warnings {
         writeln!(out, "warning: {warning}")?;
     }
     out.flush()?;
-    if errors.is_empty() { Ok(cargo) } else { Err(wrong(errors.join("\n"))) }
+    if errors.is_empty() { Ok(workspace) } else { Err(wrong(errors.join("\n"))) }
 }
 
-/// Returns a scope that lists how these modules were built, such as the C compiler and replaced allocators.
+/// Builds the tests of the Rust packages in a folder. `words` are the arguments of `cargo test`.
+// RENAME: build_cargo_tests
+pub(crate) fn cargo_tests(
+    folder: &Path,
+    words: &[String],
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<Vec<Binary>, Error> {
+    let CargoArgs { cargo_flags, test_args } = split_cargo_args(words);
+    let _progress_guard = environment.log_progress("compiling the tests");
+    let for_tests = true;
+    let workspace = cargo(folder, cargo_flags, for_tests, environment, warnings)?;
+    let artifacts = workspace.build(for_tests, environment.progress).map_err(|failure| Error::Build(failure.0))?;
+
+    let mut binaries = Vec::new();
+    for artifact in artifacts {
+        let mut settings = workspace.settings(&artifact, &variables());
+        settings.args.extend_from_slice(&test_args);
+        let name = artifact.source.to_string_lossy().into_owned();
+        let binary = Binary::new(name, Language::Rust, artifact.module, settings);
+        binaries.push(Binary { left_out: artifact.left_out, ..binary });
+    }
+    Ok(binaries)
+}
+
+/// The arguments of `cargo test`, by their receiver. Cargo only builds the programs, and raftbox starts them.
+struct CargoArgs {
+    cargo_flags: Vec<String>,
+    test_args: Vec<String>,
+}
+
+/// Splits the arguments of `cargo test`. The test programs get the filters, and everything after `--`.
+///
+/// ```text
+/// words          -p queue  pop  --lib  --  --skip slow
+/// cargo_flags    -p queue       --lib
+/// test_args                pop             --skip slow
+/// ```
+fn split_cargo_args(words: &[String]) -> CargoArgs {
+    let mut cargo_flags = Vec::new();
+    let mut test_args = Vec::new();
+    let mut words = words.iter().cloned();
+    while let Some(word) = words.next() {
+        match word.as_str() {
+            "--" => test_args.extend(words.by_ref()),
+            flag if CARGO_FLAGS_WITH_VALUE.contains(&flag) => {
+                cargo_flags.push(word);
+                cargo_flags.extend(words.next());
+            }
+            flag if flag.starts_with('-') => cargo_flags.push(word),
+            _ => test_args.push(word),
+        }
+    }
+    CargoArgs { cargo_flags, test_args }
+}
+
+/// Lists how these modules were built, such as the C compiler and replaced allocators.
+///
+/// The list is a *scope*: the part of a result that tells the user what exactly was tested.
 pub(crate) fn scope_of_builds<'a>(modules: impl IntoIterator<Item = &'a Vec<u8>>) -> Scope {
     let mut scope = Scope::default();
     for choice in modules.into_iter().flat_map(|module| built_with(module)) {
@@ -219,48 +340,14 @@ pub(crate) fn scope_of_builds<'a>(modules: impl IntoIterator<Item = &'a Vec<u8>>
     scope
 }
 
-/// Separates the flags of cargo from the arguments of the tests.
-fn parted(words: &[String]) -> (Vec<String>, Vec<String>) {
-    let (mut flags, mut args, mut words) = (Vec::new(), Vec::new(), words.iter().cloned());
-    while let Some(word) = words.next() {
-        match word.as_str() {
-            "--" => args.extend(words.by_ref()),
-            flag if VALUES.contains(&flag) => flags.extend([word].into_iter().chain(words.next())),
-            flag if flag.starts_with('-') => flags.push(word),
-            _ => args.push(word),
-        }
-    }
-    (flags, args)
-}
-
-/// Builds the tests of the Rust packages in a folder. `words` are those of `cargo test`.
-pub(crate) fn cargo_tests(
-    folder: &Path,
-    words: &[String],
-    environment: &Environment,
-    warnings: &mut dyn Write,
-) -> Result<Vec<Binary>, Error> {
-    let (flags, args) = parted(words);
-    let _shown = environment.log_progress("compiling the tests");
-    let cargo = cargo(folder, flags, true, environment, warnings)?;
-    let binary = |artifact: Artifact| {
-        let mut settings = cargo.settings(&artifact, &variables());
-        settings.args.extend(args.iter().cloned());
-        let name = artifact.source.to_string_lossy().into_owned();
-        Binary { left_out: artifact.left_out, ..Binary::new(name, Language::Rust, artifact.module, settings) }
-    };
-    let artifacts = cargo.build(true, environment.progress).map_err(|failure| Error::Build(failure.0))?;
-    Ok(artifacts.into_iter().map(binary).collect())
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
 
     #[test]
     fn names_and_words_after_two_dashes_are_for_the_tests() {
-        let (flags, args) =
-            parted(&"-p a pop --lib --test=b -- --skip c".split(' ').map(Into::into).collect::<Vec<_>>());
+        let CargoArgs { cargo_flags: flags, test_args: args } =
+            split_cargo_args(&"-p a pop --lib --test=b -- --skip c".split(' ').map(Into::into).collect::<Vec<_>>());
         assert_eq!([flags.join(" "), args.join(" ")], ["-p a --lib --test=b", "pop --skip c"]);
     }
 }

@@ -1,5 +1,6 @@
 //! Finds out which tests of a run had a result, and enters that into its scope.
 
+use super::judge::RunInstance;
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
 use raftbox_toolchain::census::{Census, Reason};
 use raftbox_toolchain::go::harness::{self, NO_TESTS};
@@ -35,7 +36,7 @@ pub(crate) fn scope(Census { ran, names, left_out }: &Census) -> Scope {
 }
 
 /// Counts a whole program as one test, unless it says that it has run none, in the words of Go or Rust.
-pub(super) fn of_program(run: &Run) -> Census {
+pub(super) fn count_as_one_test(run: &Run) -> Census {
     let output = String::from_utf8_lossy(&run.output);
     let is_idle = output.ends_with(&format!("{NO_TESTS}PASS\n"))
         || output.trim_end().lines().next_back().is_some_and(|line| line.starts_with("test result: ok. 0 passed"));
@@ -57,7 +58,7 @@ impl GoCounter {
         wanted: &str,
         program: &Program,
         settings: &Settings,
-        start: super::go::Start<'_>,
+        start: RunInstance<'_>,
     ) -> Result<Census, Failure> {
         let read = |run: &Run| match run.ending {
             Ending::Exit(0) => harness::census(&String::from_utf8_lossy(&run.output), wanted),

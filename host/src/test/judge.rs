@@ -4,7 +4,10 @@ use raftbox_check::reasons;
 use raftbox_programs::{Ending, Failure, Outcome as Run, Program, Schedule, Settings};
 
 /// The failed tests of a run, each with its reason.
-pub(super) type Failed = Vec<(String, String)>;
+pub(super) type FailedTests = Vec<(String, String)>;
+
+/// Runs one instance of a program with these settings, under the current seed and schedule.
+pub(super) type RunInstance<'a> = &'a dyn Fn(&Settings) -> Result<Run, Failure>;
 
 pub(crate) trait Judge {
     /// Its observations of one instance.
@@ -19,20 +22,20 @@ pub(crate) trait Judge {
     ) -> Result<(Run, Self::Notes), Failure>;
 
     /// Whether the notes prove that the test really ran. Then it was not skipped, and does not depend on earlier tests.
-    fn has_worked(_notes: &Self::Notes) -> bool {
+    fn proves_test_ran(_notes: &Self::Notes) -> bool {
         false
     }
 
     /// Amends the failures of the instance that counts for a test. Returns the text to print after its output.
-    fn review(&mut self, _notes: Self::Notes, _run: &Run, _test: &str, _failed: &mut Failed) -> String {
+    fn review(&mut self, _notes: Self::Notes, _run: &Run, _test: &str, _failed: &mut FailedTests) -> String {
         String::new()
     }
 }
 
 /// The judge of ordinary tests, for which only the output counts.
-pub(super) struct ByOutput;
+pub(super) struct OutputJudge;
 
-impl Judge for ByOutput {
+impl Judge for OutputJudge {
     type Notes = ();
 
     fn run(&self, program: &Program, settings: &Settings, seed: u64, schedule: Schedule) -> Result<(Run, ()), Failure> {
@@ -41,10 +44,10 @@ impl Judge for ByOutput {
 }
 
 /// The name of a failure that belongs to no test.
-pub(super) const PROGRAM: &str = "program";
+pub(super) const WHOLE_PROGRAM: &str = "program";
 
 /// Describes the end of a failed run; `None` if it passed. An exit code comes with the last printed line, which often has the reason.
-pub(super) fn ended(run: &Run) -> Option<String> {
+pub(super) fn describe_failed_exit(run: &Run) -> Option<String> {
     Some(match &run.ending {
         Ending::Exit(0) => return None,
         Ending::Exit(code) => {
@@ -53,4 +56,11 @@ pub(super) fn ended(run: &Run) -> Option<String> {
         }
         ending => ending.describe().unwrap_or_default().lines().next().unwrap_or_default().to_owned(),
     })
+}
+
+/// Sends output to a user who watches the run live. A listener that has gone away is no error.
+pub(super) fn send_to_listener(settings: &Settings, output: &[u8]) {
+    if let Some(listener) = &settings.listener {
+        drop(listener.send(output.to_vec()));
+    }
 }

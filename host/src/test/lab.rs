@@ -1,6 +1,16 @@
-//! Judges the Raft lab of a course with a `Watcher`, which checks the lab's RPCs. Also passes the steps of `--faults` to the lab.
+//! Judges a *lab*: a student's Raft in Go, with the tests of a university course.
+//!
+//! raftbox builds a lab so that it reports each RPC to the host. A [`Watcher`] checks these reports against the rules
+//! of Raft. `Runner` creates one [`LabJudge`] for each seed, which gives each execution of the program a new watcher.
+//!
+//! The watcher's [`Report`] can have a *finding*, of one of two kinds:
+//!
+//! - A *wrong step* breaks a rule, and stops the test at once. This finding becomes the failure of the test.
+//! - A *diagnosis* explains why a test has failed by itself. It is appended to the test's own message.
+//!
+//! This file also prepares two inputs of a lab: the faults of `--faults`, and the student's names for fields of RPCs.
 
-use super::judge::{Failed, Judge};
+use super::judge::{FailedTests, Judge};
 use crate::Error;
 use raftbox_course::faults::{Plan, VARIABLE};
 use raftbox_course::{NO_PANIC, Names, Options, Report, Watcher};
@@ -12,29 +22,37 @@ use raftbox_tools::error::wrong;
 use std::collections::BTreeMap;
 use std::path::Path;
 
-/// The name of a failure under raftbox's own faults.
-pub(super) const FAULTS: &str = "faults";
+/// Under `--faults`, no test of the course runs. A failure then has this name in place of a test's name.
+pub(super) const FAULTS_TEST_NAME: &str = "faults";
 
-/// The steps that replace the tests.
+const NANOS_PER_MICRO: u64 = 1_000;
+
+/// Selects steps for `--faults`. With that flag, a seed draws numbered steps, such as crashes, which replace the tests.
 #[derive(Clone, Debug)]
+// RENAME: FaultSteps
 pub(crate) enum Steps {
-    /// All that the seed draws.
+    /// All steps that the seed draws.
+    // RENAME: All
     Drawn,
-    /// Those with these numbers.
+    /// Only the steps with these numbers, from `--steps` or from shrinking.
     Only(Vec<usize>),
 }
 
 impl Steps {
+    /// Formats this selection as flags of the command, with a leading space.
     pub(super) fn flags(&self) -> String {
         match self {
             Self::Drawn => " --faults".into(),
+            // The flag needs a value, and no step has the number 0.
             Self::Only(numbers) if numbers.is_empty() => " --faults --steps 0".into(),
             Self::Only(numbers) => {
-                format!(" --faults --steps {}", Vec::from_iter(numbers.iter().map(usize::to_string)).join(","))
+                let numbers: Vec<String> = numbers.iter().map(usize::to_string).collect();
+                format!(" --faults --steps {}", numbers.join(","))
             }
         }
     }
 
+    /// Draws the steps of a seed, and keeps the selected ones.
     pub(super) fn plan(&self, seed: u64) -> Plan {
         let mut plan = Plan::of(seed);
         if let Self::Only(numbers) = self {
@@ -43,94 +61,62 @@ impl Steps {
         plan
     }
 
-    /// Returns the settings with the steps of a seed.
-    pub(super) fn settings(&self, settings: &Settings, seed: u64) -> Settings {
-        let mut own = settings.clone();
-        own.environment.insert(0, (VARIABLE.into(), self.plan(seed).encode()));
-        own
+    /// Returns settings that pass the steps of a seed to the program, in an environment variable.
+    pub(super) fn settings_with_plan(&self, settings: &Settings, seed: u64) -> Settings {
+        let mut settings = settings.clone();
+        settings.environment.insert(0, (VARIABLE.into(), self.plan(seed).encode()));
+        settings
     }
 }
 
-/// Reads the optional file in the folder of the tests that gives the lab's own names for the fields of RPCs.
-pub(super) fn names(Settings { environment, disk, .. }: &Settings) -> Result<Names, Error> {
-    let folder = environment.iter().find(|(name, _)| name == "PWD").map_or("", |(_, folder)| folder);
-    let (file, mut names) = (Path::new(folder).join(Names::FILE), Names::default());
-    let text = String::from_utf8(disk.read(&file))
-        .map_err(|_| wrong(format!("{}: this is not UTF-8; save it as UTF-8", file.display())))?;
-    let (path, placed) = (file.to_string_lossy(), |mistake: Mistake| wrong(mistake.to_string()));
-    for (key, name) in read_file::<BTreeMap<String, String>>(&path, &text).map_err(placed)? {
-        names.add(&key, &name).map_err(|what| placed(Mistake::at(&path, &text, find(&text, &key), what)))?;
+/// Reads the student's own names for the fields of RPCs, from an optional file in the folder of the tests.
+pub(super) fn read_field_names(settings: &Settings) -> Result<Names, Error> {
+    // A missing file reads as empty, which leaves the default names.
+    let folder = settings.environment.iter().find(|(name, _)| name == "PWD").map_or("", |(_, folder)| folder);
+    let file = Path::new(folder).join(Names::FILE);
+    let path = file.to_string_lossy();
+    let Ok(text) = String::from_utf8(settings.disk.read(&file)) else {
+        return Err(wrong(format!("{path}: this is not UTF-8; save it as UTF-8")));
+    };
+    let entries: BTreeMap<String, String> = read_file(&path, &text).map_err(|mistake| wrong(mistake.to_string()))?;
+
+    let mut names = Names::default();
+    for (key, name) in entries {
+        if let Err(message) = names.add(&key, &name) {
+            let key_location = find(&text, &key);
+            return Err(wrong(Mistake::at(&path, &text, key_location, message).to_string()));
+        }
     }
     Ok(names)
 }
 
-/// Adds the watcher's finding to the failures of one test process, and returns the text to print after its output.
-fn explain(report: &mut Report, run: &Run, test: &str, failed: &mut Failed) -> String {
-    let Some(finding) = report.finding.clone() else { return String::new() };
-    let start = if run.output.is_empty() || run.output.ends_with(b"\n") { "" } else { "\n" };
-    if run.ending == Ending::WrongStep {
-        *failed = vec![(test.to_owned(), finding.summary())];
-        return format!("{start}--- FAIL: {test}: raftbox stopped it at the first wrong step\n{finding}");
-    }
-    // A panic or a wrong applied command can end a test at any moment. A diagnosis of missing progress does not explain such a failure.
-    let is_sudden = |what: &str| {
-        ["panic: ", "apply error", " applies "].iter().any(|word| what.contains(word)) && !what.contains("timed out")
-    };
-    let Some((_, what)) = failed.first_mut().filter(|(_, what)| finding.property == NO_PANIC || !is_sudden(what))
-    else {
-        report.finding = None;
-        return String::new();
-    };
-    *what = format!("{what}; {}", finding.summary());
-    format!("{start}--- raftbox has a diagnosis for {test}\n{finding}")
-}
-
-/// Passes the reports of one instance to a watcher.
-struct Watching {
-    watcher: Watcher,
-    /// For each process, the server whose goroutine prints next.
-    printers: BTreeMap<u32, u64>,
-}
-
-impl Monitor for Watching {
-    fn report(&mut self, now: Micros, pid: u32, record: &[u8], saved: &[u8]) -> bool {
-        self.watcher.record(now, pid, record, saved)
-    }
-
-    fn stops(&self) -> bool {
-        self.watcher.has_found()
-    }
-
-    fn label(&mut self, pid: u32, server: u64) {
-        self.printers.insert(pid, server);
-    }
-
-    fn printed(&mut self, now: Micros, pid: u32, bytes: &[u8]) {
-        self.watcher.note_output(pid, bytes);
-        self.watcher.printed(now, self.printers.remove_entry(&pid), bytes);
-    }
-}
-
 /// Judges the tests of a lab in one seed.
-pub(super) struct Lab {
-    options: Options,
-    /// The sum of the tests so far.
+pub(super) struct LabJudge {
+    watcher_options: Options,
+    /// The sum of the reports of all tests so far.
     pub(super) report: Report,
-    has_failed: bool,
+    has_failed_test: bool,
 }
 
-impl Lab {
-    /// `records` says whether the report has all events.
-    pub(super) fn new(names: &Names, records: bool) -> Self {
-        let mut options = Options::default();
-        (options.names, options.records) = (names.clone(), records);
-        Self { options, report: Report::default(), has_failed: false }
+impl LabJudge {
+    pub(super) fn new(field_names: &Names) -> Self {
+        let mut watcher_options = Options::default();
+        watcher_options.names = field_names.clone();
+        watcher_options.records = false;
+        Self { watcher_options, report: Report::default(), has_failed_test: false }
+    }
+
+    /// Makes the report include a *recording*: all events of one test, which the web page can play.
+    pub(super) fn with_recording(mut self) -> Self {
+        self.watcher_options.records = true;
+        self
     }
 }
 
-impl Judge for Lab {
+impl Judge for LabJudge {
     type Notes = Report;
 
+    /// Runs the program once, under a new watcher. The report counts only if the caller passes it to `review`.
     fn run(
         &self,
         program: &Program,
@@ -138,24 +124,92 @@ impl Judge for Lab {
         seed: u64,
         schedule: Schedule,
     ) -> Result<(Run, Report), Failure> {
-        let monitor = Watching { watcher: Watcher::new(self.options.clone()), printers: BTreeMap::new() };
+        let watcher = Watcher::new(self.watcher_options.clone());
+        let monitor = WatcherMonitor { watcher, printing_server_by_pid: BTreeMap::new() };
         let (run, mut monitor) = program.run_monitored(settings, seed, schedule, monitor)?;
-        let report = monitor.watcher.finish(run.time / 1_000, run.ending != Ending::Exit(0));
+
+        let has_failed = run.ending != Ending::Exit(0);
+        let report = monitor.watcher.finish(run.time / NANOS_PER_MICRO, has_failed);
         Ok((run, report))
     }
 
-    /// Whether the lab has sent an RPC.
-    fn has_worked(report: &Report) -> bool {
+    /// A test that has sent an RPC was not skipped.
+    fn proves_test_ran(report: &Report) -> bool {
         report.rpcs > 0
     }
 
-    fn review(&mut self, mut report: Report, run: &Run, test: &str, failed: &mut Failed) -> String {
-        let account = explain(&mut report, run, test, failed);
-        if !self.has_failed && !failed.is_empty() {
-            // The recording of the first failed test replaces that of a test that has passed.
-            (self.report.recording, self.has_failed) = (None, true);
+    /// Amends the failures of a test, and adds its report to the sum. Returns the text to print after its output.
+    fn review(&mut self, mut report: Report, run: &Run, test: &str, failed: &mut FailedTests) -> String {
+        let explanation = apply_finding(&mut report, run, test, failed);
+
+        // The sum has one recording. That of the first failed test replaces that of a test that has passed.
+        if !self.has_failed_test && !failed.is_empty() {
+            self.report.recording = None;
+            self.has_failed_test = true;
         }
         self.report.add(report);
-        account
+        explanation
+    }
+}
+
+/// Puts the watcher's finding into `failed`, the names and reasons of a run's failed tests.
+///
+/// Returns the text to print after the output. A finding that explains no failure is removed from the report.
+fn apply_finding(report: &mut Report, run: &Run, test: &str, failed: &mut FailedTests) -> String {
+    let Some(finding) = &report.finding else { return String::new() };
+    let line_break = if run.output.is_empty() || run.output.ends_with(b"\n") { "" } else { "\n" };
+
+    // The watcher has stopped the test, so Go could not print its result.
+    if run.ending == Ending::WrongStep {
+        *failed = vec![(test.to_owned(), finding.summary())];
+        return format!("{line_break}--- FAIL: {test}: raftbox stopped it at the first wrong step\n{finding}");
+    }
+
+    // Only the diagnosis of a panic can explain a sudden failure. One of missing progress, for example, cannot.
+    let is_about_panic = finding.property == NO_PANIC;
+    if let Some((_, reason)) = failed.first_mut()
+        && (is_about_panic || !is_sudden_failure(reason))
+    {
+        *reason += &format!("; {}", finding.summary());
+        return format!("{line_break}--- raftbox has a diagnosis for {test}\n{finding}");
+    }
+
+    report.finding = None;
+    String::new()
+}
+
+/// Whether a test has failed by a panic or a wrong applied command. Both can end it at any moment.
+fn is_sudden_failure(reason: &str) -> bool {
+    const MARKERS: [&str; 3] = ["panic: ", "apply error", " applies "];
+    // Go reports the timeout of a test as a panic too.
+    MARKERS.iter().any(|marker| reason.contains(marker)) && !reason.contains("timed out")
+}
+
+/// Connects a watcher to the simulated machine, which calls it for each report and each output of the program.
+struct WatcherMonitor {
+    watcher: Watcher,
+    /// Several Raft servers can share a process. So before a goroutine prints, the process names its server in a
+    /// *label*. A label holds only for the next output.
+    printing_server_by_pid: BTreeMap<u32, u64>,
+}
+
+impl Monitor for WatcherMonitor {
+    fn report(&mut self, now: Micros, pid: u32, record: &[u8], saved_state: &[u8]) -> bool {
+        self.watcher.record(now, pid, record, saved_state)
+    }
+
+    /// Ends the test at its first wrong step. The machine asks after each report.
+    fn stops(&self) -> bool {
+        self.watcher.has_found()
+    }
+
+    fn label(&mut self, pid: u32, server: u64) {
+        self.printing_server_by_pid.insert(pid, server);
+    }
+
+    fn printed(&mut self, now: Micros, pid: u32, bytes: &[u8]) {
+        self.watcher.note_output(pid, bytes);
+        let pid_and_server = self.printing_server_by_pid.remove_entry(&pid);
+        self.watcher.printed(now, pid_and_server, bytes);
     }
 }

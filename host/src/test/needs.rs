@@ -1,48 +1,79 @@
-//! Finds the unusual parts of its schedule that a failure needs. A part counts only if the test passes in a run without it.
+//! Finds out which unusual behaviours of the simulated machine a failed test needs. The command prints them as hints.
+//!
+//! Each seed draws a *schedule*. Besides the order of threads, it can have two things that real machines rarely show:
+//!
+//! - *lateness*: an interrupted thread or goroutine stays suspended while time goes on,
+//! - *variations*: legal but rare behaviours, such as a reused port or a spurious wakeup.
+//!
+//! The seed runs again without one of these at a time. The failure needs that one if the test then passes:
+//!
+//! ```text
+//! lateness   variations   test
+//! 2 ms       A, B         fails     the original run
+//! none       A, B         fails
+//! 2 ms       B            passes    so the failure needs A
+//! 2 ms       A            fails
+//! ```
 
-use super::judge::ByOutput;
-use super::{Language, Runner};
+use super::build::Language;
+use super::judge::OutputJudge;
+use super::runner::Runner;
 use raftbox_programs::Schedule;
 use raftbox_scenario::schedule::{Variation, Variations};
 use raftbox_sim::engine::Abort;
 
-/// A part of a schedule.
+/// A part of a schedule without which a failed test passes.
+// RENAME: FailureCondition
 pub(crate) enum Need {
     Lateness,
-    /// A variation, and the seed's other ones.
+    /// The needed variation, and the seed's other variations, with which the test passes.
     Variation(Variation, Variations),
 }
 
 impl Runner {
-    /// Returns the parts that the failure of a test needs.
+    /// Returns the parts of a seed's schedule that the failure of `test` needs. The lab of a course is not examined.
+    // RENAME: find_failure_conditions
     pub(crate) fn needs(&self, seed: u64, test: &str) -> Result<Vec<Need>, Abort> {
+        // Keep only the variations that can affect this program. TCP is cut only between the machines of a cluster.
         let mut schedule = Schedule::of(seed).with(&self.scheduling.fixed);
-        schedule.vary = self.binary.settings.supported(schedule.vary).iter().filter(|kind| !kind.cuts_tcp()).collect();
+        let supported = self.binary.settings.supported(schedule.vary);
+        schedule.vary = supported.iter().filter(|variation| !variation.cuts_tcp()).collect();
         let suspects = match self.binary.language {
+            // These two change only the behaviour of Rust's standard library.
             Language::Go => schedule.vary.without(Variation::Wakeups).without(Variation::WeakCas),
             Language::Rust | Language::Wasi => schedule.vary,
         };
-        if self.lab.is_some() || schedule.late == 0 && suspects == Variations::NONE {
+
+        let has_lateness = schedule.late > 0;
+        let is_unusual = has_lateness || suspects != Variations::NONE;
+        let is_lab = self.lab_field_names.is_some();
+        if is_lab || !is_unusual {
             return Ok(Vec::new());
         }
-        let passes = |runner: &Self, schedule| -> Result<bool, Abort> {
-            let judged = runner.run_on(schedule, &mut ByOutput, seed, &runner.settings(false))?;
-            Ok(judged.failures.iter().all(|failure| failure.property != test))
-        };
-        let (alone, mut needs) = (self.only(test), Vec::new());
-        let runner = match &alone {
-            Some(alone) if !passes(alone, schedule)? => alone,
+
+        // The trials can leave out the other tests, but only if this one also fails without them.
+        let single_test_runner = self.with_single_test(test);
+        let runner = match &single_test_runner {
+            Some(runner) if !runner.test_passes(test, seed, schedule)? => runner,
             _ => self,
         };
-        if schedule.late > 0 && passes(runner, Schedule { late: 0, ..schedule })? {
+
+        let mut needs = Vec::new();
+        if has_lateness && runner.test_passes(test, seed, Schedule { late: 0, ..schedule })? {
             needs.push(Need::Lateness);
         }
-        for kind in suspects.iter() {
-            let vary = schedule.vary.without(kind);
-            if passes(runner, Schedule { vary, ..schedule })? {
-                needs.push(Need::Variation(kind, vary));
+        for suspect in suspects.iter() {
+            let other_variations = schedule.vary.without(suspect);
+            if runner.test_passes(test, seed, Schedule { vary: other_variations, ..schedule })? {
+                needs.push(Need::Variation(suspect, other_variations));
             }
         }
         Ok(needs)
+    }
+
+    /// Runs a seed under a schedule, and returns whether `test` passes. Failures of other tests do not matter.
+    fn test_passes(&self, test: &str, seed: u64, schedule: Schedule) -> Result<bool, Abort> {
+        let judged = self.run_with_schedule(schedule, &mut OutputJudge, seed, &self.settings())?;
+        Ok(judged.failures.iter().all(|failure| failure.property != test))
     }
 }

@@ -1,585 +1,501 @@
-//! Runs a compiled test program under a seed, judges the run, and shrinks its interruptions.
+//! Runs a test program under one seed, and finds the tests that failed.
+//!
+//! `Test` and the commands for tests first call [`Binary::compile`], which returns a [`Runner`]. The files `search`,
+//! `shrink`, `needs` and `course` then run their seeds through it. Start reading at [`Runner::run_with_schedule`].
+//!
+//! - An *instance* is one execution of the program, on a fresh simulated machine. Where possible, each test gets its
+//!   own instance. A [`Run`] holds the output and the exit status of one instance, or the sum of several.
+//! - A *schedule* decides the order of threads, their delays, and their *interruptions*, which are forced switches to
+//!   another thread. The seed draws it. Its rules have versions, and "schedule 5" means version 5.
+//! - A *lab* is a student's Raft with the tests of a university course. A *watcher* checks its RPCs while it runs.
+//! - A [`Judge`] starts the instances, and can amend their failures. Only the judge of a lab amends any.
+//! - A [`Census`] counts the tests that ran, and lists those that did not. A seed without any test must not pass.
+//! - The *listener* in the [`Settings`] is an optional channel that receives the output while the program runs.
 
 use super::build::{Binary, Language};
 use super::count::{self, GoCounter};
-use super::go::{self, Start};
-use super::judge::{ByOutput, Failed, Judge, PROGRAM, ended};
-use super::lab::{self, Lab, Steps};
-use super::raft;
+use super::judge::{
+    FailedTests, Judge, OutputJudge, RunInstance, WHOLE_PROGRAM, describe_failed_exit, send_to_listener,
+};
+use super::lab::{self, LabJudge, Steps};
+use super::{go, go_output, raft};
 use crate::Error;
 use crate::compat::v0_1_4;
-use crate::environment::{ENDS_SEEDS, Environment, quoted};
-use crate::inputs::Disks;
-use raftbox_check::reasons;
-use raftbox_check::{OWN_PROPERTIES, assertions};
-use raftbox_course::{Names, Report, RulesOff};
-use raftbox_event::trace::Digest;
-use raftbox_programs::interrupt::{Choice, Plan, Step};
-use raftbox_programs::{Ending, Outcome as Run, Program, Schedule, Settings, WrittenFile};
+use crate::environment::{ENDS_SEEDS, Environment};
+use raftbox_check::{OWN_PROPERTIES, assertions, reasons};
+use raftbox_course::{Names as RpcFieldNames, Report as LabReport};
+use raftbox_programs::{
+    Ending, Failure as MachineError, Outcome as Run, Program, Schedule, Settings, WrittenFile, interrupt,
+};
 use raftbox_scenario::judgement::Failure;
-use raftbox_scenario::plan::sha256;
-use raftbox_scenario::schedule::Overrides;
+use raftbox_scenario::schedule::{Overrides, Variations};
 use raftbox_sim::engine::Abort;
 use raftbox_toolchain::census::{Census, LeftOut, Reason};
-use raftbox_toolchain::go::harness::{can_skip, selecting};
-use raftbox_toolchain::rust::harness;
+use raftbox_toolchain::go::harness as go_harness;
+use raftbox_toolchain::rust::harness as rust_harness;
 use raftbox_tools::error::wrong;
-use raftbox_tools::hunt::DETERMINISM;
-use raftbox_tools::hunt::Outcome;
-use raftbox_tools::hunt::causes::Tested;
-use raftbox_tools::hunt::coverage::Coverage;
-use raftbox_tools::hunt::ledger::{self, Before};
-use raftbox_tools::hunt::tally::Tally;
-use raftbox_tools::scope::{Item, Topic};
-use raftbox_tools::search::{About, Searchable, Worker};
-use raftbox_tools::shrink::{minimize, without};
-use raftbox_tools::trials;
-use std::ops::{ControlFlow, Range};
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc;
 
-/// The number of runs after which shrinking keeps its best result.
-const RUNS_MAX: u32 = 1_000;
 /// The most bytes of removed files that a run keeps for the user.
 const REMOVED_BYTES_MAX: usize = 256 << 20;
-/// The most interruptions that a story and a command list.
-const SHOWN_MAX: usize = 50;
 
-/// The parts of the schedule that the user has chosen. Seeds draw the others.
+/// The user's flags that change the run of a seed. A command that repeats the run must have them too.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Scheduling {
+    /// The parts of the schedule that the user has chosen. The seed draws the others.
+    // RENAME: overrides
     pub(crate) fixed: Overrides,
-    /// The steps of raftbox's own faults, which run in place of a course's tests.
+    /// With `--faults`: raftbox's own faults, which run in place of a lab's tests.
+    // RENAME: fault_steps
     pub(crate) steps: Option<Steps>,
-    /// Whether a broken rule of Raft fails its test.
+    /// With `--strict-raft`: a broken rule of Raft fails its test. Otherwise it is a warning.
     pub(crate) is_strict: bool,
 }
 
 impl Scheduling {
-    /// Completes the words of a command that repeats a run, before and after its seed.
-    pub(crate) fn command(&self, [before, after]: &[String; 2]) -> [String; 2] {
-        [format!("raftbox {before} --seeds "), format!("{}{after}", self.flags())]
+    /// Completes the command that repeats a run. The argument and the result are the texts before and after the seed.
+    // RENAME: command_around_seed
+    pub(crate) fn command(&self, [before_seed, after_seed]: &[String; 2]) -> [String; 2] {
+        [format!("raftbox {before_seed} --seeds "), format!("{}{after_seed}", self.flags())]
     }
 
-    /// Returns them as flags, each with a leading space.
+    /// Formats these choices as flags of the command, each with a leading space.
     pub(crate) fn flags(&self) -> String {
-        let chosen =
-            self.fixed.settings().into_iter().map(|(name, value)| format!(" --{} {value}", name.replace('_', "-")));
-        let strict = self.is_strict.then(|| " --strict-raft".to_owned());
-        chosen.chain(self.steps.as_ref().map(Steps::flags)).chain(strict).collect()
+        let mut flags = String::new();
+        for (name, value) in self.fixed.settings() {
+            flags += &format!(" --{} {value}", name.replace('_', "-"));
+        }
+        if let Some(steps) = &self.steps {
+            flags += &steps.flags();
+        }
+        if self.is_strict {
+            flags += " --strict-raft";
+        }
+        flags
     }
 }
 
-/// The tests of a program, if each runs in an instance of its own.
-#[derive(Default)]
-enum Tests {
-    #[default]
-    Together,
-    Go(go::Tests),
-    Rust(harness::Tests),
+/// The way in which the tests of a program are spread over instances.
+pub(super) enum Isolation {
+    /// One instance runs the whole program.
+    SingleInstance,
+    /// Each of these Go tests has its own instance.
+    PerGoTest(go::IsolatedTests),
+    /// Each of these Rust tests has its own instance.
+    PerRustTest(rust_harness::Tests),
 }
 
-/// The run of a seed, with its failures.
-pub(super) struct Judged {
-    run: Run,
-    census: Census,
-    /// Whether its Go tests fail only in one instance.
-    is_shared: bool,
+/// The result of one program in one seed.
+pub(super) struct JudgedRun {
+    pub(super) run: Run,
+    pub(super) census: Census,
+    /// Whether the Go tests passed at first, and failed only in a [`SharedRerun`].
+    pub(super) fails_only_together: bool,
+    /// Empty if the seed passed. The `property` of a failure is usually the name of its test.
     pub(super) failures: Vec<Failure>,
-    /// The report of the watcher, if the program is a lab.
-    pub(super) watched: Report,
+    /// The report of the watcher. It is empty unless the program is a lab.
+    pub(super) lab_report: LabReport,
 }
 
-/// A compiled test program.
+/// A test program as machine code, ready to run any seed.
 pub(crate) struct Runner {
     pub(crate) binary: Binary,
-    program: Program,
-    tests: Tests,
-    /// Counts Go tests that run together.
-    counter: GoCounter,
-    /// The names of the fields in its messages, if it is the lab of a course.
-    pub(super) lab: Option<Names>,
+    pub(super) program: Program,
+    pub(super) isolation: Isolation,
+    /// Counts the Go tests if they run in a single instance.
+    go_counter: GoCounter,
+    /// The student's names for the fields of RPCs. `None` unless the program is a lab.
+    pub(super) lab_field_names: Option<RpcFieldNames>,
     pub(super) scheduling: Scheduling,
-    /// The words of the command that repeats a run, before and after the seed and the schedule.
-    command: [String; 2],
+    /// The user's words before and after the seed and the schedule, such as `["go test", " -run TestPop"]`.
+    pub(super) command: [String; 2],
 }
 
-/// A test program after its compilation.
+/// The result of [`Binary::compile`].
 pub(crate) enum Compiled {
     Tests(Box<Runner>),
     /// There is nothing to run: the arguments select no test, or only tests that the build has left out.
     Nothing(LeftOut),
 }
 
-/// A failure with the few interruptions that it needs.
-pub(crate) struct Reduced {
-    pub(crate) failure: Failure,
-    /// The numbers of interruptions before and after.
-    pub(crate) points: (usize, usize),
-    pub(crate) runs: u32,
-    pub(crate) story: Vec<Step>,
-    /// The command that repeats it.
-    pub(crate) command: String,
+/// A callback that receives each run of a search, with the report of its watcher.
+// RENAME: RunObserver
+pub(crate) type See<'a> = &'a (dyn Fn(Run, LabReport) + Sync);
+
+/// A further run of Go tests that have passed, all in one instance. It finds tests that disturb each other.
+struct SharedRerun {
+    extra_flag: Option<&'static str>,
+    /// The words that follow the reason of each failure.
+    condition: &'static str,
+    /// The words of the note above the output.
+    note: &'static str,
 }
 
-/// Gets each run of a search, with the report of its watcher.
-pub(crate) type See<'a> = &'a (dyn Fn(Run, Report) + Sync);
+impl SharedRerun {
+    const EACH_TEST_ONCE: Self = Self {
+        extra_flag: None,
+        condition: "with the other tests in one process",
+        note: "each test passes alone, but not with the others",
+    };
+    const EACH_TEST_TWICE: Self = Self {
+        extra_flag: Some("-test.count=2"),
+        condition: "when the tests run twice in one process",
+        note: "the tests pass once, but not twice",
+    };
+}
 
 impl Binary {
-    /// Whether the user wants a list or the help, and no run of the tests.
-    fn only_prints(&self) -> bool {
-        let flags = ["--list", "--help", "-h", "-test.list"];
-        self.settings.args.iter().any(|arg| flags.contains(&arg.split('=').next().unwrap_or(arg)))
-    }
-
-    /// Compiles the program to machine code.
+    /// Compiles the program to machine code, and lists its tests.
     pub(crate) fn compile(
         mut self,
         command: [String; 2],
         scheduling: Scheduling,
         environment: &Environment,
     ) -> Result<Compiled, Error> {
-        self.left_out
-            .retain(|(_, name)| self.language != Language::Rust || harness::selects(&self.settings.args, name));
+        // A test that the build has left out deserves a report only if the user's filter selects it.
+        if self.language == Language::Rust {
+            self.left_out.retain(|(_, name)| rust_harness::selects(&self.settings.args, name));
+        }
         if self.module.is_empty() {
             return Ok(Compiled::Nothing(self.left_out));
         }
-        let vary = scheduling.fixed.vary.unwrap_or_default();
-        if let Some(kind) = vary.iter().find(|kind| kind.cuts_tcp()) {
+
+        self.check_variations(scheduling.fixed.vary.unwrap_or_default())?;
+        let program = environment.compile(&self.name, &self.module)?;
+
+        // Only a lab reports its RPCs to the host.
+        let is_lab = raftbox_programs::has_reports(&self.module);
+        let lab_field_names = if is_lab { Some(lab::read_field_names(&self.settings)?) } else { None };
+        let isolation = self.choose_isolation(&program, &scheduling)?;
+
+        // Report a test as excluded by its `cfg` only if the program's own list confirms that it is missing.
+        let is_missing = |name: &str| matches!(&isolation, Isolation::PerRustTest(tests) if !tests.has(name));
+        self.left_out.retain(|(reason, name)| *reason != Reason::Cfg || is_missing(name));
+        if matches!(&isolation, Isolation::PerRustTest(tests) if tests.is_empty()) {
+            return Ok(Compiled::Nothing(self.left_out));
+        }
+
+        let go_counter = GoCounter::default();
+        let runner = Runner { binary: self, program, isolation, go_counter, lab_field_names, scheduling, command };
+        Ok(Compiled::Tests(Box::new(runner)))
+    }
+
+    /// Rejects a `--vary` that would have no effect. It asks for legal but rare behaviours, such as a reused port.
+    fn check_variations(&self, requested: Variations) -> Result<(), Error> {
+        if let Some(kind) = requested.iter().find(|kind| kind.cuts_tcp()) {
             return Err(wrong(format!("--vary {kind} applies only between the machines of a cluster")));
         }
-        if self.settings.supported(vary) != vary {
-            let needed = if vary.before_6() == vary { 5 } else { 6 };
-            return Err(wrong(format!(
-                "--vary needs schedule {needed}, but {} was built for an earlier one",
-                self.name
-            )));
+        if self.settings.supported(requested) != requested {
+            let version = if requested.before_6() == requested { 5 } else { 6 };
+            let name = &self.name;
+            return Err(wrong(format!("--vary needs schedule {version}, but {name} was built for an earlier one")));
         }
-        let program = environment.compile(&self.name, &self.module)?;
-        let is_watched = raftbox_programs::has_reports(&self.module);
-        let lab = is_watched.then(|| lab::names(&self.settings)).transpose()?;
-        let tests = match self.language {
-            Language::Rust if !self.only_prints() => {
-                let tests = harness::Tests::list(&program, &self.module, &self.settings);
-                tests.map_err(|failure| wrong(failure.0))?.map(Tests::Rust)
+        Ok(())
+    }
+
+    /// Asks the program for its tests, so that each can run alone. Without such a list, the program runs as a whole.
+    fn choose_isolation(&self, program: &Program, scheduling: &Scheduling) -> Result<Isolation, Error> {
+        let per_test = match self.language {
+            Language::Rust if !self.wants_list_or_help() => {
+                let tests = rust_harness::Tests::list(program, &self.module, &self.settings);
+                tests.map_err(|failure| wrong(failure.0))?.map(Isolation::PerRustTest)
             }
             Language::Go if self.runs_apart && scheduling.steps.is_none() => {
-                go::Tests::list(&program, &self.settings, can_skip(&self.module)).map(Tests::Go)
+                let can_skip = go_harness::can_skip(&self.module);
+                go::IsolatedTests::list(program, &self.settings, can_skip).map(Isolation::PerGoTest)
             }
             _ => None,
         };
-        let tests = tests.unwrap_or_default();
-        let lacks = |name: &str| matches!(&tests, Tests::Rust(tests) if !tests.has(name));
-        self.left_out.retain(|(reason, name)| *reason != Reason::Cfg || lacks(name));
-        if matches!(&tests, Tests::Rust(tests) if tests.is_empty()) {
-            return Ok(Compiled::Nothing(self.left_out));
-        }
-        let counter = GoCounter::default();
-        Ok(Compiled::Tests(Box::new(Runner { binary: self, program, tests, counter, lab, scheduling, command })))
+        Ok(per_test.unwrap_or(Isolation::SingleInstance))
+    }
+
+    /// Whether the arguments make the program print its tests or its help, and run no test.
+    fn wants_list_or_help(&self) -> bool {
+        self.settings.args.iter().any(|arg| {
+            let flag = arg.split('=').next().unwrap_or(arg);
+            matches!(flag, "--list" | "--help" | "-h" | "-test.list")
+        })
     }
 }
 
 impl Runner {
-    /// Returns the same program with the Go tests of another pattern.
-    fn selecting(&self, pattern: &str) -> Self {
-        let settings = selecting(&self.binary.settings, pattern);
-        let tests = go::Tests::list(&self.program, &settings, false).map_or(Tests::Together, Tests::Go);
-        self.with(settings, tests, self.scheduling.clone())
-    }
-
-    /// Returns the same program with only one test, if that can run alone.
-    pub(super) fn only(&self, test: &str) -> Option<Self> {
-        match &self.tests {
-            Tests::Go(tests) => Some(self.selecting(&tests.pattern(test)?)),
-            Tests::Rust(tests) => {
-                Some(self.with(self.binary.settings.clone(), Tests::Rust(tests.only(test)?), self.scheduling.clone()))
-            }
-            Tests::Together => None,
-        }
-    }
-
-    /// Returns the same program with other steps of raftbox's own faults.
-    pub(super) fn with_steps(&self, steps: Steps) -> Self {
-        self.with(
-            self.binary.settings.clone(),
-            Tests::Together,
-            Scheduling { steps: Some(steps), ..self.scheduling.clone() },
-        )
-    }
-
-    fn with(&self, settings: Settings, tests: Tests, scheduling: Scheduling) -> Self {
-        let binary = Binary {
-            name: self.binary.name.clone(),
-            module: Vec::new(),
-            left_out: Vec::new(),
-            settings,
-            ..self.binary
-        };
-        Self {
-            binary,
-            program: self.program.clone(),
-            tests,
-            counter: GoCounter::default(),
-            lab: self.lab.clone(),
-            scheduling,
-            command: self.command.clone(),
-        }
-    }
-
-    /// Whether it is the lab of a course.
+    /// Whether the program is the lab of a course.
+    // RENAME: is_lab
     pub(crate) fn is_watched(&self) -> bool {
-        self.lab.is_some()
+        self.lab_field_names.is_some()
     }
 
     /// Returns the command that repeats a seed.
+    // RENAME: command_for_seed
     pub(crate) fn repeating(&self, seed: u64) -> String {
         self.scheduling.command(&self.command).join(&seed.to_string())
     }
 
-    /// Returns the settings of a run with the interruptions of its seed, or with those that the user chose.
-    pub(super) fn settings(&self, hashes: bool) -> Settings {
-        let interrupt = Plan { choice: self.scheduling.fixed.interrupt.clone(), ..Plan::default() };
-        Settings { interrupt, hashes, ends: Some(&ENDS_SEEDS), ..self.binary.settings.clone() }
+    /// Returns the settings of an ordinary run. It has the user's interruptions, if any, and ends early on Ctrl-C.
+    pub(super) fn settings(&self) -> Settings {
+        let interrupt = interrupt::Plan { choice: self.scheduling.fixed.interrupt.clone(), ..Default::default() };
+        Settings { interrupt, hashes: false, ends: Some(&ENDS_SEEDS), ..self.binary.settings.clone() }
     }
 
-    /// Runs a seed, and returns the run with its failures.
-    pub(super) fn run(&self, seed: u64, settings: &Settings) -> Result<Judged, Abort> {
-        let Some(names) = &self.lab else { return self.run_with(&mut ByOutput, seed, settings) };
-        let mut lab = Lab::new(names, false);
-        let judged = self.run_with(&mut lab, seed, settings)?;
-        Ok(Judged { watched: lab.report, ..judged })
+    /// Runs a seed, and returns the files that its failed tests wrote, including those that they removed.
+    // RENAME: capture_files
+    pub(crate) fn files(&self, seed: u64) -> Result<Vec<WrittenFile>, Abort> {
+        let settings = Settings { keeps_files: Some(REMOVED_BYTES_MAX), ..self.settings() };
+        Ok(self.run(seed, &settings)?.run.files)
     }
 
-    /// Does the same with this judge.
-    pub(super) fn run_with<J: Judge>(&self, judge: &mut J, seed: u64, settings: &Settings) -> Result<Judged, Abort> {
-        self.run_on(Schedule::of(seed).with(&self.scheduling.fixed), judge, seed, settings)
+    /// Runs a seed with the judge that suits the program. A failed test is no error: an `Abort` means no result at all.
+    pub(super) fn run(&self, seed: u64, settings: &Settings) -> Result<JudgedRun, Abort> {
+        let Some(field_names) = &self.lab_field_names else {
+            return self.run_with_judge(&mut OutputJudge, seed, settings);
+        };
+        let mut judge = LabJudge::new(field_names);
+        let judged = self.run_with_judge(&mut judge, seed, settings)?;
+        Ok(JudgedRun { lab_report: judge.report, ..judged })
     }
 
-    pub(super) fn run_on<J: Judge>(
+    /// Runs a seed under the schedule that it draws, with the user's overrides.
+    pub(super) fn run_with_judge<J: Judge>(
+        &self,
+        judge: &mut J,
+        seed: u64,
+        settings: &Settings,
+    ) -> Result<JudgedRun, Abort> {
+        let schedule = Schedule::of(seed).with(&self.scheduling.fixed);
+        self.run_with_schedule(schedule, judge, seed, settings)
+    }
+
+    /// Runs all selected tests under a schedule, and collects their failures.
+    pub(super) fn run_with_schedule<J: Judge>(
         &self,
         schedule: Schedule,
         judge: &mut J,
         seed: u64,
         settings: &Settings,
-    ) -> Result<Judged, Abort> {
-        let stepped = self.scheduling.steps.as_ref().map(|steps| steps.settings(settings, seed));
-        let settings = stepped.as_ref().unwrap_or(settings);
-        let start = |judge: &J, settings: &Settings| {
-            let program = &self.program;
-            let mut run = if settings.has_schedule_5 || self.scheduling.fixed.loop_pause.is_some() {
-                judge.run(program, settings, seed, schedule)
-            } else {
-                v0_1_4::run_fairly(judge, program, settings, seed, schedule)
-            };
-            // If a test passes, its long loops are not reported.
-            if let Ok((run, _)) = &mut run
-                && run.ending == Ending::Exit(0)
-                && settings.has_schedule_5
-            {
-                run.loops.clear();
-            }
-            // An empty piece tells the listener that an instance has ended.
-            settings.listener.iter().for_each(|listener| drop(listener.send(Vec::new())));
-            run
+    ) -> Result<JudgedRun, Abort> {
+        let settings = match &self.scheduling.steps {
+            Some(steps) => &steps.settings_with_plan(settings, seed),
+            None => settings,
         };
-        let without_notes = |settings: &Settings| start(judge, settings).map(|(run, _)| run);
-        let (mut run, mut failed, census) = match &self.tests {
-            Tests::Rust(tests) => {
-                tests.run(seed, settings, |settings| harness::with_calls(seed, settings, &without_notes))?
-            }
-            Tests::Go(tests) => tests.run(judge, &self.program, settings, start)?,
-            Tests::Together => {
-                let (mut run, notes) = start(judge, settings)?;
-                let mut failed = self.failed(&run, settings, &without_notes);
-                let name = failed.first().map_or(PROGRAM, |(name, _)| name).to_owned();
-                let is_go = self.binary.language == Language::Go;
-                let census =
-                    if !failed.is_empty() || J::has_worked(&notes) || stepped.is_some() || self.binary.only_prints() {
-                        Census::of(failed.len().max(1))
-                    } else if is_go {
-                        self.counter.count(
-                            &run,
-                            "all tests, unless TestMain calls m.Run",
-                            &self.program,
-                            settings,
-                            &without_notes,
-                        )?
-                    } else {
-                        count::of_program(&run)
-                    };
-                let mut account = judge.review(notes, &run, &name, &mut failed);
-                account.extend(is_go.then(|| go::name_limits(&mut failed)));
-                run.output.extend(account.as_bytes());
-                settings.listener.iter().for_each(|listener| drop(listener.send(account.clone().into())));
-                (run, failed, census)
+
+        // Run the tests. All instances of this call have the same seed and schedule, and differ only in their settings.
+        let run_instance = |judge: &J, settings: &Settings| self.run_instance(judge, settings, seed, schedule);
+        let (mut run, mut failed, census) = match &self.isolation {
+            Isolation::SingleInstance => self.run_whole_program(judge, settings, seed, schedule)?,
+            Isolation::PerGoTest(tests) => tests.run(judge, &self.program, settings, run_instance)?,
+            Isolation::PerRustTest(tests) => {
+                // `with_calls` may repeat a test that has passed, with interruptions at its calls on files and sockets.
+                let run_test = |settings: &Settings| run_instance(judge, settings).map(|(run, _)| run);
+                tests.run(seed, settings, |settings| rust_harness::with_calls(seed, settings, &run_test))?
             }
         };
-        let together = |settings: &Settings| start(judge, settings).map(|(run, _)| run);
-        let shared = if failed.is_empty() { self.run_together(seed, run.time, settings, &together)? } else { None };
-        let is_shared = shared.is_some();
-        if let Some(shared) = shared {
-            (run, failed) = shared;
+
+        // `go test` runs all tests in one process, so isolation can hide a failure. Such a failure replaces the pass.
+        let mut fails_only_together = false;
+        if failed.is_empty() {
+            let run_again = |settings: &Settings| run_instance(judge, settings).map(|(run, _)| run);
+            for rerun in self.shared_reruns(seed, run.time, settings) {
+                if let Some((shared_run, shared_failures)) = self.find_shared_failure(rerun, settings, &run_again)? {
+                    run = shared_run;
+                    failed = shared_failures;
+                    fails_only_together = true;
+                    break;
+                }
+            }
         }
-        failed.extend(assertions::take(&mut run.output, &mut run.assertions).map(|what| (OWN_PROPERTIES.into(), what)));
-        failed.extend(raft::broken(&run).filter(|_| self.scheduling.is_strict));
-        if !failed.is_empty() && run.output.ends_with(b"\nPASS\n") {
-            run.output.splice(run.output.len() - b"PASS\n".len().., *b"FAIL\n");
-        }
-        let failures = failed.into_iter().map(|(property, what)| Failure::new(&property, Some(run.clock_reads), what));
-        Ok(Judged { failures: failures.collect(), run, census, is_shared, watched: Report::default() })
+
+        self.add_violations(&mut run, &mut failed);
+
+        // A test has no events, so the number of its clock reads stands in for the event of a failure.
+        let failures =
+            failed.into_iter().map(|(test, reason)| Failure::new(&test, Some(run.clock_reads), reason)).collect();
+        Ok(JudgedRun { run, census, fails_only_together, failures, lab_report: LabReport::default() })
     }
 
-    /// Runs Go tests in one instance if the seed does that, after they have passed in this time. Returns that run if it fails.
-    fn run_together(
+    /// Runs one instance, and returns it with the judge's observations.
+    fn run_instance<J: Judge>(
         &self,
-        seed: u64,
-        time: u64,
+        judge: &J,
         settings: &Settings,
-        start: Start<'_>,
-    ) -> Result<Option<(Run, Failed)>, Abort> {
-        let repeats = self.binary.repeats && seed == 0;
-        let shares = matches!(&self.tests, Tests::Go(tests) if tests.also_run_together(seed, time, settings));
-        if !self.binary.also_together || self.lab.is_some() || !shares && !repeats {
+        seed: u64,
+        schedule: Schedule,
+    ) -> Result<(Run, J::Notes), MachineError> {
+        // The machine pauses a loop that never waits. Under schedule 4, that can make a correct test time out. Such a
+        // test gets a second try, unless the user has chosen the pauses.
+        let mut result = if settings.has_schedule_5 || self.scheduling.fixed.loop_pause.is_some() {
+            judge.run(&self.program, settings, seed, schedule)
+        } else {
+            v0_1_4::run_fairly(judge, &self.program, settings, seed, schedule)
+        };
+
+        // If a test passes, its paused loops are not reported.
+        if let Ok((run, _)) = &mut result
+            && run.ending == Ending::Exit(0)
+            && settings.has_schedule_5
+        {
+            run.loops.clear();
+        }
+
+        // An empty chunk tells the listener that an instance has ended.
+        send_to_listener(settings, &[]);
+        result
+    }
+
+    /// Runs a program whose tests are not isolated.
+    fn run_whole_program<J: Judge>(
+        &self,
+        judge: &mut J,
+        settings: &Settings,
+        seed: u64,
+        schedule: Schedule,
+    ) -> Result<(Run, FailedTests, Census), Abort> {
+        let (mut run, notes) = self.run_instance(judge, settings, seed, schedule)?;
+        let run_again = |settings: &Settings| self.run_instance(judge, settings, seed, schedule).map(|(run, _)| run);
+        let mut failed = self.find_failed_tests(&run, settings, &run_again);
+
+        // Exit code 0 does not prove that any test ran. Count them, unless there is other proof or none should run.
+        let is_go = self.binary.language == Language::Go;
+        let has_surely_run = !failed.is_empty() || J::proves_test_ran(&notes);
+        let expects_no_tests = self.scheduling.steps.is_some() || self.binary.wants_list_or_help();
+        let census = if has_surely_run || expects_no_tests {
+            Census::of(failed.len().max(1))
+        } else if is_go {
+            let selection = "all tests, unless TestMain calls m.Run";
+            self.go_counter.count(&run, selection, &self.program, settings, &run_again)?
+        } else {
+            count::count_as_one_test(&run)
+        };
+
+        // The diagnosis of raftbox follows the program's own output.
+        let first_failed_test = failed.first().map_or(WHOLE_PROGRAM, |(test, _)| test).to_owned();
+        let mut diagnosis = judge.review(notes, &run, &first_failed_test, &mut failed);
+        if is_go {
+            diagnosis += &go_output::note_known_limits(&mut failed);
+        }
+        run.output.extend(diagnosis.as_bytes());
+        send_to_listener(settings, diagnosis.as_bytes());
+        Ok((run, failed, census))
+    }
+
+    /// Returns the reruns that a seed needs, after its tests have passed in `elapsed_nanos` of virtual time.
+    fn shared_reruns(&self, seed: u64, elapsed_nanos: u64, settings: &Settings) -> &'static [SharedRerun] {
+        // Only Go programs of schedule 4 or later have `also_together`.
+        if !self.binary.also_together || self.lab_field_names.is_some() {
+            return &[];
+        }
+        // `repeats` says that the user passed a `-count` above 1.
+        if self.binary.repeats && seed == 0 {
+            return &[SharedRerun::EACH_TEST_ONCE, SharedRerun::EACH_TEST_TWICE];
+        }
+        match &self.isolation {
+            Isolation::PerGoTest(tests) if tests.needs_shared_rerun(seed, elapsed_nanos, settings) => {
+                &[SharedRerun::EACH_TEST_ONCE]
+            }
+            _ => &[],
+        }
+    }
+
+    /// Runs all Go tests in one instance. Returns that run and its failures, or `None` if it passes.
+    fn find_shared_failure(
+        &self,
+        rerun: &SharedRerun,
+        settings: &Settings,
+        run_instance: RunInstance<'_>,
+    ) -> Result<Option<(Run, FailedTests)>, Abort> {
+        // The user sees this run only if it fails.
+        let mut quiet_settings = Settings { listener: None, ..settings.clone() };
+        if let Some(flag) = rerun.extra_flag {
+            quiet_settings.args.insert(1, flag.to_owned());
+        }
+        let mut run = run_instance(&quiet_settings)?;
+        let mut failed = self.find_failed_tests(&run, &quiet_settings, run_instance);
+        if failed.is_empty() {
             return Ok(None);
         }
-        let once = (None, "with the other tests in one process", "each test passes alone, but not with the others");
-        let twice =
-            (Some("-test.count=2"), "when the tests run twice in one process", "the tests pass once, but not twice");
-        for (flag, condition, note) in [once].into_iter().chain(repeats.then_some(twice)) {
-            let mut own = Settings { listener: None, ..settings.clone() };
-            own.args.splice(1..1, flag.map(str::to_owned));
-            let mut run = start(&own)?;
-            let mut failed = self.failed(&run, &own, start);
-            if failed.is_empty() {
-                continue;
-            }
-            failed.iter_mut().for_each(|(_, what)| *what += &format!(" ({condition})"));
-            run.output.splice(..0, format!("note: {note} in one process, as in `go test`\n").bytes());
-            settings.listener.iter().for_each(|listener| drop(listener.send(go::without_result(&run.output).into())));
-            return Ok(Some((run, failed)));
+
+        for (_, reason) in &mut failed {
+            *reason += &format!(" ({})", rerun.condition);
         }
-        Ok(None)
+        let note = format!("note: {} in one process, as in `go test`\n", rerun.note);
+        run.output.splice(..0, note.bytes());
+        send_to_listener(settings, go_output::strip_result_line(&run.output));
+        Ok(Some((run, failed)))
     }
 
-    /// Returns the failed tests of a program that runs them all in one instance, each with its reason.
-    fn failed(&self, run: &Run, settings: &Settings, start: Start<'_>) -> Failed {
+    /// Returns the failures of an instance that ran the whole program. Naming a failed Go test can take further runs.
+    fn find_failed_tests(&self, run: &Run, settings: &Settings, run_again: RunInstance<'_>) -> FailedTests {
         if self.binary.language == Language::Go && self.scheduling.steps.is_none() {
-            return go::failed_in(run, settings, &|| go::exiting(run, settings, start));
+            return go_output::failed_tests(run, settings, &|| go_output::find_exiting_test(run, settings, run_again));
         }
-        let Some(ended) = ended(run) else { return Vec::new() };
+
+        // Any other program passes or fails as a whole. Its output usually has a better reason than its exit status.
+        let Some(exit_description) = describe_failed_exit(run) else { return Vec::new() };
         let output = String::from_utf8_lossy(&run.output);
-        let what = match self.binary.language {
-            Language::Rust => harness::message(&output),
+        let printed_reason = match self.binary.language {
+            Language::Rust => rust_harness::message(&output),
             Language::Wasi => reasons::crash(&output).filter(|reason| !reason.starts_with("raftbox: ")),
-            Language::Go => {
-                let what = reasons::crash(&output).or_else(|| reasons::last_line(&output));
-                return vec![(lab::FAULTS.into(), what.unwrap_or(ended))];
-            }
+            Language::Go => reasons::crash(&output).or_else(|| reasons::last_line(&output)),
         };
-        vec![(PROGRAM.into(), what.unwrap_or(ended))]
+        let name = if self.binary.language == Language::Go { lab::FAULTS_TEST_NAME } else { WHOLE_PROGRAM };
+        vec![(name.into(), printed_reason.unwrap_or(exit_description))]
     }
 
-    /// Runs a seed, and passes its output to `print` while it runs. The run has the files that it wrote and did not remove.
-    #[allow(clippy::disallowed_methods, reason = "the run has one thread, and the other one only prints")]
-    pub(crate) fn watch(&self, seed: u64, print: &mut dyn FnMut(&[u8]), see: See<'_>) -> Result<Outcome, Abort> {
-        let ((listener, pieces), mut held) = (mpsc::channel::<Vec<u8>>(), Vec::new());
-        let settings = Settings { listener: Some(listener), keeps_files: Some(0), ..self.settings(false) };
-        let is_split = matches!(self.tests, Tests::Go(_));
-        let ran = std::thread::scope(|scope| {
-            let running = scope.spawn(move || self.run(seed, &settings));
-            for piece in pieces {
-                held.extend(assertions::shown(&piece).as_ref());
-                // Hold back a trailing `PASS` or `FAIL` of a single Go test: only the result of all tests is printed, below.
-                let (shown, is_last) = (if is_split { go::without_result(&held) } else { &held }, piece.is_empty());
-                let end = if is_last || !is_split { shown.len() } else { go::certain(shown) };
-                print(&held[..end]);
-                held.drain(..if is_last { held.len() } else { end });
-            }
-            running.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))
-        });
-        let judged = ran?;
-        if is_split {
-            print(&judged.run.output[go::without_result(&judged.run.output).len()..]);
+    /// Adds the failures that the test framework does not see: assertions that only print a line, and rules of Raft.
+    fn add_violations(&self, run: &mut Run, failed: &mut FailedTests) {
+        if let Some(violation) = assertions::take(&mut run.output, &mut run.assertions) {
+            failed.push((OWN_PROPERTIES.into(), violation));
         }
-        Self::sum(seed, [Ok((self, judged))].into_iter(), see)
-    }
-
-    /// Returns the files that the failed tests of a seed write, with those that they remove.
-    pub(crate) fn files(&self, seed: u64) -> Result<Vec<WrittenFile>, Abort> {
-        Ok(self.run(seed, &Settings { keeps_files: Some(REMOVED_BYTES_MAX), ..self.settings(false) })?.run.files)
-    }
-
-    /// Returns the outcome of a seed from the runs of its programs.
-    fn sum<'a>(
-        seed: u64,
-        all: impl Iterator<Item = Result<(&'a Self, Judged), Abort>>,
-        see: See<'_>,
-    ) -> Result<Outcome, Abort> {
-        let mut outcome = Outcome { seed, digest: Digest(0), events: 0, failures: Vec::new(), tally: Tally::default() };
-        let mut tests = Census::default();
-        for one in all {
-            let (runner, Judged { run, census, failures, watched, .. }) = one?;
-            Self::add(&mut outcome, &run, failures);
-            tests.add(census);
-            tests.left_out.extend_from_slice(&runner.binary.left_out);
-            // The sum of several seeds keeps one reason for each name.
-            for RulesOff { rules, why, .. } in &watched.off {
-                outcome.tally.recorded.add(Topic::LeftOut, rules, Item::counted(1).because(why));
-            }
-            run.loops.iter().for_each(|place| outcome.tally.recorded.add_loop(place, "--loop-pause 0s"));
-            raft::add_to_scope(&mut outcome.tally.recorded, &run, seed, runner.scheduling.is_strict);
-            if run.excused > 0 {
-                let item = Item { seed: Some(seed), ..Item::counted(run.excused).because("--loop-pause 10ms") };
-                outcome.tally.recorded.add(Topic::Excused, "passed again without the pauses of a loop", item);
-            }
-            see(run, watched);
+        if self.scheduling.is_strict {
+            failed.extend(raft::broken_rules(run));
         }
-        outcome.failures.sort_by_key(|failure| failure.property != DETERMINISM);
-        outcome.tally.recorded.merge(&count::scope(&tests));
-        Ok(outcome)
-    }
 
-    fn add(outcome: &mut Outcome, run: &Run, failures: Vec<Failure>) {
-        outcome.digest = Digest(outcome.digest.0.rotate_left(1) ^ run.digest().0);
-        outcome.events += run.clock_reads;
-        outcome.failures.extend(failures);
-        for (name, counts) in &run.assertions {
-            let sum = outcome.tally.properties.entry(name.clone()).or_default();
-            *sum = [sum[0] + counts[0], sum[1] + counts[1]];
-        }
-        outcome.tally.coverage.merge(&Coverage::of(outcome.seed, run.interruptions.covered.iter().copied()));
-    }
-
-    /// Runs a seed of several programs, and judges it. With `twice`, each runs a second time.
-    pub(crate) fn outcome(all: &[Self], seed: u64, twice: bool, see: See<'_>) -> Result<Outcome, Abort> {
-        let each = all.iter().map(|runner| {
-            let settings = runner.settings(twice);
-            let mut judged = runner.run(seed, &settings)?;
-            let again = twice.then(|| runner.run(seed, &settings)).transpose()?;
-            if again.is_some_and(|again| again.run != judged.run || again.watched != judged.watched) {
-                let what = "two runs of this seed differ in their output, time or memory".to_owned();
-                judged.failures.push(Failure::new(DETERMINISM, Some(0), what));
-            }
-            Ok((runner, judged))
-        });
-        Self::sum(seed, each, see)
-    }
-
-    /// Returns what several programs print in a seed.
-    pub(crate) fn output(all: &[Self], seed: u64) -> Result<String, Abort> {
-        let output =
-            |one: &Self| Ok(String::from_utf8_lossy(&one.run(seed, &one.settings(false))?.run.output).into_owned());
-        all.iter().map(output).collect()
-    }
-
-    /// Describes a search of these programs; `all` must not be empty. `tool` is the subcommand in whose style the result is printed.
-    pub(crate) fn subject<'a>(all: &'a [Self], tool: &str, see: See<'a>) -> Searchable<'a> {
-        let (first, flags) = (&all[0], all[0].scheduling.flags());
-        let each =
-            |part: &dyn Fn(&Binary) -> String| all.iter().map(|one| part(&one.binary)).collect::<Vec<_>>().join(", ");
-        let name = each(&|binary| binary.name.clone());
-        let plan =
-            each(&|binary| binary.settings.args.join("\0") + if binary.repeats { " -count=2" } else { "" }) + &flags;
-        let variables = |binary: &Binary| serde_json::json!(binary.settings.environment).to_string();
-        let hashes = Vec::from_iter(all.iter().map(|one| sha256(&one.binary.module)));
-        let modules = all.iter().zip(&hashes).map(|(one, hash)| format!("{hash}{}", variables(&one.binary)));
-        let modules = Vec::from_iter(modules).join(", ");
-        let (run, Settings { args, environment, mounts, .. }) =
-            (ledger::name_of((each(&Binary::package) + &plan).as_bytes(), &modules), &first.binary.settings);
-        let earlier = format!("{name} {args:?} {environment:?} {mounts:?} {} --seeds 0{flags}", hashes[0]);
-        let (command, scenario) = (Some(first.scheduling.command(&first.command)), (each(&Binary::package), 0));
-        let worker = move |twice| -> Result<Worker<'a>, Abort> {
-            Ok(Box::new(move |seed| {
-                let outcome = Self::outcome(all, seed, twice, see);
-                // The run may have ended early, so its result means nothing.
-                if ENDS_SEEDS.load(Ordering::Relaxed) { Ok(None) } else { outcome.map(Some) }
-            }))
-        };
-        Searchable {
-            about: About {
-                tested: Tested::Test,
-                tool: tool.to_owned(),
-                name,
-                scenario,
-                command,
-                scope: super::build::scope_of_builds(all.iter().map(|one| &one.binary.module)),
-                ..About::default()
-            },
-            run: run.clone(),
-            inputs: Some(Box::new(Disks(all.iter().map(|one| &one.binary.settings.disk).collect()))),
-            before: Box::new(move |text| Before::of_programs(text, &run, &earlier)),
-            worker: Box::new(worker),
-            forecast: Some(Box::new(|started, remaining| {
-                all.iter().for_each(|runner| runner.program.forecast(started, remaining));
-            })),
-            story: Box::new(|seed| Self::output(all, seed)),
+        // The last line of the output must agree with the result.
+        if !failed.is_empty() && run.output.ends_with(b"\nPASS\n") {
+            run.output.truncate(run.output.len() - b"PASS\n".len());
+            run.output.extend(b"FAIL\n");
         }
     }
 
-    /// Reduces the first failure of a seed to the fewest interruptions. `ends` stops the search with its best result.
-    pub(crate) fn shrink(&self, seed: u64, threads: usize, ends: &AtomicBool) -> Result<Option<Reduced>, Abort> {
-        let with = |choice, tells| Settings {
-            interrupt: Plan { choice, lists: true, tells, at_calls: false },
-            ..self.settings(false)
-        };
-        let Judged { run: first, failures, is_shared, .. } =
-            self.run(seed, &with(self.scheduling.fixed.interrupt.clone(), false))?;
-        let Some(failure) = failures.into_iter().next() else { return Ok(None) };
-        let pattern = match &self.tests {
-            Tests::Go(tests) if !is_shared => tests.pattern(&failure.property),
-            _ => None,
-        };
-        let alone = pattern.as_ref().map(|pattern| self.selecting(pattern));
-        let run = |choice, tells| {
-            let runner = alone.as_ref().unwrap_or(self);
-            runner.run(seed, &Settings { args: runner.binary.settings.args.clone(), ..with(choice, tells) })
-        };
-        let mut points = first.interruptions.points;
-        let before = points.len();
-        let fails = |points| {
-            Ok(run(Some(Choice::At(points)), false)?
-                .failures
-                .first()
-                .is_some_and(|one| one.property == failure.property))
-        };
-        let runs = keep_needed(&mut points, threads, ends, &fails)?;
-        let (after, mut scheduling) = (points.len(), self.scheduling.clone());
-        if after <= SHOWN_MAX {
-            scheduling.fixed.interrupt = Some(Choice::At(points));
+    /// Returns a runner for only one of the tests, if that test can run alone.
+    pub(super) fn with_single_test(&self, test: &str) -> Option<Self> {
+        match &self.isolation {
+            Isolation::PerGoTest(tests) => Some(self.with_go_pattern(&tests.pattern_to_run_alone(test)?)),
+            Isolation::PerRustTest(tests) => {
+                let isolation = Isolation::PerRustTest(tests.only(test)?);
+                Some(self.variant(self.binary.settings.clone(), isolation, self.scheduling.clone()))
+            }
+            Isolation::SingleInstance => None,
         }
-        let Judged { run: last, failures: again, .. } = run(scheduling.fixed.interrupt.clone(), after <= SHOWN_MAX)?;
-        let selected = pattern.map(|pattern| format!(" -run {}", quoted(&pattern))).unwrap_or_default();
-        let command = scheduling.command(&self.command).join(&seed.to_string()) + &selected;
-        let failure = again.into_iter().next().unwrap_or(failure);
-        Ok(Some(Reduced { failure, points: (before, after), runs, story: last.interruptions.story, command }))
     }
-}
 
-/// Removes items as long as `fails` is true for the remaining ones. Returns the number of runs, including the original one.
-pub(super) fn keep_needed<T: Clone + Send>(
-    items: &mut Vec<T>,
-    threads: usize,
-    ends: &AtomicBool,
-    fails: &(dyn Fn(Vec<T>) -> Result<bool, Abort> + Sync),
-) -> Result<u32, Abort> {
-    let (mut runs, start) = (1, || -> trials::Runner<'_, _, _> { Box::new(|items, _| fails(items)) });
-    let reduced = trials::on_threads(threads, &start, |trials| {
-        let mut first = |items: &[_], gaps: &[Range<usize>]| {
-            let mut numbers = 0..;
-            let found = trials.run(gaps.iter().map(|gap| without(items, gap)), |ran| {
-                runs += 1;
-                match (numbers.next(), ran) {
-                    _ if runs > RUNS_MAX || ends.load(Ordering::Relaxed) => ControlFlow::Break(Err(None)),
-                    (_, Err(abort)) => ControlFlow::Break(Err(Some(abort))),
-                    (number, Ok(true)) => ControlFlow::Break(Ok(number)),
-                    _ => ControlFlow::Continue(()),
-                }
-            });
-            found.unwrap_or(Ok(None))
+    /// Returns a runner for the Go tests that `go test -run PATTERN` selects.
+    pub(super) fn with_go_pattern(&self, pattern: &str) -> Self {
+        let settings = go_harness::selecting(&self.binary.settings, pattern);
+        // The callers look only at failures, so skipped tests need no counting.
+        let can_skip = false;
+        let isolation = match go::IsolatedTests::list(&self.program, &settings, can_skip) {
+            Some(tests) => Isolation::PerGoTest(tests),
+            None => Isolation::SingleInstance,
         };
-        let needs_none = first(items, std::slice::from_ref(&(0..items.len())))?.is_some();
-        items.retain(|_| !needs_none);
-        minimize(items, first)
-    });
-    reduced.err().flatten().map_or(Ok(runs), Err)
+        self.variant(settings, isolation, self.scheduling.clone())
+    }
+
+    /// Returns a runner for the same lab under other steps of `--faults`.
+    pub(super) fn with_fault_steps(&self, steps: Steps) -> Self {
+        let scheduling = Scheduling { steps: Some(steps), ..self.scheduling.clone() };
+        self.variant(self.binary.settings.clone(), Isolation::SingleInstance, scheduling)
+    }
+
+    /// Returns a runner with the same machine code. It needs no copy of the module, which is compiled already.
+    fn variant(&self, settings: Settings, isolation: Isolation, scheduling: Scheduling) -> Self {
+        let name = self.binary.name.clone();
+        Self {
+            binary: Binary { name, module: Vec::new(), left_out: Vec::new(), settings, ..self.binary },
+            program: self.program.clone(),
+            isolation,
+            go_counter: GoCounter::default(),
+            lab_field_names: self.lab_field_names.clone(),
+            scheduling,
+            command: self.command.clone(),
+        }
+    }
 }
