@@ -1,11 +1,28 @@
-//! Finds the page and the broken nodes. They are packed into the command, or built in a checkout.
+//! Finds two sets of files that need a build of their own: the page and the broken nodes.
 //!
-//! With the feature `full`, the command contains both in one archive. It unpacks them into the cache folder at their
-//! first use. Without this feature, the command builds them in its checkout, and prints a message first, because this
-//! takes a while.
+//! - The *page* is raftbox's web application, a folder of static files. `serve`, `site` and `--html` need it.
+//! - A *broken node*, or mutant, is the built-in Raft node with a deliberate bug, as a WebAssembly module. A scenario
+//!   can ask for one by name.
+//!
+//! Both come from the first of these sources that exists:
+//!
+//! 1. An archive that the feature `full` embeds in the command. Its first use unpacks it into the cache.
+//! 2. A *checkout* of raftbox's repository. The command builds them there, after a message, because this takes a while.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `embedded` | unpacks the archive |
+//! | `page_data`, `lessons` | generate the scenarios and the lessons that the page loads |
+//! | `html` | writes the page and a run as one HTML file |
+//! | `poster` | the picture that such a file shows while it loads |
+//! | `published` | assembles the page for a static host, with a teacher's own lessons |
+//! | `folder` | writes that site, without harm to other files in its folder |
+//! | `address` | the public URL of that site |
 
 #[cfg(feature = "cli")]
 pub(crate) mod address;
+#[cfg(feature = "full")]
+mod embedded;
 #[cfg(feature = "cli")]
 pub(crate) mod folder;
 pub(crate) mod html;
@@ -19,6 +36,8 @@ pub(crate) mod published;
 
 use crate::Error;
 use crate::environment::Environment;
+#[cfg(feature = "full")]
+use embedded::unpack_embedded_site;
 use raftbox_tools::error::wrong;
 use std::collections::BTreeMap;
 use std::fs;
@@ -27,65 +46,109 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 /// The advice for a command that has neither an archive nor a checkout.
-const INSTALL: &str = "install raftbox with `--features full`, or run it in a checkout of its repository";
+const INSTALL_ADVICE: &str = "install raftbox with `--features full`, or run it in a checkout of its repository";
 
-/// Returns the folder of the page.
+/// The embedded archive, as a folder in the cache.
+struct UnpackedSite {
+    folder: PathBuf,
+    /// Until this lock is dropped, no other process removes the folder to trim the cache.
+    cache_lock: Option<fs::File>,
+}
+
+/// Returns `None`, because this command contains no archive.
+#[cfg(not(feature = "full"))]
+fn unpack_embedded_site(_: &Environment) -> Result<Option<UnpackedSite>, Error> {
+    Ok(None)
+}
+
+/// Returns the folder of the page. If the page needs a build first, a message to `out` says so.
+// RENAME: find_or_build_page
 pub(crate) fn page(environment: &Environment, out: &mut dyn Write) -> Result<PathBuf, Error> {
-    if let Some((folder, held)) = packed::folder(environment)? {
-        // The lock keeps other processes from trimming this folder out of the cache. It must last until this process ends.
-        std::mem::forget(held);
-        return Ok(folder);
+    if let Some(site) = unpack_embedded_site(environment)? {
+        // The caller can read the folder at any later time, so the lock must last until this process ends.
+        std::mem::forget(site.cache_lock);
+        return Ok(site.folder);
     }
+
+    // A page in the checkout is used as it is, even if its sources have changed since its build.
     let Some(checkout) = &environment.checkout else {
-        return Err(wrong(format!("this raftbox was installed without the page; {INSTALL}")));
+        return Err(wrong(format!("this raftbox was installed without the page; {INSTALL_ADVICE}")));
     };
-    let folder = checkout.join("web").join("dist");
-    if folder.join("index.html").exists() {
-        return Ok(folder);
+    if !is_page_built(checkout) {
+        build_page(checkout, out)?;
     }
+    Ok(page_folder_in(checkout))
+}
+
+/// Whether asking for the page returns without a build. An archive counts even if it cannot be unpacked.
+#[cfg(feature = "cli")]
+pub(crate) fn has_page(environment: &Environment) -> bool {
+    if environment.checkout.as_deref().is_some_and(is_page_built) {
+        return true;
+    }
+    matches!(unpack_embedded_site(environment), Ok(Some(_)) | Err(_))
+}
+
+fn page_folder_in(checkout: &Path) -> PathBuf {
+    checkout.join("web").join("dist")
+}
+
+/// The build renames a complete folder into place, so one file stands for all.
+fn is_page_built(checkout: &Path) -> bool {
+    page_folder_in(checkout).join("index.html").exists()
+}
+
+/// Runs `cargo web`, the repository's alias for the crate in `web/bundler`.
+fn build_page(checkout: &Path, out: &mut dyn Write) -> Result<(), Error> {
     writeln!(
         out,
         "The page is not built yet. raftbox runs `cargo web --quick` now, which takes some minutes the first time."
     )?;
     out.flush()?;
-    let built = Command::new("cargo").args(["web", "--quick"]).current_dir(checkout).status();
-    match built {
-        Ok(status) if status.success() && folder.join("index.html").exists() => Ok(folder),
+
+    match Command::new("cargo").args(["web", "--quick"]).current_dir(checkout).status() {
+        Ok(status) if status.success() && is_page_built(checkout) => Ok(()),
         Ok(_) => Err(wrong("`cargo web` failed to build the page; see its output above")),
         Err(error) => Err(wrong(format!("the page is not built, and `cargo web` does not start: {error}"))),
     }
 }
 
-/// Whether [`page`] returns without a build.
-#[cfg(feature = "cli")]
-pub(crate) fn has_page(environment: &Environment) -> bool {
-    let is_built = environment.checkout.as_ref().is_some_and(|checkout| checkout.join("web/dist/index.html").exists());
-    is_built || !matches!(packed::folder(environment), Ok(None))
-}
-
-/// The error for a page that lacks something.
-fn outdated() -> Error {
+/// Returns the error for a page that lacks a file or a field that this raftbox needs.
+fn outdated_page_error() -> Error {
     wrong("an older raftbox built the page; run `cargo web` to build it again")
 }
 
-/// Returns the files of the page by their paths, without compressed copies and without the paths that have one of these prefixes.
-fn read(folder: &Path, skipped: &[&str]) -> Result<BTreeMap<String, Vec<u8>>, Error> {
+/// Returns the contents of the page's files by their relative paths, such as `guests/a.wasm`.
+///
+/// It leaves out compressed copies, and each path that starts with a dot or with one of `skipped_prefixes`.
+fn read_page_files(folder: &Path, skipped_prefixes: &[&str]) -> Result<BTreeMap<String, Vec<u8>>, Error> {
     let mut files = BTreeMap::new();
-    gather(folder, "", skipped, &mut files)
+    read_recursively(folder, "", skipped_prefixes, &mut files)
         .map_err(|error| wrong(format!("cannot read the page in {}: {error}", folder.display())))?;
     Ok(files)
 }
 
-fn gather(folder: &Path, prefix: &str, skipped: &[&str], files: &mut BTreeMap<String, Vec<u8>>) -> io::Result<()> {
+/// Adds the files below `folder`. `relative_folder` is its path in the page: empty, or with a final slash.
+fn read_recursively(
+    folder: &Path,
+    relative_folder: &str,
+    skipped_prefixes: &[&str],
+    files: &mut BTreeMap<String, Vec<u8>>,
+) -> io::Result<()> {
     for entry in fs::read_dir(folder)? {
         let entry = entry?;
-        let path = format!("{prefix}{}", entry.file_name().to_string_lossy());
-        let is_copy = (path.ends_with(".br") || path.ends_with(".gz")) && entry.path().with_extension("").exists();
-        if is_copy || path.starts_with('.') || skipped.iter().any(|start| path.starts_with(start)) {
+        let path = format!("{relative_folder}{}", entry.file_name().to_string_lossy());
+
+        // `a.js.gz` beside `a.js` is only a copy for web servers. A compressed file without an original is needed.
+        let is_compressed = path.ends_with(".br") || path.ends_with(".gz");
+        let is_copy = is_compressed && entry.path().with_extension("").exists();
+        let is_skipped = path.starts_with('.') || skipped_prefixes.iter().any(|prefix| path.starts_with(prefix));
+        if is_copy || is_skipped {
             continue;
         }
+
         if entry.file_type()?.is_dir() {
-            gather(&entry.path(), &format!("{path}/"), skipped, files)?;
+            read_recursively(&entry.path(), &format!("{path}/"), skipped_prefixes, files)?;
         } else {
             files.insert(path, fs::read(entry.path())?);
         }
@@ -93,103 +156,28 @@ fn gather(folder: &Path, prefix: &str, skipped: &[&str], files: &mut BTreeMap<St
     Ok(())
 }
 
-/// Returns the modules of broken nodes by name.
+/// Returns the modules of these broken nodes, by name.
+// RENAME: load_broken_nodes
 pub(crate) fn broken(names: &[&str], environment: &Environment) -> Result<BTreeMap<String, Vec<u8>>, Error> {
-    if let Some((folder, _held)) = packed::folder(environment)? {
-        let read = |name: &&str| {
-            let bytes = fs::read(folder.join("guests").join(format!("{name}.wasm")));
-            bytes
-                .map(|bytes| ((*name).to_owned(), bytes))
-                .map_err(|_| wrong(format!("there is no broken node {name:?}")))
-        };
-        return names.iter().map(read).collect();
+    if let Some(site) = unpack_embedded_site(environment)? {
+        let mut modules = BTreeMap::new();
+        for &name in names {
+            let file = site.folder.join("guests").join(format!("{name}.wasm"));
+            let module = fs::read(file).map_err(|_| wrong(format!("there is no broken node {name:?}")))?;
+            modules.insert(name.to_owned(), module);
+        }
+        return Ok(modules);
     }
+
     let Some(checkout) = &environment.checkout else {
-        return Err(wrong(format!(
-            "this raftbox was installed without the broken nodes ({}); {INSTALL}",
-            names.join(", ")
-        )));
+        let names = names.join(", ");
+        return Err(wrong(format!("this raftbox was installed without the broken nodes ({names}); {INSTALL_ADVICE}")));
     };
-    let all = raftbox_mutants::all(checkout).map_err(wrong)?;
+
+    // All broken nodes share one build, so it needs the whole list.
+    let all_mutants = raftbox_mutants::all(checkout).map_err(wrong)?;
     if !raftbox_mutants::are_built(checkout) {
         eprintln!("Building the broken nodes, which takes half a minute the first time.");
     }
-    raftbox_mutants::build(checkout, &all, Some(names)).map_err(wrong)
-}
-
-#[cfg(feature = "full")]
-mod packed {
-    use super::page_data;
-    use super::{Environment, Error, wrong};
-    use anyhow::Context as _;
-    use flate2::Compression;
-    use flate2::read::GzEncoder;
-    use raftbox_scenario::release::archive;
-    use raftbox_sim::cache;
-    use std::fs::{self, File};
-    use std::io::Read as _;
-    use std::path::{Path, PathBuf};
-
-    /// Returns the folder with the contents of the archive, and a lock that keeps it in the cache until the lock is dropped.
-    /// The first call unpacks the archive.
-    pub(super) fn folder(environment: &Environment) -> Result<Option<(PathBuf, Option<File>)>, Error> {
-        let site = raftbox_site::SITE;
-        if site.is_empty() {
-            return Ok(None);
-        }
-        let cache = environment.builds();
-        let held = cache::hold(&cache);
-        // Each version has its own folder, so several versions can run at the same time.
-        let folder = cache.join(format!("site-{:016x}", xxhash_rust::xxh3::xxh3_64(site)));
-        if !folder.exists() {
-            let unpacked = unpack(site, &cache, &folder);
-            unpacked.map_err(|error| {
-                wrong(format!("cannot unpack the page and the broken nodes into {}: {error:#}", cache.display()))
-            })?;
-        }
-        cache::mark_used(&folder);
-        Ok(Some((folder, held)))
-    }
-
-    /// Compresses quickly, since the user waits for it.
-    fn gzip(bytes: &[u8]) -> Vec<u8> {
-        let mut packed = Vec::new();
-        GzEncoder::new(bytes, Compression::fast()).read_to_end(&mut packed).expect("memory takes everything");
-        packed
-    }
-
-    /// Unpacks the archive into a temporary folder, adds the page's data, and renames the folder. So no process ever sees an
-    /// incomplete page.
-    fn unpack(site: &[u8], cache: &Path, folder: &Path) -> anyhow::Result<()> {
-        fs::create_dir_all(cache)?;
-        let aside = cache.join(format!(".site.{}", std::process::id()));
-        for (path, bytes) in archive::unpack(site).context("the archive is damaged")? {
-            let file = aside.join(path);
-            fs::create_dir_all(file.parent().unwrap_or(&aside))?;
-            fs::write(file, bytes)?;
-        }
-        let broken = |name: &&str| {
-            let file = |ending| aside.join(format!("guests/{name}.{ending}"));
-            Ok(((*name).to_owned(), (fs::read_to_string(file("txt"))?, fs::read(file("wasm"))?)))
-        };
-        page_data::write(&aside, |names| names.iter().map(broken).collect(), gzip)?;
-        let renamed = fs::rename(&aside, folder);
-        if renamed.is_err() {
-            fs::remove_dir_all(&aside)?;
-        }
-        // Another process may have unpacked it first.
-        if folder.exists() { Ok(()) } else { Ok(renamed?) }
-    }
-}
-
-#[cfg(not(feature = "full"))]
-mod packed {
-    use super::{Environment, Error};
-    use std::fs::File;
-    use std::path::PathBuf;
-
-    /// Returns `None`, because this command contains no archive.
-    pub(super) fn folder(_: &Environment) -> Result<Option<(PathBuf, Option<File>)>, Error> {
-        Ok(None)
-    }
+    raftbox_mutants::build(checkout, &all_mutants, Some(names)).map_err(wrong)
 }

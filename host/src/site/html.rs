@@ -1,8 +1,16 @@
-//! Writes the page and a run as one document, which needs no server and no network.
+//! Implements `--html`: writes a run or a lesson as one HTML *document*, which needs no server and no network.
 //!
-//! The document contains every file of the page, compressed with gzip and encoded as base64, and `whole.js` unpacks
-//! them. Its policy forbids the browser to load anything else. The page runs the plan of Raft guests again, so the document needs no
-//! events. It cannot run programs, so a run of these has all its events.
+//! The *page* is raftbox's web application, a folder of static files. A document embeds these files in a JSON object
+//! by their paths, each compressed with gzip and encoded as base64. Its inline script `whole.js` unpacks them, and
+//! starts the page. The run or the lesson is a few extra files in that object, at paths that the page knows.
+//!
+//! A *run file* has a [`Header`], with the scenario and the seed, and can have events. That depends on the nodes:
+//!
+//! - *Guests* are Raft nodes written for raftbox, as WebAssembly modules. The page runs them again, so the document
+//!   needs their modules, but no events. A *broken node* is the built-in guest with a deliberate bug.
+//! - *Programs* are ordinary servers. The page cannot run them, so the document has all their events.
+//!
+//! A *lesson* teaches Raft with several runs, and can end with a task. An *account* is the explanation of a failure.
 
 use crate::Error;
 #[cfg(feature = "cli")]
@@ -12,7 +20,7 @@ use crate::cluster::guests::Guests;
 use crate::environment::Environment;
 use crate::site;
 use base64::Engine as _;
-use base64::engine::general_purpose::STANDARD;
+use base64::engine::general_purpose::STANDARD as BASE64;
 use raftbox_check::history::linearizability::drawing::escaped;
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_explain::failure::FailureAccount;
@@ -27,16 +35,18 @@ use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// The start of every such document.
-const MARK: &str = "<!doctype html>\n<!-- raftbox";
+/// The start of every document. raftbox recognises its own files by it, before it overwrites one.
+const SIGNATURE: &str = "<!doctype html>\n<!-- raftbox";
 
-/// The content security policy. The browser may load and run only the contents of the document.
-const POLICY: &str = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsafe-eval' blob:; style-src 'unsafe-inline'; \
-                      img-src data: blob:; base-uri 'none'; form-action 'none'";
+/// Lets the browser load and run only the contents of the document.
+const CONTENT_SECURITY_POLICY: &str = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsafe-eval' blob:; \
+                                       style-src 'unsafe-inline'; img-src data: blob:; base-uri 'none'; \
+                                       form-action 'none'";
 
-/// The prefixes of the files that a document does not pack. It contains them directly, or does not need them. Of the
-/// guests, it contains only those of the run.
-const APART: [&str; 20] = [
+/// The prefixes of the page's files that a document does not embed by default.
+///
+/// It has the styles and `whole.js` inline. It gets guests and lessons only as extra files, and never needs the rest.
+const SKIPPED_PREFIXES: [&str; 20] = [
     "exercises",
     "index.html",
     "sandbox.html",
@@ -60,13 +70,14 @@ const APART: [&str; 20] = [
 ];
 
 /// The path of the run that a document opens.
-const RUN: &str = "given.run";
+const RUN_PATH: &str = "given.run";
 
 /// The path of the failure's account. The command computes it, because parts of it need further runs.
+// RENAME: FINDINGS_PATH
 pub(crate) const FINDINGS: &str = "findings.json";
 
-/// The files that show a lesson, and its task.
-const LESSON_FILES: [&str; 11] = [
+/// The scripts and styles that show a lesson and its task.
+const LESSON_VIEWER_FILES: [&str; 11] = [
     "look.css",
     "lesson.js",
     "lesson-deck.js",
@@ -83,22 +94,32 @@ const LESSON_FILES: [&str; 11] = [
 /// The styles of the page, in their order.
 const STYLES: [&str; 3] = ["look.css", "page.css", "panels.css"];
 
-/// A document that is going to be written.
+/// Files that a document adds to those of the page: each path with its content. The last one of a path counts.
+type ExtraFiles = Vec<(String, Vec<u8>)>;
+
+/// Writes one document. Callers create it before their run, so that a wrong destination is reported early.
+// RENAME: HtmlWriter
 pub(crate) struct Page<'a> {
+    /// The destination.
     pub(crate) file: &'a Path,
-    /// The folder of the page.
-    folder: PathBuf,
+    page_folder: PathBuf,
     environment: &'a Environment,
 }
 
 impl<'a> Page<'a> {
-    /// Checks before a run whether the file can be written, and finds the page. Its first build takes minutes.
+    /// Checks that `file` can be written, and finds the page. The first build of the page takes minutes.
+    // RENAME: prepare
     pub(crate) fn find(file: &'a Path, environment: &'a Environment) -> Result<Self, Error> {
-        files::check_new("--html", file, MARK, "page by raftbox")?;
-        Ok(Self { file, folder: site::page(environment, &mut io::stderr())?, environment })
+        files::check_new("--html", file, SIGNATURE, "page by raftbox")?;
+        let page_folder = site::page(environment, &mut io::stderr())?;
+        Ok(Self { file, page_folder, environment })
     }
 
-    /// Writes the document with a run, whose digest starts with `identity`. `findings` has the account of its failure, also as JSON.
+    /// Writes a document with the run that `header` describes.
+    ///
+    /// The run's digest hashes `identity` first, and then the events. If the run has failed, `findings` has the
+    /// account, and the same as JSON for the page.
+    // RENAME: write_run
     pub(crate) fn write(
         &self,
         nodes: &Nodes,
@@ -106,26 +127,33 @@ impl<'a> Page<'a> {
         identity: &[u8],
         findings: Option<(&FailureAccount, Vec<u8>)>,
     ) -> Result<(), Error> {
-        let mut more = match nodes.guests() {
-            Some(guests) => run_and_guests(header, identity, guests, self.environment),
-            None => vec![(
-                RUN.to_owned(),
-                RunFile::of(header.store(), &nodes.run(header, identity, &nodes.disk(), Keep::All)?.trace).write(),
-            )],
+        let mut extra_files = match nodes.guests() {
+            Some(guests) => guest_run_files(RUN_PATH, header, identity, guests, self.environment),
+            None => {
+                // The nodes are programs. Run them here, to record their events.
+                let run = nodes.run(header, identity, &nodes.disk(), Keep::All)?;
+                let run_file = RunFile::of(header.store(), &run.trace);
+                vec![(RUN_PATH.to_owned(), run_file.write())]
+            }
         };
-        let (account, json) = findings.unzip();
-        more.extend(json.map(|json| (FINDINGS.to_owned(), json)));
-        let title = format!("raftbox: {}, seed {}", header.plan.scenario.name, header.plan.seed);
-        self.save(&title, &[], more, account)
+
+        let (account, account_json) = findings.unzip();
+        if let Some(json) = account_json {
+            extra_files.push((FINDINGS.to_owned(), json));
+        }
+
+        let title = run_title(&header.plan.scenario.name, header.plan.seed);
+        self.write_document(&title, &[], extra_files, account)
     }
 
-    /// Writes the document with a lesson.
+    /// Writes a document with a lesson.
     #[cfg(feature = "cli")]
-    pub(crate) fn write_lesson(&self, lesson: &Checked) -> Result<(), Error> {
-        self.save(&lesson.lesson.about.title, &["lesson.css"], self.lesson(lesson)?, None)
+    pub(crate) fn write_lesson(&self, checked: &Checked) -> Result<(), Error> {
+        let extra_files = self.lesson_with_viewer(checked)?;
+        self.write_document(&checked.lesson.about.title, &["lesson.css"], extra_files, None)
     }
 
-    /// Writes the document with a run that cannot run again, and with the account of its failure and the lesson on that.
+    /// Writes a document with a recorded run that cannot run again, and optionally with a lesson on its failure.
     #[cfg(feature = "cli")]
     pub(crate) fn write_recorded(
         &self,
@@ -133,124 +161,186 @@ impl<'a> Page<'a> {
         account: Option<&FailureAccount>,
         lesson: Option<&Checked>,
     ) -> Result<(), Error> {
-        let mut more = lesson.map(|lesson| self.lesson(lesson)).transpose()?.unwrap_or_default();
-        more.push((RUN.to_owned(), run.write()));
-        let title = format!("raftbox: {}, seed {}", run.head.header.plan.scenario.name, run.head.header.plan.seed);
-        self.save(&title, &["lesson.css"], more, account)
+        let mut extra_files = match lesson {
+            Some(lesson) => self.lesson_with_viewer(lesson)?,
+            None => ExtraFiles::new(),
+        };
+        extra_files.push((RUN_PATH.to_owned(), run.write()));
+
+        let plan = &run.head.header.plan;
+        self.write_document(&run_title(&plan.scenario.name, plan.seed), &["lesson.css"], extra_files, account)
     }
 
-    /// Returns the files and the scripts of a lesson.
+    /// Returns the data of a lesson, and the scripts and styles that show it.
     #[cfg(feature = "cli")]
-    fn lesson(&self, lesson: &Checked) -> Result<Vec<(String, Vec<u8>)>, Error> {
-        let mut all = lesson_files(lesson, self.environment);
-        for name in LESSON_FILES {
-            all.push((name.to_owned(), page_text(&self.folder, name)?.into()));
+    fn lesson_with_viewer(&self, lesson: &Checked) -> Result<ExtraFiles, Error> {
+        let mut files = lesson_files(lesson, self.environment);
+        for name in LESSON_VIEWER_FILES {
+            files.push((name.to_owned(), self.read_page_text(name)?.into_bytes()));
         }
-        Ok(all)
+        Ok(files)
     }
 
-    /// Writes the page with more styles and files. It first shows the picture of the account.
-    fn save(
+    /// Assembles the document, and writes it to the destination. It opens the lesson or the run among `extra_files`.
+    fn write_document(
         &self,
         title: &str,
-        styles: &[&str],
-        more: Vec<(String, Vec<u8>)>,
+        extra_styles: &[&str],
+        extra_files: ExtraFiles,
         account: Option<&FailureAccount>,
     ) -> Result<(), Error> {
-        let document = document(&self.folder, title, styles, more, &site::poster::html(account))?;
-        files::write_new("--html", self.file, document.as_bytes()).map(drop)
+        // The browser shows the poster, a static picture of the failure, until the page has started.
+        let poster = site::poster::html(account);
+
+        // An extra file replaces a file of the page that has the same path.
+        let page_files = site::read_page_files(&self.page_folder, &SKIPPED_PREFIXES)?;
+        let mut encoded_files = Map::new();
+        for (path, bytes) in page_files.into_iter().chain(extra_files) {
+            encoded_files.insert(path, BASE64.encode(gzip::pack(&bytes)).into());
+        }
+
+        // The styles and the script that unpacks the files are inline, as plain text.
+        let mut style = String::new();
+        for name in STYLES.iter().chain(extra_styles) {
+            style += &self.read_page_text(name)?;
+        }
+        let script = self.read_page_text("whole.js")?;
+
+        let document = format!(
+            r#"{SIGNATURE}: this document is complete, and needs no network -->
+<html lang="en">
+<head>
+<meta charset="utf-8">
+<meta http-equiv="Content-Security-Policy" content="{CONTENT_SECURITY_POLICY}">
+<meta name="viewport" content="width=device-width, initial-scale=1">
+<meta name="color-scheme" content="light dark">
+<title>{title}</title>
+<link rel="icon" href="data:,">
+<style>
+{style}</style>
+</head>
+<body>
+<noscript>raftbox runs inside this page. It needs JavaScript and a current browser.</noscript>
+{poster}<script type="application/json" id="files">{files_json}</script>
+<script type="module">
+{script}</script>
+</body>
+</html>
+"#,
+            title = escaped(title),
+            files_json = Value::Object(encoded_files),
+        );
+        files::write_new("--html", self.file, document.as_bytes())?;
+        Ok(())
+    }
+
+    fn read_page_text(&self, name: &str) -> Result<String, Error> {
+        fs::read_to_string(self.page_folder.join(name)).map_err(|_| site::outdated_page_error())
     }
 }
 
-/// Returns the files by which the page shows a lesson in place of the built-in ones.
+fn run_title(scenario_name: &str, seed: u64) -> String {
+    format!("raftbox: {scenario_name}, seed {seed}")
+}
+
+/// Returns the files that make the page show this lesson in place of the built-in ones.
 #[cfg(feature = "cli")]
-pub(crate) fn lesson_files(lesson: &Checked, environment: &Environment) -> Vec<(String, Vec<u8>)> {
-    super::lessons::alone(lesson).into_iter().chain(runs_of_lesson(lesson, environment)).collect()
+pub(crate) fn lesson_files(lesson: &Checked, environment: &Environment) -> ExtraFiles {
+    let mut files = Vec::from(super::lessons::json_files_for_single_lesson(lesson));
+    files.extend(lesson_run_files(lesson, environment));
+    files
 }
 
-/// Returns the runs of a lesson with their guests, which the sandbox needs.
+/// Returns the runs of a lesson with their guests, so that a reader can open them in the page's sandbox.
 #[cfg(feature = "cli")]
-pub(super) fn runs_of_lesson(lesson: &Checked, environment: &Environment) -> Vec<(String, Vec<u8>)> {
-    let mut all = Vec::new();
-    let mut add = |path: String, header: &Header, guests: &Guests| {
-        let files = run_and_guests(header, &header.bytes(), guests, environment).into_iter();
-        all.extend(files.map(|(own, bytes)| (if own == RUN { path.clone() } else { own }, bytes)));
-    };
-    for run in &lesson.runs {
-        add(format!("scenarios/{}.run", run.header.plan.scenario.name.replace(':', ".")), &run.header, &run.guests);
+pub(super) fn lesson_run_files(checked: &Checked, environment: &Environment) -> ExtraFiles {
+    let mut files = ExtraFiles::new();
+    for run in &checked.runs {
+        // The scenario `name:variant` has the file `name.variant.run`.
+        let path = format!("scenarios/{}.run", run.header.plan.scenario.name.replace(':', "."));
+        files.extend(guest_run_files(&path, &run.header, &run.header.bytes(), &run.guests, environment));
     }
-    if let Some((task, run)) = lesson.lesson.task.as_ref().and_then(|task| Some((task, lesson.run_of(&task.run)?))) {
-        add(format!("lessons/{}.run", lesson.name), &run.with(&task.by), &run.guests);
+
+    // One more run shows the solution of the task: the task's run, with the steps that solve it.
+    if let Some(task) = &checked.lesson.task
+        && let Some(run) = checked.run_of(&task.run)
+    {
+        let path = format!("lessons/{}.run", checked.name);
+        let solution = run.with(&task.by);
+        files.extend(guest_run_files(&path, &solution, &solution.bytes(), &run.guests, environment));
     }
-    all
+    files
 }
 
-fn page_text(folder: &Path, name: &str) -> Result<String, Error> {
-    fs::read_to_string(folder.join(name)).map_err(|_| site::outdated())
-}
-
-/// Returns the page in `folder` as a document with more styles and files. It opens the lesson or the run among these.
-fn document(
-    folder: &Path,
-    title: &str,
-    styles: &[&str],
-    more: Vec<(String, Vec<u8>)>,
-    poster: &str,
-) -> Result<String, Error> {
-    let text = |name: &str| page_text(folder, name);
-    let files = site::read(folder, &APART)?.into_iter().chain(more);
-    let files = Map::from_iter(files.map(|(path, bytes)| (path, STANDARD.encode(gzip::pack(&bytes)).into())));
-    let title = escaped(title);
-    let style: String = STYLES.into_iter().chain(styles.iter().copied()).map(text).collect::<Result<_, _>>()?;
-    let (script, files) = (text("whole.js")?, Value::from(files));
-    Ok(format!(
-        "{MARK}: this document is complete, and needs no network -->\n<html lang=\"en\">\n<head>\n<meta charset=\"utf-8\">\n\
-         <meta http-equiv=\"Content-Security-Policy\" content=\"{POLICY}\">\n\
-         <meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">\n\
-         <meta name=\"color-scheme\" content=\"light dark\">\n<title>{title}</title>\n<link rel=\"icon\" href=\"data:,\">\n\
-         <style>\n{style}</style>\n</head>\n<body>\n\
-         <noscript>raftbox runs inside this page. It needs JavaScript and a current browser.</noscript>\n{poster}\
-         <script type=\"application/json\" id=\"files\">{files}</script>\n<script type=\"module\">\n{script}</script>\n</body>\n\
-         </html>\n"
-    ))
-}
-
-/// Returns the run file, and the guests that the page needs for the run and for other seeds of its scenario:
+/// Returns a run file without events at `run_path`, and the guests for this run and for other seeds of its scenario.
 ///
-/// - The user's own guest is `given.wasm`, and the page runs it in place of the built-in one.
-/// - The current broken nodes have their names.
-/// - The run file holds all others, which are the guests of an earlier release.
-fn run_and_guests(
+/// The page has the built-in guest already. It looks for the others here:
+///
+/// | guest | location |
+/// |---|---|
+/// | the user's own, which runs in place of the built-in one | `given.wasm` |
+/// | one that the scenario names, such as a current broken node | `guests/NAME.wasm` |
+/// | in a run of an earlier release, any but a current broken node | inside the run file |
+fn guest_run_files(
+    run_path: &str,
     header: &Header,
     identity: &[u8],
     guests: &Guests,
     environment: &Environment,
-) -> Vec<(String, Vec<u8>)> {
-    // The page finds a module by its name, which must be the name of a file.
-    let file_name = |name: &str| {
-        let is_kept = |c: char| c.is_ascii_alphanumeric() || ['.', '-', '_'].contains(&c);
-        if is_module(name) { name.replace(|c| !is_kept(c), "-") } else { name.to_owned() }
-    };
+) -> ExtraFiles {
     let mut header = header.clone();
-    header.plan.scenario.rename_modules(file_name);
-    let header = &header;
-    let (mut named, mut files, mut held) = (BTreeMap::new(), Vec::new(), Vec::new());
-    let is_old = release::of(header).is_some();
-    if is_old {
-        // Without the current broken nodes, the page still shows the recorded run.
-        let names: Vec<&str> = header.plan.scenario.guests().into_iter().flatten().collect();
-        named = if names.is_empty() { named } else { site::broken(&names, environment).unwrap_or_default() };
-    }
-    for (name, bytes) in guests.foreign() {
-        match name.map(file_name).as_deref() {
-            Some(name) if named.get(name).is_some_and(|current| current == bytes) => {}
-            _ if is_old => held.push(PackedGuest::new(bytes)),
-            Some(name) => drop(named.insert(name.to_owned(), bytes.to_vec())),
-            None => files.push(("given.wasm".to_owned(), bytes.to_vec())),
+    header.plan.scenario.rename_modules(guest_file_name);
+
+    // The run of an earlier release keeps its old guests, but other seeds use the current ones.
+    let is_from_earlier_release = release::of(&header).is_some();
+    let mut modules_by_name =
+        if is_from_earlier_release { current_broken_nodes(&header, environment) } else { BTreeMap::new() };
+
+    // Sort the guests that are not built in, as the table says.
+    let mut files = ExtraFiles::new();
+    let mut guests_in_run_file = Vec::new();
+    for (name, module) in guests.foreign() {
+        let name = name.map(guest_file_name);
+        let included_module = name.as_ref().and_then(|name| modules_by_name.get(name));
+        if included_module.is_some_and(|included| included == module) {
+            continue;
+        }
+
+        if is_from_earlier_release {
+            guests_in_run_file.push(PackedGuest::new(module));
+        } else if let Some(name) = name {
+            modules_by_name.insert(name, module.to_vec());
+        } else {
+            files.push(("given.wasm".to_owned(), module.to_vec()));
         }
     }
-    files.extend(named.into_iter().map(|(name, bytes)| (format!("guests/{name}.wasm"), bytes)));
-    let run = RunFile::of(header.store(), &Trace::new(identity, Keep::Nothing)).with_guests(held);
-    files.push((RUN.into(), run.write()));
+    for (name, module) in modules_by_name {
+        files.push((format!("guests/{name}.wasm"), module));
+    }
+
+    let empty_trace = Trace::new(identity, Keep::Nothing);
+    let run_file = RunFile::of(header.store(), &empty_trace).with_guests(guests_in_run_file);
+    files.push((run_path.to_owned(), run_file.write()));
     files
+}
+
+/// Returns this release's modules of the broken nodes that a scenario names.
+fn current_broken_nodes(header: &Header, environment: &Environment) -> BTreeMap<String, Vec<u8>> {
+    let names: Vec<&str> = header.plan.scenario.guests().into_iter().flatten().collect();
+    if names.is_empty() {
+        return BTreeMap::new();
+    }
+    // Without them, the page still shows the recorded run. So an error is no reason to fail.
+    site::broken(&names, environment).unwrap_or_default()
+}
+
+/// Makes the name of a guest fit for a file, because the page finds a module by that name.
+///
+/// A scenario can name a guest by its path: `out/my node.wasm` becomes `out-my-node.wasm`. Other names stay.
+fn guest_file_name(name: &str) -> String {
+    if !is_module(name) {
+        return name.to_owned();
+    }
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
+    name.replace(|c| !is_allowed(c), "-")
 }

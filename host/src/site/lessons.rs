@@ -59,7 +59,7 @@ pub(super) fn own(checked: &Checked) -> Value {
 }
 
 /// Returns the paths and the contents of the two files by which the page shows one lesson in place of the built-in ones.
-pub(super) fn alone(checked: &Checked) -> [(String, Vec<u8>); 2] {
+pub(super) fn json_files_for_single_lesson(checked: &Checked) -> [(String, Vec<u8>); 2] {
     let list = json!({ "lessons": [own(checked)], "challenges": [], "nodes": [] });
     [("lessons.json".into(), list.to_string().into()), (path(&checked.name), beats(checked))]
 }

@@ -79,7 +79,7 @@ fn name_of(path: &Path) -> String {
 impl<'a> Published<'a> {
     /// Reads the page, and runs the built-in lessons that it lacks.
     pub(crate) fn new(environment: &'a Environment, out: &mut dyn Write) -> Result<Self, Error> {
-        let mut files = super::read(&super::page(environment, out)?, &[])?;
+        let mut files = super::read_page_files(&super::page(environment, out)?, &[])?;
         let _shown = environment.show_progress("running the lessons");
         for (name, _) in LESSONS {
             if let Entry::Vacant(file) = files.entry(lessons::path(name)) {
@@ -102,7 +102,7 @@ impl<'a> Published<'a> {
 
     fn add_lesson(&mut self, source: &Path, name: &str) -> Result<(&'static str, String), Error> {
         let checked = Checked::read_as(&source.to_string_lossy(), Some(name), self.environment)?;
-        for (path, bytes) in html::runs_of_lesson(&checked, self.environment) {
+        for (path, bytes) in html::lesson_run_files(&checked, self.environment) {
             // The page has the built-in scenarios and nodes already.
             if path.contains(name) && self.files.get(&path).is_some_and(|other| *other != bytes) {
                 return Err(same_name(source, name));
@@ -128,9 +128,9 @@ impl<'a> Published<'a> {
 
     /// Appends an item to a list in `lessons.json`.
     fn append(&mut self, list: &str, item: Value) -> Result<(), Error> {
-        let bytes = self.files.get_mut("lessons.json").ok_or_else(super::outdated)?;
-        let mut json: Value = serde_json::from_slice(bytes).map_err(|_| super::outdated())?;
-        json.get_mut(list).and_then(Value::as_array_mut).ok_or_else(super::outdated)?.push(item);
+        let bytes = self.files.get_mut("lessons.json").ok_or_else(super::outdated_page_error)?;
+        let mut json: Value = serde_json::from_slice(bytes).map_err(|_| super::outdated_page_error())?;
+        json.get_mut(list).and_then(Value::as_array_mut).ok_or_else(super::outdated_page_error)?.push(item);
         *bytes = json.to_string().into();
         Ok(())
     }

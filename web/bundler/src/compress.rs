@@ -2,7 +2,7 @@
 //!
 //! To compress as far as that goes takes a minute, so copies are kept in the target folder by the hash of what they hold.
 
-use crate::{File, Result};
+use crate::{FileSize, Result};
 use raftbox::scenario::release::gzip;
 use raftbox_web_build::{archive, kept};
 use std::fs;
@@ -17,7 +17,7 @@ const SMALL: usize = 500;
 ///
 /// # Errors
 /// If a file cannot be read or written.
-pub(crate) fn all(folder: &Path) -> Result<Vec<File>> {
+pub(crate) fn write_compressed_copies(folder: &Path) -> Result<Vec<FileSize>> {
     let (mut contents, mut files) = (Vec::new(), Vec::new());
     archive::gather(folder, "", &mut contents)?;
     for (path, content) in contents {
@@ -25,7 +25,7 @@ pub(crate) fn all(folder: &Path) -> Result<Vec<File>> {
         // Broken nodes are many, and few people load one.
         let sent =
             if packs && !path.starts_with("guests/") { copies(&folder.join(&path), &content)? } else { content.len() };
-        files.push(File { path, bytes: content.len() as u64, sent: sent as u64 });
+        files.push(FileSize { path, bytes: content.len() as u64, sent: sent as u64 });
     }
     Ok(files)
 }

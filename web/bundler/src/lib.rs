@@ -1,13 +1,22 @@
-//! Builds the page, and releases.
+//! Implements `cargo web`, which builds raftbox's web application (the *page*), and `cargo dist`, for releases.
 //!
-//! [`build`] joins the code of the page, from `raftbox-web-build`, and its data, from the command. The result in `web/dist` is
-//! ready for any static host. The page must load quickly anywhere, so what it loads at first has a budget, over which the build
-//! fails ([`check_budget`]).
+//! `main.rs` and the browser tests call this file. [`build`] puts four things into a folder, usually `web/dist`, which
+//! any static host can then serve:
 //!
-//! | file | what it makes |
+//! 1. The code of the page, which the crate `raftbox-web-build` compiles.
+//! 2. Its scenarios, and their *broken nodes*: Raft nodes with a deliberate bug. The crate `raftbox` writes these.
+//! 3. The steps (*beats*) of each lesson with their figures, which come from running the lesson.
+//! 4. Compressed copies of the files.
+//!
+//! The command `raftbox` can also serve the page itself, and needs only the first two: see [`build_for_command`].
+//!
+//! The page must load quickly anywhere. So the files that it loads at its start have a budget. After a full build,
+//! `cargo web` calls [`check_budget`], and fails if they exceed it.
+//!
+//! | file | result |
 //! |---|---|
 //! | `compress` | compressed copies beside the files |
-//! | [`profile`] | the command, optimised for what it does often |
+//! | [`profile`] | the command, with profile-guided optimisation |
 //! | [`release`] | archives and packages |
 
 mod compress;
@@ -19,16 +28,16 @@ pub use anyhow::{Error, Result};
 use raftbox::cli::{Environment, page_data};
 use raftbox::scenario::release::gzip;
 use raftbox_web_build::{broken_nodes, workspace};
-use std::fmt::Write as _;
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The most bytes that the page may load at first, all files together, compressed with Brotli: what it takes today, so that it
-/// does not grow unseen.
+/// The most bytes that the page may load at its start: all files together, compressed with Brotli.
+///
+/// The number is kept close to the real size, so that any growth is noticed.
 pub const BUDGET: u64 = 822_500;
 
-/// What is loaded later, or only one of it: paths that begin so do not count for the budget.
-const LATER: [&str; 22] = [
+/// Paths with these prefixes do not count for the budget. The page loads them later, or loads only one of their kind.
+const UNBUDGETED_PREFIXES: [&str; 22] = [
     "exercises",
     "figure-failure",
     "inspector",
@@ -53,106 +62,122 @@ const LATER: [&str; 22] = [
     "preview",
 ];
 
-/// A file of the page.
+/// The sizes of one file of the built page.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct File {
-    /// Its path in `web/dist`.
+pub struct FileSize {
+    /// The path of the file, relative to the folder of the page.
     pub path: String,
-    /// Its size.
+    /// Its size on disk.
     pub bytes: u64,
-    /// Its size when it is sent: compressed with Brotli, if that helps.
+    /// The bytes that a server sends for it: compressed with Brotli, if that helps.
     pub sent: u64,
 }
 
-/// Where the page is left.
+/// Returns `web/dist`, the usual folder of the built page.
 #[must_use]
+// RENAME: dist_folder
 pub fn dist() -> PathBuf {
     workspace().join("web").join("dist")
 }
 
-/// Builds the page into a folder, in place of what was there, and returns its files.
+/// Builds the whole page, and replaces the folder `dist` with it. Returns the sizes of its files, sorted by path.
+///
+/// The old page stays until the new one is complete.
 ///
 /// # Errors
-/// If the module does not build, or a file cannot be written.
-pub fn build(dist: &Path) -> Result<Vec<File>> {
-    let aside = aside(dist);
-    let files = page(&aside);
-    let done = files.and_then(|files| {
-        if dist.exists() {
-            fs::remove_dir_all(dist).with_context(|| format!("{} cannot be replaced", dist.display()))?;
-        }
-        fs::rename(&aside, dist).with_context(|| format!("{} cannot be written", dist.display()))?;
-        Ok(files)
-    });
-    if done.is_err() {
-        drop(fs::remove_dir_all(&aside));
+/// If the code of the page does not compile, or a file cannot be written.
+pub fn build(dist: &Path) -> Result<Vec<FileSize>> {
+    let staging = StagingFolder::beside(dist);
+    write_code_and_scenarios(&staging.path)?;
+
+    // A static host can neither run lessons nor be relied on to compress, so both happen here.
+    let environment = Environment { checkout: Some(workspace()), ..Environment::of_this_process() };
+    page_data::write_beats(&staging.path, &environment)?;
+    let mut files = compress::write_compressed_copies(&staging.path)?;
+    files.sort_by(|a, b| a.path.cmp(&b.path));
+
+    // A rename cannot replace a folder that has files.
+    if dist.exists() {
+        fs::remove_dir_all(dist).with_context(|| format!("{} cannot be replaced", dist.display()))?;
     }
-    done
+    fs::rename(&staging.path, dist).with_context(|| format!("{} cannot be written", dist.display()))?;
+    Ok(files)
 }
 
-/// Builds only the files that the command needs, unless the folder has a page. The command runs a lesson when somebody opens it, and
-/// needs no compressed copies to serve this machine.
+/// Builds only the files that the command needs, for `cargo web --quick`. If `dist` has a page by then, that one stays.
+///
+/// The command runs a lesson when somebody opens it, and needs no compressed copies to serve this machine.
 ///
 /// # Errors
-/// As for [`build`].
+/// As for [`build`], and if `dist` has files but no page.
 pub fn build_for_command(dist: &Path) -> Result<()> {
-    let aside = aside(dist);
-    let built = essentials(&aside).and_then(|()| match fs::rename(&aside, dist) {
+    let staging = StagingFolder::beside(dist);
+    write_code_and_scenarios(&staging.path)?;
+
+    match fs::rename(&staging.path, dist) {
+        Ok(()) => Ok(()),
+        // An earlier or a concurrent build has provided the page.
         Err(_) if dist.join("index.html").exists() => Ok(()),
-        renamed => renamed.with_context(|| format!("{} cannot be written; remove it", dist.display())),
-    });
-    drop(fs::remove_dir_all(&aside));
-    built
+        Err(error) => Err(error).with_context(|| format!("{} cannot be written; remove it", dist.display())),
+    }
 }
 
-/// Returns the folder in which a page is built. It is renamed at the end, so a server never sees half of a page.
-fn aside(dist: &Path) -> PathBuf {
-    dist.with_file_name(format!(".dist.{}", std::process::id()))
+/// The temporary folder in which a page is built. It is renamed at the end, so a server never sees half of a new page.
+struct StagingFolder {
+    path: PathBuf,
+}
+
+impl StagingFolder {
+    /// Chooses the path. The ID of the process keeps concurrent builds apart.
+    fn beside(dist: &Path) -> Self {
+        Self { path: dist.with_file_name(format!(".dist.{}", std::process::id())) }
+    }
+}
+
+impl Drop for StagingFolder {
+    /// Removes the files of a build that was not used. After a rename, the folder is gone, so errors are ignored.
+    fn drop(&mut self) {
+        drop(fs::remove_dir_all(&self.path));
+    }
 }
 
 /// Writes the code of the page, its scenarios and their broken nodes into a folder.
-fn essentials(folder: &Path) -> Result<()> {
+fn write_code_and_scenarios(folder: &Path) -> Result<()> {
     raftbox_web_build::code(folder)?;
     page_data::write(folder, |names| broken_nodes(Some(names)), gzip::pack)
 }
 
-/// Writes all of the page into a folder.
-fn page(folder: &Path) -> Result<Vec<File>> {
-    essentials(folder)?;
-    page_data::write_beats(folder, &Environment { checkout: Some(workspace()), ..Environment::of_this_process() })?;
-    let mut files = compress::all(folder)?;
-    files.sort_by(|a, b| a.path.cmp(&b.path));
-    Ok(files)
+/// Returns the number of compressed bytes that the page loads at its start.
+fn initial_load_bytes(files: &[FileSize]) -> u64 {
+    files.iter().filter(|file| counts_for_budget(&file.path)).map(|file| file.sent).sum()
 }
 
-/// How many bytes the page loads at first, compressed.
-fn first_load(files: &[File]) -> u64 {
-    let first = files.iter().filter(|file| !LATER.iter().any(|later| file.path.starts_with(later)));
-    first.map(|file| file.sent).sum()
+fn counts_for_budget(path: &str) -> bool {
+    !UNBUDGETED_PREFIXES.iter().any(|prefix| path.starts_with(prefix))
 }
 
-/// The sizes of all files, a line each, and what is loaded at first.
+/// Formats a line with the sizes of each file, and a last line that compares the initial load with the budget.
 #[must_use]
-pub fn table(files: &[File]) -> String {
-    let mut text = format!("{:>9}  {:>9}  file\n", "bytes", "sent");
-    for File { path, bytes, sent } in files {
-        writeln!(text, "{bytes:>9}  {sent:>9}  {path}").expect("a string takes everything");
+pub fn format_size_table(files: &[FileSize]) -> String {
+    let mut table = format!("{:>9}  {:>9}  file\n", "bytes", "sent");
+    for FileSize { path, bytes, sent } in files {
+        table += &format!("{bytes:>9}  {sent:>9}  {path}\n");
     }
-    let first = first_load(files);
-    writeln!(text, "the page loads {first} bytes at first, compressed; {BUDGET} are allowed")
-        .expect("a string takes everything");
-    text
+
+    let initial_bytes = initial_load_bytes(files);
+    table += &format!("the page loads {initial_bytes} bytes at first, compressed; {BUDGET} are allowed\n");
+    table
 }
 
-/// Whether the page is small enough.
+/// Checks the size of the files that the page loads at its start.
 ///
 /// # Errors
-/// If it is not.
-pub fn check_budget(files: &[File]) -> Result<()> {
-    let first = first_load(files);
+/// If they exceed [`BUDGET`].
+pub fn check_budget(files: &[FileSize]) -> Result<()> {
+    let initial_bytes = initial_load_bytes(files);
     ensure!(
-        first <= BUDGET,
-        "the page loads {first} bytes at first, compressed, and {BUDGET} are allowed; make it smaller"
+        initial_bytes <= BUDGET,
+        "the page loads {initial_bytes} bytes at first, compressed, and {BUDGET} are allowed; make it smaller"
     );
     Ok(())
 }
@@ -163,7 +188,7 @@ mod tests {
 
     #[test]
     fn a_page_over_the_budget_is_refused() {
-        let file = |path: &str, sent| File { path: path.into(), bytes: 2 * sent, sent };
+        let file = |path: &str, sent| FileSize { path: path.into(), bytes: 2 * sent, sent };
         let later = file("gate_bg.wasm", BUDGET);
         assert!(check_budget(&[file("a", BUDGET - 1), file("b", 1), later.clone()]).is_ok());
         let error = check_budget(&[file("a", BUDGET), file("b", 1), later]).unwrap_err().to_string();
@@ -171,6 +196,6 @@ mod tests {
         let expected =
             format!("the page loads {over} bytes at first, compressed, and {BUDGET} are allowed; make it smaller");
         assert_eq!(error, expected);
-        assert!(table(&[file("a", 3), file("b", 4)]).contains("the page loads 7 bytes at first"));
+        assert!(format_size_table(&[file("a", 3), file("b", 4)]).contains("the page loads 7 bytes at first"));
     }
 }

@@ -8,7 +8,7 @@
 //! | `cargo dist` | the command with all of it, in an archive, and the packages of all crates |
 //! | `cargo dist --quick` | the same without further optimisation, to test the installation |
 
-use raftbox_web_bundler::{Result, build, build_for_command, check_budget, dist, profile, release, table};
+use raftbox_web_bundler::{Result, build, build_for_command, check_budget, dist, format_size_table, profile, release};
 use std::io::Write as _;
 use std::process::ExitCode;
 
@@ -17,7 +17,7 @@ fn run(args: &[String]) -> Result<()> {
     match args.as_slice() {
         [] => {
             let files = build(&dist())?;
-            write!(std::io::stdout().lock(), "{}", table(&files))?;
+            write!(std::io::stdout().lock(), "{}", format_size_table(&files))?;
             check_budget(&files)
         }
         ["--quick"] => build_for_command(&dist()),
