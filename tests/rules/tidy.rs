@@ -243,7 +243,7 @@ fn chance_is_drawn_in_few_places() {
     let drawers = [
         "host/course/src/faults.rs",
         "host/event/src/draw.rs",
-        "host/programs/src/chance.rs",
+        "host/programs/src/random.rs",
         "host/scenarios/src/swarm.rs",
         "host/sim/src/scheduler",
         "host/sim/src/world/disk/tests.rs",

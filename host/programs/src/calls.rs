@@ -42,12 +42,15 @@ pub(crate) mod threads;
 mod waiting;
 mod yielding;
 
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::Descriptor;
 use crate::process::Process;
-use abi::{Caller, RAFTBOX, WASI, finish, finish_sync, parts, record_stack, running_test, with_memory, with_process};
+use abi::{
+    Caller, RAFTBOX, WASI, memory_and_process, record_stack, running_test, to_errno, to_sync_fd, with_memory,
+    with_process,
+};
 use raftbox_sim::stacks::CallKind;
-use waiting::answered;
+use waiting::wait_for_sync;
 use wasmtime::Linker;
 use yielding::end_turn;
 
@@ -72,10 +75,10 @@ fn check_work(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
 macro_rules! define {
     ($linker:expr, $file:ident: $($name:ident($($arg:ident: $kind:ty),*);)*) => {$(
         $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
-            let (mut memory, process) = parts(&mut caller);
-            let answer = $file::$name(process, &mut memory, $($arg),*);
-            process.refresh(&mut memory);
-            finish(answer, process)
+            let (mut memory, process) = memory_and_process(&mut caller);
+            let result = $file::$name(process, &mut memory, $($arg),*);
+            process.refresh_mmaps(&mut memory);
+            to_errno(result, process)
         })?;
     )*};
 }
@@ -85,8 +88,8 @@ macro_rules! refuse {
     ($linker:expr, $($name:ident($($kind:ty),*);)*) => {$(
         $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_>, $(_: $kind),*| {
             let test = running_test(&caller);
-            let answer = caller.data_mut().kernel.console.refuse(stringify!($name), test.as_deref());
-            finish(answer, caller.data_mut())
+            let result = caller.data_mut().kernel.console.refuse(stringify!($name), test.as_deref());
+            to_errno(result, caller.data_mut())
         })?;
     )*};
 }
@@ -163,15 +166,15 @@ fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap_async(WASI, "poll_oneoff", |mut caller: Caller<'_>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
             let (wanted, events, count, out) = args;
-            let answer = waiting::poll_oneoff(&mut caller, wanted, events, count, out).await?;
-            finish(answer, caller.data_mut())
+            let result = waiting::poll_oneoff(&mut caller, wanted, events, count, out).await?;
+            to_errno(result, caller.data_mut())
         })
     })?;
     linker.func_wrap(WASI, "proc_exit", |mut caller: Caller<'_>, code: u32| {
         record_stack(&mut caller, CallKind::Exit);
         // As on Linux, only the last 8 bits of the code count.
         let code = if caller.data().kernel.is_released_0_1_1 { code } else { code & 0xff };
-        finish(Err(Stop::Exit(code)), caller.data_mut()).map(drop)
+        to_errno(Err(SyscallError::Exit(code)), caller.data_mut()).map(drop)
     })?;
     Ok(())
 }
@@ -179,8 +182,8 @@ fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
 /// Reads a clock.
 fn read_clock(caller: &mut Caller<'_>, clock: u32, out: u32) -> wasmtime::Result<u32> {
     check_work(caller)?;
-    let (mut memory, process) = parts(caller);
-    finish(system::clock_time_get(process, &mut memory, clock, out), process)
+    let (mut memory, process) = memory_and_process(caller);
+    to_errno(system::clock_time_get(process, &mut memory, clock, out), process)
 }
 
 /// Defines the functions that can wait for the disk of the machine, or for other programs.
@@ -189,10 +192,10 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
         linker.func_wrap_async(WASI, "clock_time_get", |mut caller: Caller<'_>, args: (u32, u64, u32)| {
             Box::new(async move {
                 let process = caller.data();
-                if process.kernel.machine.as_ref().is_some_and(|machine| machine.is_over(&process.kernel.clock)) {
+                if process.kernel.machine.as_ref().is_some_and(|machine| machine.is_turn_over(&process.kernel.clock)) {
                     let now = process.kernel.clock.now;
-                    if let Err(stop) = end_turn(&mut caller, now).await {
-                        return finish(Err(stop), caller.data_mut());
+                    if let Err(error) = end_turn(&mut caller, now).await {
+                        return to_errno(Err(error), caller.data_mut());
                     }
                 }
                 read_clock(&mut caller, args.0, args.2)
@@ -206,10 +209,10 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
     for name in ["fd_sync", "fd_datasync"] {
         linker.func_wrap_async(WASI, name, |mut caller: Caller<'_>, (fd,): (u32,)| {
             Box::new(async move {
-                let (mut memory, process) = parts(&mut caller);
+                let (mut memory, process) = memory_and_process(&mut caller);
                 let number = files::sync(process, &mut memory, fd);
-                let answer = answered(&mut caller, number).await?;
-                finish(answer, caller.data_mut())
+                let result = wait_for_sync(&mut caller, number).await?;
+                to_errno(result, caller.data_mut())
             })
         })?;
     }
@@ -217,27 +220,27 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
         Box::new(async move {
             let (fd, at, count, out) = args;
             let sent = io_points::write(&mut caller, fd, at, count).await?;
-            let (mut memory, process) = parts(&mut caller);
+            let (mut memory, process) = memory_and_process(&mut caller);
             let written = match sent {
-                Some(sent) => sent.and_then(|sent| memory.put_u32(out, sent.try_into().map_err(|_| Errno::Invalid)?)),
+                Some(sent) => sent.and_then(|sent| memory.write_u32(out, sent.try_into().map_err(|_| Errno::Invalid)?)),
                 None => files::fd_write(process, &mut memory, fd, at, count, out),
             };
-            process.refresh(&mut memory);
-            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd, None, out));
-            let answer = answered(&mut caller, number).await?;
-            finish(answer, caller.data_mut())
+            process.refresh_mmaps(&mut memory);
+            let number = written.and_then(|()| files::start_sync_if_o_sync(process, &mut memory, fd, None, out));
+            let result = wait_for_sync(&mut caller, number).await?;
+            to_errno(result, caller.data_mut())
         })
     })?;
     linker.func_wrap_async(WASI, "fd_pwrite", |mut caller: Caller<'_>, args: (u32, u32, u32, u64, u32)| {
         Box::new(async move {
             let (fd, buffers, count, at, out) = args;
             io_points::pass(&mut caller, "write").await?;
-            let (mut memory, process) = parts(&mut caller);
+            let (mut memory, process) = memory_and_process(&mut caller);
             let written = files::fd_pwrite(process, &mut memory, fd, buffers, count, at, out);
-            process.refresh(&mut memory);
-            let number = written.and_then(|()| files::sync_write(process, &mut memory, fd, Some(at), out));
-            let answer = answered(&mut caller, number).await?;
-            finish(answer, caller.data_mut())
+            process.refresh_mmaps(&mut memory);
+            let number = written.and_then(|()| files::start_sync_if_o_sync(process, &mut memory, fd, Some(at), out));
+            let result = wait_for_sync(&mut caller, number).await?;
+            to_errno(result, caller.data_mut())
         })
     })?;
     Ok(())
@@ -248,13 +251,13 @@ fn define_for_go(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker
         .func_wrap(RAFTBOX, "reorder", |mut caller: Caller<'_>, ready: u32| caller.data_mut().choices.reorder(ready))?;
     linker.func_wrap(RAFTBOX, "in_cluster", |caller: Caller<'_>| u32::from(caller.data().kernel.machine.is_some()))?;
-    with_memory!(linker, |process, memory| finish_sync sync(fd: u32) => files::sync(process, memory, fd););
-    with_process!(linker, |process| finish synced(fd: u32) => end_sync(process, fd););
+    with_memory!(linker, |process, memory| to_sync_fd sync(fd: u32) => files::sync(process, memory, fd););
+    with_process!(linker, |process| to_errno synced(fd: u32) => end_sync(process, fd););
     Ok(())
 }
 
 /// Returns the answer of the disk to a sync.
-fn end_sync(process: &mut Process, fd: u32) -> Answer {
+fn end_sync(process: &mut Process, fd: u32) -> SyscallResult {
     let Descriptor::Sync(number) = *process.descriptors.get(fd)? else { return Err(Errno::BadDescriptor.into()) };
-    process.kernel.synced(number).unwrap_or_else(|| Err(Errno::Again.into()))
+    process.kernel.take_sync_result(number).unwrap_or_else(|| Err(Errno::Again.into()))
 }

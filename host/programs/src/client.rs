@@ -33,13 +33,13 @@ mod wording;
 mod worker;
 mod workload;
 
-use crate::chance::Chance;
 use crate::clock::START;
 use crate::corrections::Addition;
 use crate::ending::Ending;
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::net::Host;
 use crate::process::{Ended, Execution, Process};
+use crate::random::RandomStream;
 pub use protocol::{Dialect, Protocol};
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_observe::roster::Roster;
@@ -185,9 +185,9 @@ impl Plan {
     }
 
     /// Draws one of them.
-    fn any_place(&self, chance: &mut Chance) -> usize {
+    fn any_place(&self, rng: &mut RandomStream) -> usize {
         let places = self.places();
-        places[usize::try_from(chance.below(places.len() as u64)).expect("there are few servers")]
+        places[usize::try_from(rng.below(places.len() as u64)).expect("there are few servers")]
     }
 
     /// Returns the next such place, and wraps around. So a worker leaves a removed server at its first error.
@@ -196,8 +196,8 @@ impl Plan {
         places.iter().copied().find(|next| *next > place).unwrap_or(places[0])
     }
 
-    fn any_server(&self, chance: &mut Chance) -> Host {
-        self.servers[self.any_place(chance)]
+    fn any_server(&self, rng: &mut RandomStream) -> Host {
+        self.servers[self.any_place(rng)]
     }
 }
 
@@ -274,16 +274,16 @@ pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) ->
     })
 }
 
-fn ending(result: Answer) -> Ending {
+fn ending(result: SyscallResult) -> Ending {
     match result {
         Ok(()) => Ending::Exit(0),
-        Err(Stop::Exit(code)) => Ending::Exit(code),
-        Err(Stop::Ended(ending)) => ending,
-        Err(Stop::Failed(errno)) => Ending::Trap(describe(errno).into()),
+        Err(SyscallError::Exit(code)) => Ending::Exit(code),
+        Err(SyscallError::Ended(ending)) => ending,
+        Err(SyscallError::Failed(errno)) => Ending::Trap(describe(errno).into()),
     }
 }
 
-fn report(process: &mut Process, line: &ClientLine) -> Answer {
+fn report(process: &mut Process, line: &ClientLine) -> SyscallResult {
     process.print(format!("{line}\n").as_bytes())
 }
 
@@ -296,7 +296,7 @@ fn describe(errno: Errno) -> &'static str {
 }
 
 impl Client<'_> {
-    async fn run(&mut self) -> Answer {
+    async fn run(&mut self) -> SyscallResult {
         let count = if self.config.kind == Workload::None { 0 } else { self.config.workers as usize };
         let workers = self.plan.places().into_iter().cycle().take(count).map(|place| (place, Task::Workload));
         let servers = self.plan.servers.len();
@@ -356,7 +356,7 @@ impl Client<'_> {
 
     /// Prints the numbers of operations, and the reason if the servers have not worked. `has_waited` says whether the last operation was
     /// long ago.
-    fn finish(&mut self, has_waited: bool) -> Answer {
+    fn finish(&mut self, has_waited: bool) -> SyscallResult {
         let has_operations = self.config.kind != Workload::None;
         if let Some(counts) = self.workload.counts().filter(|_| has_operations) {
             self.process.print(format!("{counts}\n").as_bytes())?;
@@ -385,7 +385,7 @@ impl Client<'_> {
             .kernel
             .console
             .say(&format!("no {what} succeeds at the end, without any fault; last error: {errors}"));
-        Err(Stop::Exit(1))
+        Err(SyscallError::Exit(1))
     }
 
     /// Whether the final operations can begin. They should follow the operator's last change.

@@ -1,7 +1,7 @@
 //! The virtual clock of a program, and how it differs from the true time.
 //! A *read* moves the clock by a random step, so that code takes time. A *peek* shows a time, and does not move the clock.
 
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 
 /// The time at which every run starts: 2026-01-01, 00:00 UTC, in nanoseconds.
 pub(crate) const START: u64 = 1_767_225_600_000_000_000;
@@ -20,12 +20,12 @@ const MILLION: i128 = 1_000_000;
 
 /// Limits a kind of delay to a quarter of the time: each delay uses up the budget for four times its length.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Share {
+pub(crate) struct DelayBudget {
     /// The time until which the delays so far have used up the budget.
     paid: u64,
 }
 
-impl Share {
+impl DelayBudget {
     const PARTS: u64 = 4;
 
     /// Whether the delays exceed their share by more than `burst`.
@@ -68,13 +68,13 @@ impl Skew {
     }
 
     /// Returns what a clock shows.
-    pub(crate) fn shown(&self, clock: u32, now: u64) -> u64 {
+    pub(crate) fn reading(&self, clock: u32, now: u64) -> u64 {
         let date = if clock == WALL { self.date } else { 0 };
         now.saturating_add_signed(self.ahead(now).saturating_add(date))
     }
 
     /// Returns the true time that passes while the clocks advance by `time`.
-    pub(crate) fn lasts(&self, time: u64) -> u64 {
+    pub(crate) fn true_duration(&self, time: u64) -> u64 {
         let rate = MILLION + i128::from(self.drift);
         u64::try_from((i128::from(time) * MILLION + rate - 1) / rate).unwrap_or(u64::MAX)
     }
@@ -91,16 +91,16 @@ pub(crate) struct Clock {
     pub(crate) has_peeks: bool,
     /// The time of the last peek.
     peek: u64,
-    long_steps: Share,
-    steps: Chance,
-    sleeps: Chance,
+    long_steps: DelayBudget,
+    steps: RandomStream,
+    sleeps: RandomStream,
 }
 
 impl Clock {
     /// Creates the clock of a program that starts now.
     pub(crate) fn new(now: u64, skew: Skew, seed: u64) -> Self {
-        let [steps, sleeps] = [Purpose::Clock, Purpose::Sleep].map(|purpose| Chance::new(seed, purpose));
-        Self { now, reads: 0, skew, has_peeks: false, peek: 0, long_steps: Share::default(), steps, sleeps }
+        let [steps, sleeps] = [Purpose::Clock, Purpose::Sleep].map(|purpose| RandomStream::new(seed, purpose));
+        Self { now, reads: 0, skew, has_peeks: false, peek: 0, long_steps: DelayBudget::default(), steps, sleeps }
     }
 
     /// Draws the remaining steps with another seed.
@@ -129,7 +129,7 @@ impl Clock {
     }
 
     /// Does the same with a `long` step, or with a `short` one if the long ones have had their share of the time.
-    pub(crate) fn read_within_share(&mut self, long: u64, short: u64) -> u64 {
+    pub(crate) fn read_within_budget(&mut self, long: u64, short: u64) -> u64 {
         let before = self.now;
         if self.long_steps.is_spent(before, BURST) {
             return self.read(short);
@@ -151,8 +151,8 @@ impl Clock {
         if time == u64::MAX {
             return time;
         }
-        let left = if is_absolute { time.saturating_sub(self.skew.shown(clock, self.now)) } else { time };
-        self.now.saturating_add(self.skew.lasts(left))
+        let left = if is_absolute { time.saturating_sub(self.skew.reading(clock, self.now)) } else { time };
+        self.now.saturating_add(self.skew.true_duration(left))
     }
 }
 
@@ -163,7 +163,7 @@ mod tests {
     #[test]
     fn a_jump_changes_the_date_alone_and_a_drift_changes_all_clocks() {
         let mut clock = Clock::new(START, Skew::default(), 1);
-        let shown = |clock: &Clock| [0, 1].map(|number| clock.skew.shown(number, clock.now).cast_signed());
+        let shown = |clock: &Clock| [0, 1].map(|number| clock.skew.reading(number, clock.now).cast_signed());
         let start = START.cast_signed();
         clock.skew.set(clock.now, -5_000, 0);
         assert_eq!(shown(&clock), [start - 5_000, start]);

@@ -12,7 +12,7 @@ macro_rules! errors {
 
         impl Errno {
             /// Returns the number that Linux has for it.
-            pub(crate) fn of_linux(self) -> u32 {
+            pub(crate) fn linux_number(self) -> u32 {
                 match self {
                     $(Self::$name => $linux,)*
                 }
@@ -70,7 +70,7 @@ errors! {
 
 /// The reason why a call does not return normally.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Stop {
+pub(crate) enum SyscallError {
     /// The call returns this error code.
     Failed(Errno),
     /// The program ends with this exit code.
@@ -79,11 +79,11 @@ pub(crate) enum Stop {
     Ended(crate::ending::Ending),
 }
 
-impl From<Errno> for Stop {
+impl From<Errno> for SyscallError {
     fn from(errno: Errno) -> Self {
         Self::Failed(errno)
     }
 }
 
 /// The result of a call.
-pub(crate) type Answer<T = ()> = Result<T, Stop>;
+pub(crate) type SyscallResult<T = ()> = Result<T, SyscallError>;

@@ -4,9 +4,9 @@
 //! opens it. Everything that the program writes stays in memory, so a run never changes the machine, and each run begins
 //! with the same files. Names are sorted, and times are virtual.
 
+mod captured;
 mod descriptors;
 mod disk;
-mod kept;
 mod load;
 mod locks;
 mod lookup;
@@ -17,16 +17,16 @@ mod system;
 mod undo;
 mod watches;
 
-pub(crate) use descriptors::{CURRENT, Descriptor, Descriptors, Interest, Open, Syncer};
+pub(crate) use captured::CapturedFiles;
+pub use captured::WrittenFile;
+pub(crate) use descriptors::{CURRENT, Descriptor, Descriptors, Interest, Open, SyncRequest};
 pub use disk::{Disk, Questions, Recording};
-pub(crate) use kept::Kept;
-pub use kept::WrittenFile;
 pub(crate) use locks::{Lock, Owner};
-pub(crate) use lookup::{End, Last};
-pub(crate) use names::{Journal, NameChange};
+pub(crate) use lookup::{LastComponent, PathLookup};
+pub(crate) use names::{DirectoryChange, Journal};
 pub(crate) use watches::event;
 
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use mappings::Mappings;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -106,23 +106,23 @@ impl Inode {
 
 /// The place that a path leads to.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Place {
+pub(crate) struct ResolvedPath {
     pub(crate) folder: InodeId,
     name: String,
     /// The inode, if there is one.
     pub(crate) inode: Option<InodeId>,
 }
 
-impl Place {
+impl ResolvedPath {
     /// Returns the inode.
-    pub(crate) fn inode(&self) -> Answer<InodeId> {
+    pub(crate) fn inode(&self) -> SyscallResult<InodeId> {
         Ok(self.inode.ok_or(Errno::NoEntry)?)
     }
 }
 
 /// A file that has lost its last name and descriptor.
 #[derive(Debug)]
-pub(crate) struct Freed {
+pub(crate) struct FreedFile {
     /// Its number on the disk.
     pub(crate) file: u32,
     pub(crate) size: u64,
@@ -136,7 +136,7 @@ pub(crate) struct Files {
     /// Whether a crash can lose what was not synced.
     can_crash: bool,
     /// The freed files that the disk of the machine still has.
-    freed: Vec<Freed>,
+    freed: Vec<FreedFile>,
     /// The number of the last [opening](Open::opening). Each call of `open` gets the next number.
     pub(crate) openings: u64,
     pub(crate) locks: locks::Locks,
@@ -191,11 +191,11 @@ impl Files {
     }
 
     /// Fails if the owner of an inode lacks a right: 4 to read, 2 to write, 1 to search.
-    pub(crate) fn allow(&self, inode: InodeId, right: u16) -> Answer {
+    pub(crate) fn check_access(&self, inode: InodeId, right: u16) -> SyscallResult {
         if self.inodes[inode].mode >> 6 & right == right { Ok(()) } else { Err(Errno::Access.into()) }
     }
 
-    fn entries(&mut self, folder: InodeId) -> Answer<&mut BTreeMap<String, InodeId>> {
+    fn entries(&mut self, folder: InodeId) -> SyscallResult<&mut BTreeMap<String, InodeId>> {
         self.list(folder);
         match &mut self.inodes[folder].content {
             Content::Folder { entries, .. } => Ok(entries),
@@ -204,55 +204,55 @@ impl Files {
     }
 
     /// Returns the names in a folder, with their inodes.
-    pub(crate) fn names(&mut self, folder: InodeId) -> Answer<Vec<(String, InodeId)>> {
+    pub(crate) fn names(&mut self, folder: InodeId) -> SyscallResult<Vec<(String, InodeId)>> {
         Ok(self.entries(folder)?.iter().map(|(name, inode)| (name.clone(), *inode)).collect())
     }
 
     /// Gives an inode a name.
-    fn link(&mut self, place: &Place, inode: InodeId, now: u64) -> Answer {
-        self.entries(place.folder)?.insert(place.name.clone(), inode);
+    fn link(&mut self, resolved: &ResolvedPath, inode: InodeId, now: u64) -> SyscallResult {
+        self.entries(resolved.folder)?.insert(resolved.name.clone(), inode);
         self.inodes[inode].names += 1;
-        self.inodes[place.folder].modified = now;
+        self.inodes[resolved.folder].modified = now;
         if let Content::Folder { parent, .. } = &mut self.inodes[inode].content {
-            *parent = place.folder;
+            *parent = resolved.folder;
             assert_eq!(self.inodes[inode].names, 1, "a folder has one name");
         }
         Ok(())
     }
 
     /// Creates an inode at a place that is free.
-    fn create(&mut self, place: &Place, content: Content, now: u64) -> Answer<InodeId> {
-        if place.inode.is_some() {
+    fn create(&mut self, resolved: &ResolvedPath, content: Content, now: u64) -> SyscallResult<InodeId> {
+        if resolved.inode.is_some() {
             return Err(Errno::Exists.into());
         }
         let inode = self.add(content, now);
-        self.link(place, inode, now)?;
-        self.report_name(place, inode, event::CREATE);
+        self.link(resolved, inode, now)?;
+        self.report_name(resolved, inode, event::CREATE);
         Ok(inode)
     }
 
     /// Creates an empty file.
-    pub(crate) fn create_file(&mut self, place: &Place, now: u64) -> Answer<InodeId> {
-        self.create(place, Content::File { bytes: Vec::new(), source: None }, now)
+    pub(crate) fn create_file(&mut self, resolved: &ResolvedPath, now: u64) -> SyscallResult<InodeId> {
+        self.create(resolved, Content::File { bytes: Vec::new(), source: None }, now)
     }
 
     /// Creates an empty folder.
-    pub(crate) fn create_folder(&mut self, place: &Place, now: u64) -> Answer<InodeId> {
-        self.create(place, Content::Folder { entries: BTreeMap::new(), parent: place.folder, source: None }, now)
+    pub(crate) fn create_folder(&mut self, resolved: &ResolvedPath, now: u64) -> SyscallResult<InodeId> {
+        self.create(resolved, Content::Folder { entries: BTreeMap::new(), parent: resolved.folder, source: None }, now)
     }
 
     /// Creates a symbolic link.
-    pub(crate) fn create_link(&mut self, place: &Place, target: &str, now: u64) -> Answer<InodeId> {
-        self.create(place, Content::Link(target.to_owned()), now)
+    pub(crate) fn create_link(&mut self, resolved: &ResolvedPath, target: &str, now: u64) -> SyscallResult<InodeId> {
+        self.create(resolved, Content::Link(target.to_owned()), now)
     }
 
     /// Creates a pipe with a name.
-    pub(crate) fn create_pipe(&mut self, place: &Place, now: u64) -> Answer<InodeId> {
-        self.create(place, Content::Device(Device::Pipe), now)
+    pub(crate) fn create_pipe(&mut self, resolved: &ResolvedPath, now: u64) -> SyscallResult<InodeId> {
+        self.create(resolved, Content::Device(Device::Pipe), now)
     }
 
     /// Gives a file a second name.
-    pub(crate) fn create_name(&mut self, old: &Place, new: &Place, now: u64) -> Answer {
+    pub(crate) fn create_name(&mut self, old: &ResolvedPath, new: &ResolvedPath, now: u64) -> SyscallResult {
         let inode = old.inode()?;
         match &self.inodes[inode].content {
             _ if new.inode.is_some() => Err(Errno::Exists.into()),
@@ -262,27 +262,27 @@ impl Files {
     }
 
     /// Removes a name. `folder` says whether it must be the name of a folder.
-    pub(crate) fn remove(&mut self, place: &Place, folder: bool, now: u64) -> Answer {
-        self.unlink(place, folder, now)?;
-        self.report_name(place, place.inode()?, event::DELETE);
+    pub(crate) fn remove(&mut self, resolved: &ResolvedPath, folder: bool, now: u64) -> SyscallResult {
+        self.unlink(resolved, folder, now)?;
+        self.report_name(resolved, resolved.inode()?, event::DELETE);
         Ok(())
     }
 
-    fn unlink(&mut self, place: &Place, folder: bool, now: u64) -> Answer {
-        let inode = place.inode()?;
+    fn unlink(&mut self, resolved: &ResolvedPath, folder: bool, now: u64) -> SyscallResult {
+        let inode = resolved.inode()?;
         self.list(inode);
         match (&self.inodes[inode].content, folder) {
             (Content::Folder { .. }, false) => return Err(Errno::IsFolder.into()),
-            (Content::Folder { .. }, true) if place.name == "." => return Err(Errno::Invalid.into()),
-            (Content::Folder { entries, .. }, true) if !entries.is_empty() || place.name == ".." => {
+            (Content::Folder { .. }, true) if resolved.name == "." => return Err(Errno::Invalid.into()),
+            (Content::Folder { entries, .. }, true) if !entries.is_empty() || resolved.name == ".." => {
                 return Err(Errno::NotEmpty.into());
             }
             (Content::Folder { .. }, true) | (_, false) => {}
             (_, true) => return Err(Errno::NotFolder.into()),
         }
-        let removed = self.entries(place.folder)?.remove(&place.name);
+        let removed = self.entries(resolved.folder)?.remove(&resolved.name);
         assert_eq!(removed, Some(inode), "a name is removed from the folder that has it");
-        self.inodes[place.folder].modified = now;
+        self.inodes[resolved.folder].modified = now;
         self.inodes[inode].names -= 1;
         self.report_unlinked(inode);
         self.free(inode);
@@ -303,7 +303,7 @@ impl Files {
     }
 
     /// Renames an inode. It replaces a file or an empty folder that has the new name.
-    pub(crate) fn rename(&mut self, old: &Place, new: &Place, now: u64) -> Answer {
+    pub(crate) fn rename(&mut self, old: &ResolvedPath, new: &ResolvedPath, now: u64) -> SyscallResult {
         let inode = old.inode()?;
         if new.inode == Some(inode) {
             return Ok(());
@@ -362,7 +362,7 @@ impl Files {
             && inode.open == 0
             && let Content::File { bytes, source } = &mut inode.content
         {
-            self.freed.extend(inode.disk_file.take().map(|file| Freed { file, size: bytes.len() as u64 }));
+            self.freed.extend(inode.disk_file.take().map(|file| FreedFile { file, size: bytes.len() as u64 }));
             (*bytes, *source) = (Vec::new(), None);
         }
     }
@@ -378,7 +378,7 @@ impl Files {
     }
 
     /// Returns the bytes of a file.
-    pub(crate) fn bytes(&mut self, inode: InodeId) -> Answer<&mut Vec<u8>> {
+    pub(crate) fn bytes(&mut self, inode: InodeId) -> SyscallResult<&mut Vec<u8>> {
         self.check_alive(inode);
         self.read(inode);
         match &mut self.inodes[inode].content {
@@ -389,12 +389,12 @@ impl Files {
     }
 
     /// Checks whether a file can have this size.
-    pub(crate) fn check_size(&self, inode: InodeId, size: u64) -> Answer {
+    pub(crate) fn check_size(&self, inode: InodeId, size: u64) -> SyscallResult {
         if size <= FILE_BYTES_MAX || size <= self.size(inode) { Ok(()) } else { Err(Errno::Invalid.into()) }
     }
 
     /// Changes the size of a file. New bytes are 0.
-    pub(crate) fn resize(&mut self, inode: InodeId, size: u64, now: u64) -> Answer {
+    pub(crate) fn resize(&mut self, inode: InodeId, size: u64, now: u64) -> SyscallResult {
         let len = usize::try_from(size).ok().filter(|_| size <= FILE_BYTES_MAX).ok_or(Errno::Invalid)?;
         self.remember(inode, len, usize::MAX)?;
         let before = self.size(inode);
@@ -412,7 +412,7 @@ impl Files {
     }
 
     /// Writes to a file. A gap before `at` is filled with zeros.
-    pub(crate) fn write(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> Answer {
+    pub(crate) fn write(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> SyscallResult {
         let end = at.saturating_add(new.len() as u64);
         let is_allowed = end <= FILE_BYTES_MAX || end <= self.size(inode);
         let (start, end) = match (usize::try_from(at), usize::try_from(end)) {
@@ -431,7 +431,7 @@ impl Files {
     }
 
     /// Writes back bytes of a mapping. Another mapping keeps its own changes between those that differ.
-    pub(crate) fn write_page(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> Answer {
+    pub(crate) fn write_page(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> SyscallResult {
         if self.mappings.of(inode).count() < 2 {
             return self.write(inode, at, new, now);
         }
@@ -470,13 +470,13 @@ impl Files {
 mod tests {
     use super::*;
 
-    fn place(files: &mut Files, path: &str) -> Place {
+    fn resolved(files: &mut Files, path: &str) -> ResolvedPath {
         files.find(ROOT, path, false).unwrap()
     }
 
-    fn failure<T: std::fmt::Debug>(answer: Answer<T>) -> Errno {
+    fn failure<T: std::fmt::Debug>(answer: SyscallResult<T>) -> Errno {
         match answer.unwrap_err() {
-            crate::errno::Stop::Failed(errno) => errno,
+            crate::errno::SyscallError::Failed(errno) => errno,
             other => panic!("{other:?}"),
         }
     }
@@ -485,19 +485,19 @@ mod tests {
     fn paths_lead_through_folders_and_links() {
         let mut files = Files::new(Disk::default(), 0);
         for folder in ["/a", "/a/b", "/c"] {
-            let at = place(&mut files, folder);
+            let at = resolved(&mut files, folder);
             files.create_folder(&at, 1).unwrap();
         }
-        let at = place(&mut files, "a/b/file");
+        let at = resolved(&mut files, "a/b/file");
         let file = files.create_file(&at, 2).unwrap();
         for (name, target) in [("/c/up", "../a"), ("/c/whole", "/a/b/file"), ("/loop", "loop")] {
-            let at = place(&mut files, name);
+            let at = resolved(&mut files, name);
             files.create_link(&at, target, 3).unwrap();
         }
         for path in ["/a/b/file", "a/./b/../b//file", "c/up/b/file", "/c/whole", "/../a/b/file"] {
             assert_eq!(files.find(ROOT, path, true).unwrap().inode, Some(file), "{path}");
         }
-        assert_ne!(place(&mut files, "/c/whole").inode, Some(file), "the link itself");
+        assert_ne!(resolved(&mut files, "/c/whole").inode, Some(file), "the link itself");
         assert_eq!(failure(files.find(ROOT, "/loop", true)), Errno::TooManyLinks);
         assert_eq!(failure(files.find(ROOT, "/no/file", true)), Errno::NoEntry);
         assert_eq!(failure(files.find(ROOT, "/a/b/file/x", true)), Errno::NotFolder);
@@ -508,7 +508,7 @@ mod tests {
         let (disk, source) = (Disk::default(), PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml")));
         let mut files = Files::new(disk.clone(), 0);
         files.mount("/file", &source, 0).unwrap();
-        let file = place(&mut files, "/file").inode().unwrap();
+        let file = resolved(&mut files, "/file").inode().unwrap();
         assert!(disk.take_used().is_empty());
         files.note_use(file);
         assert!(disk.take_used().contains(&source));
@@ -517,14 +517,14 @@ mod tests {
     #[test]
     fn a_file_lives_as_long_as_a_name_or_a_descriptor() {
         let mut files = Files::new(Disk::default(), 0);
-        let at = place(&mut files, "/file");
+        let at = resolved(&mut files, "/file");
         let file = files.create_file(&at, 1).unwrap();
         files.write(file, 3, b"abc", 2).unwrap();
         assert_eq!(files.bytes(file).unwrap(), b"\0\0\0abc");
         files.opened(file);
-        let at = place(&mut files, "/file");
+        let at = resolved(&mut files, "/file");
         files.remove(&at, false, 3).unwrap();
-        assert_eq!((files.size(file), place(&mut files, "/file").inode), (6, None));
+        assert_eq!((files.size(file), resolved(&mut files, "/file").inode), (6, None));
         files.closed(file);
         assert_eq!(files.size(file), 0);
     }
@@ -533,10 +533,10 @@ mod tests {
     fn a_folder_cannot_move_into_itself_and_must_be_empty_to_go() {
         let mut files = Files::new(Disk::default(), 0);
         for folder in ["/a", "/a/b", "/c"] {
-            let at = place(&mut files, folder);
+            let at = resolved(&mut files, folder);
             files.create_folder(&at, 1).unwrap();
         }
-        let [a, inside, c] = ["/a", "/a/b/a", "/c"].map(|path| place(&mut files, path));
+        let [a, inside, c] = ["/a", "/a/b/a", "/c"].map(|path| resolved(&mut files, path));
         assert_eq!(failure(files.rename(&a, &inside, 2)), Errno::Invalid);
         assert_eq!(failure(files.remove(&a, true, 2)), Errno::NotEmpty);
         files.rename(&a, &c, 2).unwrap();

@@ -23,14 +23,14 @@ mod sharing;
 pub use failpoints::has_failpoints;
 pub use monitor::Monitor;
 
-use crate::chance::unusual::Unusual;
 use crate::clock::{Clock, NEVER, START, Skew, WALL};
 use crate::corrections::{Addition, Version};
 use crate::ending::Ending;
-use crate::errno::{Answer, Stop};
-use crate::files::{Descriptor, Descriptors, Files, Interest, Kept};
+use crate::errno::{SyscallError, SyscallResult};
+use crate::files::{CapturedFiles, Descriptor, Descriptors, Files, Interest};
 use crate::net::tcp::LOCALHOST;
 use crate::net::{Network, Stack};
+use crate::random::unusual::Unusual;
 use crate::schedule::Schedule;
 use crate::schedule::interrupt::Interrupter;
 use crate::settings::Settings;
@@ -55,7 +55,7 @@ pub(crate) struct Kernel {
     cooldowns: BTreeMap<u32, u64>,
     pub(crate) files: Files,
     /// The files that the programs have written, if they are wanted.
-    pub(crate) kept: Option<Kept>,
+    pub(crate) captured_files: Option<CapturedFiles>,
     pub(crate) console: Console,
     /// The places of the paused loops of a test.
     pub(crate) loops: BTreeSet<String>,
@@ -79,7 +79,7 @@ pub(crate) struct Kernel {
 }
 
 impl Kernel {
-    pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> Answer<Self> {
+    pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> SyscallResult<Self> {
         let schedule = if settings.has_schedule_5 { schedule } else { schedule.before_5() };
         let schedule = Schedule { vary: settings.supported(schedule.vary), ..schedule };
         let (unusual, mut loopback) = (Unusual::new(seed, schedule.vary), Stack::new(LOCALHOST, 1));
@@ -91,7 +91,7 @@ impl Kernel {
             interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, schedule.late, seed),
             cooldowns: BTreeMap::new(),
             files: settings.files()?,
-            kept: settings.keeps_files.map(Kept::new),
+            captured_files: settings.keeps_files.map(CapturedFiles::new),
             console: Console::new(settings.listener.clone()),
             loops: BTreeSet::new(),
             facts: (settings.version.has(Addition::Facts) && !settings.ignores_facts).then(RaftFacts::default),
@@ -139,7 +139,7 @@ impl Kernel {
 
     /// Returns the true time after a read of the clock, which moves it.
     pub(crate) fn read_clock(&mut self) -> u64 {
-        self.clock.read_within_share(self.schedule.look, self.schedule.busy_look)
+        self.clock.read_within_budget(self.schedule.look, self.schedule.busy_look)
     }
 
     /// Whether the next read of the monotonic clock can show this time.
@@ -149,7 +149,7 @@ impl Kernel {
 
     /// Returns the date that the clock of the program shows, and does not move the clock. Files have this time.
     pub(crate) fn date(&self) -> u64 {
-        if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.shown(WALL, self.clock.now) }
+        if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.reading(WALL, self.clock.now) }
     }
 
     pub(crate) fn schedule(&self) -> &Schedule {
@@ -157,7 +157,7 @@ impl Kernel {
     }
 
     /// Reports the place of a loop that is paused. In a cluster that is a line of the machine, so a replay has it too.
-    pub(crate) fn warn_of_loop(&mut self, place: String) -> Answer {
+    pub(crate) fn warn_of_loop(&mut self, place: String) -> SyscallResult {
         match &mut self.machine {
             Some(machine) => machine.say(&HostLine::Loop(&place).to_string())?,
             None => drop(self.loops.insert(place)),
@@ -171,32 +171,32 @@ impl Kernel {
     }
 
     /// Sleeps until a time. Nothing else can happen, so the clock jumps.
-    pub(crate) fn sleep(&mut self, until: u64) -> Answer {
+    pub(crate) fn sleep(&mut self, until: u64) -> SyscallResult {
         if until == NEVER {
-            return Err(Stop::Ended(Ending::Deadlock));
+            return Err(SyscallError::Ended(Ending::Deadlock));
         }
         if until > self.deadline {
-            return Err(Stop::Ended(Ending::Timeout));
+            return Err(SyscallError::Ended(Ending::Timeout));
         }
         self.clock.sleep(until, self.schedule.oversleep);
         Ok(())
     }
 
     /// Gives the turn back to the cluster, until a time or the next input.
-    pub(crate) fn suspend(&mut self, until: u64) -> Answer {
+    pub(crate) fn suspend(&mut self, until: u64) -> SyscallResult {
         let machine = self.machine.as_mut().expect("only a cluster has turns");
         machine.suspend(self.clock.now, until, self.console.take())
     }
 
     /// Begins a turn in a cluster, after a wait until a time at most. Returns the seed for the remaining choices, if there is a new one.
-    pub(crate) fn resume(&mut self, until: u64) -> Answer<Option<u64>> {
+    pub(crate) fn resume(&mut self, until: u64) -> SyscallResult<Option<u64>> {
         let machine = self.machine.as_mut().expect("only a cluster has turns");
         let now = machine.resume(&mut self.clock)?;
         if now >= until {
             self.clock.sleep(until, self.schedule.oversleep);
         }
         self.clock.now = self.clock.now.max(now);
-        if let Some([old, new]) = machine.take_names() {
+        if let Some([old, new]) = machine.take_hosts_change() {
             self.files.replace_provided("/etc/hosts", &old, &new, self.clock.now);
         }
         Ok(machine.take_seed().inspect(|seed| {
@@ -216,7 +216,7 @@ impl Kernel {
     }
 
     /// Prints bytes of a process.
-    pub(crate) fn print(&mut self, pid: u32, bytes: &[u8]) -> Answer {
+    pub(crate) fn print(&mut self, pid: u32, bytes: &[u8]) -> SyscallResult {
         if let Some(machine) = &mut self.machine
             && machine.print(bytes)?
         {
@@ -239,10 +239,10 @@ impl Kernel {
     }
 
     /// Passes a report of a process to the monitor, and returns its answer. Without a monitor, that is yes.
-    pub(crate) fn report(&mut self, pid: u32, report: &[u8], attachment: &[u8]) -> Answer<bool> {
+    pub(crate) fn report(&mut self, pid: u32, report: &[u8], attachment: &[u8]) -> SyscallResult<bool> {
         let now = self.micros();
         let Some(monitor) = &mut self.monitor else { return Ok(true) };
         let answer = monitor.report(now, pid, report, attachment);
-        if monitor.stops() { Err(Stop::Ended(Ending::WrongStep)) } else { Ok(answer) }
+        if monitor.stops() { Err(SyscallError::Ended(Ending::WrongStep)) } else { Ok(answer) }
     }
 }

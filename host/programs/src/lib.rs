@@ -7,7 +7,7 @@
 //!
 //! | module | contents |
 //! |---|---|
-//! | `chance`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
+//! | `random`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
 //! | [`corrections`] | the versions of the machine, and their differences |
 //! | `rewrite` | rewrites modules before they are compiled |
 //! | `split` | splits a Go program, so that it can use the machine code of an earlier build |
@@ -25,7 +25,6 @@
 //! | [`v0_1_1`] | the clusters of release 0.1.1 |
 
 mod calls;
-mod chance;
 pub mod client;
 mod clock;
 pub mod corrections;
@@ -38,6 +37,7 @@ mod memory;
 mod net;
 mod process;
 mod program;
+mod random;
 mod rewrite;
 mod schedule;
 mod settings;

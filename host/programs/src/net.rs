@@ -8,7 +8,7 @@ pub(crate) mod udp;
 mod unix;
 
 use crate::clock::Clock;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use ip::is_loopback;
 use raftbox_event::NodeId;
 use sockets::Table;
@@ -26,15 +26,15 @@ pub(crate) struct Host {
 /// The sockets of a machine.
 pub(crate) trait Network {
     /// Listens at an address. Port 0 means a free one.
-    fn listen(&mut self, at: Address) -> Answer<SocketId>;
+    fn listen(&mut self, at: Address) -> SyscallResult<SocketId>;
     /// Connects to an address, from a free port unless `from` has one. The answer comes later.
-    fn dial(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId>;
+    fn dial(&mut self, from: Address, to: Address, now: u64) -> SyscallResult<SocketId>;
     /// Returns the result of `dial`.
-    fn connected(&mut self, socket: SocketId) -> Answer;
+    fn connected(&mut self, socket: SocketId) -> SyscallResult;
     /// Accepts a connection.
-    fn accept(&mut self, listener: SocketId) -> Answer<SocketId>;
+    fn accept(&mut self, listener: SocketId) -> SyscallResult<SocketId>;
     /// Returns the address of one end.
-    fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address>;
+    fn address(&mut self, socket: SocketId, is_remote: bool) -> SyscallResult<Address>;
     /// Whether a read or a write returns at once.
     fn is_ready(&self, socket: SocketId, writes: bool) -> bool;
     /// Whether a socket carries a stream of bytes. Other sockets send each write as one message.
@@ -42,15 +42,15 @@ pub(crate) trait Network {
         true
     }
     /// Takes up to `most` bytes that have arrived.
-    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>>;
+    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>>;
     /// Sends bytes, as far as there is room.
-    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
+    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize>;
     /// Ends one direction, or both.
-    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> Answer;
+    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> SyscallResult;
     /// Closes a listener or a connection.
     fn close(&mut self, socket: SocketId, now: u64);
     /// Sets an option of a connection. See `host/toolchain/go/v0_1_3/options.go` for the numbers.
-    fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> Answer {
+    fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> SyscallResult {
         Err(Errno::NotSupported.into())
     }
     /// Returns the TCP sockets that may have become ready since the last call.
@@ -58,11 +58,11 @@ pub(crate) trait Network {
         BTreeSet::new()
     }
     /// Returns the sockets for the system calls of Linux.
-    fn stack(&mut self) -> Answer<&mut Stack> {
+    fn stack(&mut self) -> SyscallResult<&mut Stack> {
         Err(Errno::NotSupported.into())
     }
     /// Returns the UDP sockets.
-    fn udp(&mut self) -> Answer<&mut Udp> {
+    fn udp(&mut self) -> SyscallResult<&mut Udp> {
         Err(Errno::NotSupported.into())
     }
 }
@@ -82,7 +82,7 @@ impl Stack {
     }
 
     /// Fails if a machine without a cluster wants to reach another one.
-    fn check_reach(&self, to: Address) -> Answer {
+    fn check_reach(&self, to: Address) -> SyscallResult {
         if self.own == LOCALHOST && to.ip != 0 && !is_loopback(to.ip) { Err(Errno::Unreachable.into()) } else { Ok(()) }
     }
 
@@ -114,24 +114,24 @@ fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
 }
 
 impl Network for Stack {
-    fn listen(&mut self, at: Address) -> Answer<SocketId> {
+    fn listen(&mut self, at: Address) -> SyscallResult<SocketId> {
         self.tcp.listen(at)
     }
 
-    fn dial(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId> {
+    fn dial(&mut self, from: Address, to: Address, now: u64) -> SyscallResult<SocketId> {
         self.check_reach(to)?;
         self.tcp.dial(Some(from), to, now)
     }
 
-    fn connected(&mut self, socket: SocketId) -> Answer {
+    fn connected(&mut self, socket: SocketId) -> SyscallResult {
         self.tcp.connected(socket)
     }
 
-    fn accept(&mut self, listener: SocketId) -> Answer<SocketId> {
+    fn accept(&mut self, listener: SocketId) -> SyscallResult<SocketId> {
         self.tcp.accept(listener)
     }
 
-    fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address> {
+    fn address(&mut self, socket: SocketId, is_remote: bool) -> SyscallResult<Address> {
         let ends = if Udp::owns(socket) { self.udp.addresses(socket) } else { self.tcp.addresses(socket) };
         Ok(ends?[usize::from(is_remote)])
     }
@@ -153,21 +153,21 @@ impl Network for Stack {
         }
     }
 
-    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>> {
+    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
         if Table::owns(socket) {
             return Ok(self.receive_from(socket, most, false, now)?.1);
         }
         if Udp::owns(socket) { Ok(self.udp.read(socket, most)?.1) } else { self.tcp.read(socket, most, now) }
     }
 
-    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
+    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize> {
         if Table::owns(socket) {
             return self.send_to(socket, None, bytes, None, clock);
         }
         if Udp::owns(socket) { self.udp.write(socket, None, bytes) } else { self.tcp.write(socket, bytes, clock.now) }
     }
 
-    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> Answer {
+    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> SyscallResult {
         self.tcp.shut_down(socket, reads, writes, now)
     }
 
@@ -178,7 +178,7 @@ impl Network for Stack {
         if Udp::owns(socket) { self.udp.close(socket) } else { self.tcp.close(socket, now) }
     }
 
-    fn set_option(&mut self, socket: SocketId, option: u32, value: u64) -> Answer {
+    fn set_option(&mut self, socket: SocketId, option: u32, value: u64) -> SyscallResult {
         let option = socket_option(option, value).ok_or(Errno::NotSupported)?;
         if Udp::owns(socket) { Ok(()) } else { self.tcp.set(socket, option) }
     }
@@ -187,11 +187,11 @@ impl Network for Stack {
         self.table.owners_of(std::mem::take(&mut self.tcp.changed))
     }
 
-    fn stack(&mut self) -> Answer<&mut Stack> {
+    fn stack(&mut self) -> SyscallResult<&mut Stack> {
         Ok(self)
     }
 
-    fn udp(&mut self) -> Answer<&mut Udp> {
+    fn udp(&mut self) -> SyscallResult<&mut Udp> {
         Ok(&mut self.udp)
     }
 }

@@ -10,7 +10,7 @@ pub(crate) mod loops;
 pub(crate) mod threads;
 pub(crate) mod work;
 
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 use raftbox_event::units::Span;
 pub use raftbox_scenario::schedule::Order;
 use raftbox_scenario::schedule::{Choice, Overrides, Strategy, Variation, Variations};
@@ -90,9 +90,9 @@ impl Schedule {
         if seed == 0 {
             return Self::USUAL;
         }
-        let mut chance = Chance::new(seed, Purpose::Schedule);
+        let mut rng = RandomStream::new(seed, Purpose::Schedule);
         let mut one_of = |choices: &[u64]| {
-            let place = chance.below(choices.len() as u64);
+            let place = rng.below(choices.len() as u64);
             choices[usize::try_from(place).expect("there are few choices")]
         };
         // Most planted bugs of `tests/programs` show with a quick clock and shuffled goroutines, so these are drawn more often.
@@ -104,8 +104,8 @@ impl Schedule {
 
         // A test can need microseconds to reach its critical moment, and a cluster seconds. So each power of two from 16 µs to 17 s
         // has the same chance.
-        let shortest = 1 << chance.within((14, 33));
-        let until_full_hour = shortest + chance.below(shortest);
+        let shortest = 1 << rng.within((14, 33));
+        let until_full_hour = shortest + rng.below(shortest);
         Self { look, oversleep, order, interrupt: Strategy::of(seed), late, vary, until_full_hour, ..Self::USUAL }
     }
 

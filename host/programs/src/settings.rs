@@ -2,7 +2,7 @@
 
 use crate::clock;
 use crate::corrections::{Addition, Version};
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 use crate::files::{Device, Disk, Files};
 use crate::schedule::interrupt;
 use raftbox_scenario::schedule::Variations;
@@ -139,7 +139,7 @@ impl Settings {
     }
 
     /// Returns the files at the start of a run.
-    pub(crate) fn files(&self) -> Answer<Files> {
+    pub(crate) fn files(&self) -> SyscallResult<Files> {
         /// The age of the files that are there before the run, in nanoseconds. Their real times would change a run.
         const AGE: u64 = 3_600_000_000_000;
         let are_older = self.version.has(Addition::LinuxFiles) && !self.is_released_0_1_1;

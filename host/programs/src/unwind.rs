@@ -5,12 +5,12 @@
 //! | `go` | the tables that Go's runtime has in its memory |
 //! | `guest` | the line tables of a Raft guest in Rust |
 //!
-//! A Rust program has its lines in its `Places`.
+//! A Rust program has its lines in its `CallSites`.
 
 pub(crate) mod go;
 mod guest;
 
-use crate::rewrite::places::Places;
+use crate::rewrite::call_sites::CallSites;
 use raftbox_observe::source::{Frame, Waiter};
 use raftbox_sim::engine::wasmtime::{Paused, Unwinder};
 use std::sync::{Arc, OnceLock};
@@ -46,14 +46,14 @@ fn of_go() -> Unwinder {
 }
 
 /// Returns the unwinder for a program.
-pub(crate) fn of_program(places: Option<Arc<Places>>) -> Unwinder {
-    let Some(places) = places else { return of_go() };
-    Arc::new(move |paused| of_thread(&places, paused.stack))
+pub(crate) fn of_program(call_sites: Option<Arc<CallSites>>) -> Unwinder {
+    let Some(call_sites) = call_sites else { return of_go() };
+    Arc::new(move |paused| of_thread(&call_sites, paused.stack))
 }
 
 /// Returns the calls of a thread in a Rust program.
-pub(crate) fn of_thread(places: &Places, stack: &WasmBacktrace) -> Vec<Frame> {
-    places.frames(stack).filter(|frame| !is_added(&frame.file)).collect()
+pub(crate) fn of_thread(call_sites: &CallSites, stack: &WasmBacktrace) -> Vec<Frame> {
+    call_sites.frames(stack).filter(|frame| !is_added(&frame.file)).collect()
 }
 
 /// Returns the goroutines that wait. It finds none in the memory of another program.

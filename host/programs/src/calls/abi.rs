@@ -2,7 +2,7 @@
 
 use crate::corrections::Addition;
 use crate::ending::Ending;
-use crate::errno::{Answer, Stop};
+use crate::errno::{SyscallError, SyscallResult};
 use crate::files::Descriptor;
 use crate::memory::Memory;
 use crate::process::Process;
@@ -32,7 +32,7 @@ pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
 }
 
 /// Returns the memory and the process of a call.
-pub(super) fn parts<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Process) {
+pub(super) fn memory_and_process<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Process) {
     record_stack(caller, CallKind::Direct);
     match caller.data().memory {
         Some(memory) => {
@@ -44,9 +44,9 @@ pub(super) fn parts<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Proc
 }
 
 /// Returns the error code of a call, or the trap that ends the program.
-pub(super) fn finish(answer: Answer, process: &mut Process) -> wasmtime::Result<u32> {
+pub(super) fn to_errno(result: SyscallResult, process: &mut Process) -> wasmtime::Result<u32> {
     process.threads.is_stale = true;
-    let ending = match answer {
+    let ending = match result {
         _ if process.kernel.is_interrupted() => Ending::Interrupted,
         Ok(()) => {
             assert!(
@@ -55,28 +55,28 @@ pub(super) fn finish(answer: Answer, process: &mut Process) -> wasmtime::Result<
             );
             return Ok(0);
         }
-        Err(Stop::Failed(errno)) => return Ok(process.runtime.number(errno)),
-        Err(Stop::Exit(code)) => Ending::Exit(code),
-        Err(Stop::Ended(ending)) => ending,
+        Err(SyscallError::Failed(errno)) => return Ok(process.runtime.number(errno)),
+        Err(SyscallError::Exit(code)) => Ending::Exit(code),
+        Err(SyscallError::Ended(ending)) => ending,
     };
     process.ending = Some(ending);
     Err(wasmtime::Error::msg("the program has ended"))
 }
 
 /// Returns the number of a new descriptor, or the error as a negative number; or the trap that ends the program.
-pub(super) fn finish_opening(answer: Answer<u32>, process: &mut Process) -> wasmtime::Result<i32> {
-    let (number, answer) = answer.map_or_else(|stop| (0, Err(stop)), |number| (number, Ok(())));
-    let errno = finish(answer, process)?;
+pub(super) fn to_value_or_errno(result: SyscallResult<u32>, process: &mut Process) -> wasmtime::Result<i32> {
+    let (number, result) = result.map_or_else(|error| (0, Err(error)), |number| (number, Ok(())));
+    let errno = to_errno(result, process)?;
     let number = if errno == 0 { i32::try_from(number) } else { i32::try_from(errno).map(|errno| -errno) };
     Ok(number.unwrap_or(-1))
 }
 
 /// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
-pub(super) fn finish_sync(number: Answer<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
+pub(super) fn to_sync_fd(number: SyscallResult<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
     let lowest = u32::from(process.kernel.has(Addition::SyncsWithoutInput));
     let add = |number| process.descriptors.add_from(lowest, Descriptor::Sync(number));
     let fd = number.map(|number| number.map_or(0, add));
-    finish_opening(fd, process)
+    to_value_or_errno(fd, process)
 }
 
 /// Returns the name of the Go test that makes the current call, if the stack shows it.
@@ -87,15 +87,15 @@ pub(super) fn running_test(caller: &Caller<'_>) -> Option<String> {
     tests.next().map(str::to_owned)
 }
 
-/// Defines functions that return an error number. `$finish` makes it from the answer.
+/// Defines functions that return an error number. `$convert` makes it from the result.
 macro_rules! with_memory {
-    ($linker:expr, |$process:ident, $memory:ident| $($finish:ident $name:ident($($arg:ident: $kind:ty),*) => $answer:expr;)*) => {$(
+    ($linker:expr, |$process:ident, $memory:ident| $($convert:ident $name:ident($($arg:ident: $kind:ty),*) => $result:expr;)*) => {$(
         $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
-            let (mut own, $process) = parts(&mut caller);
+            let (mut own, $process) = memory_and_process(&mut caller);
             let $memory = &mut own;
             let _ = &$memory;
-            let answer = $answer;
-            $finish(answer, $process)
+            let result = $result;
+            $convert(result, $process)
         })?;
     )*};
 }
@@ -103,11 +103,11 @@ pub(super) use with_memory;
 
 /// Does the same for functions that need no memory. Their stacks are not recorded.
 macro_rules! with_process {
-    ($linker:expr, |$process:ident| $($finish:ident $name:ident($($arg:ident: $kind:ty),*) => $answer:expr;)*) => {$(
+    ($linker:expr, |$process:ident| $($convert:ident $name:ident($($arg:ident: $kind:ty),*) => $result:expr;)*) => {$(
         $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
             let $process = caller.data_mut();
-            let answer = $answer;
-            $finish(answer, $process)
+            let result = $result;
+            $convert(result, $process)
         })?;
     )*};
 }

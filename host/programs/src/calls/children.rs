@@ -1,7 +1,7 @@
 //! The functions by which a Go test starts programs, and waits for them. `host/toolchain/go/children.go` describes them.
 
-use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts, with_memory};
-use crate::errno::{Answer, Errno};
+use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, to_value_or_errno, with_memory};
+use crate::errno::{Errno, SyscallResult};
 use crate::memory::{Buffer, Memory};
 use crate::process::Process;
 use crate::settings::Arguments;
@@ -15,7 +15,7 @@ fn start(
     count: u32,
     streams: Buffer,
     folder: u32,
-) -> Answer<u32> {
+) -> SyscallResult<u32> {
     // Clusters have no child processes. So it is harmless that servers built by release 0.1.3 pass other arguments.
     if process.kernel.machine.is_some() {
         return Err(Errno::NotSupported.into());
@@ -30,22 +30,22 @@ fn start(
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "process_id", |caller: Caller<'_>| caller.data().pid)?;
     linker.func_wrap(RAFTBOX, "has_program", |mut caller: Caller<'_>, at: u32, len: u32| {
-        let (memory, process) = parts(&mut caller);
-        u32::from(memory.text(at, len).is_ok_and(|path| process.kernel.executables.find(path).is_some()))
+        let (memory, process) = memory_and_process(&mut caller);
+        u32::from(memory.read_str(at, len).is_ok_and(|path| process.kernel.executables.find(path).is_some()))
     })?;
     with_memory!(linker, |process, memory|
-        finish_opening start_process(at: u32, len: u32, count: u32, streams: u32, streams_len: u32, folder: u32) =>
+        to_value_or_errno start_process(at: u32, len: u32, count: u32, streams: u32, streams_len: u32, folder: u32) =>
             start(process, memory, Buffer { at, len }, count, Buffer { at: streams, len: streams_len }, folder);
-        finish_opening process_exit(pid: i32) =>
+        to_value_or_errno process_exit(pid: i32) =>
             process.kernel.family.exit_pipe(process.pid, pid).map(|pipe| process.descriptors.add(pipe));
-        finish_opening process_ended(pid: i32) => process.kernel.family.ended(process.pid, pid);
-        finish_opening process_status(pid: i32) => process.kernel.family.status(process.pid, pid);
-        finish signal_process(pid: i32, signal: u32) =>
+        to_value_or_errno process_ended(pid: i32) => process.kernel.family.ended(process.pid, pid);
+        to_value_or_errno process_status(pid: i32) => process.kernel.family.status(process.pid, pid);
+        to_errno signal_process(pid: i32, signal: u32) =>
             process.kernel.family.signal(process.pid, pid, signal.to_le_bytes()[0]);
-        finish_opening process_parent(pid: u32) => process.kernel.family.parent_and_group(pid).map(|[parent, _]| parent);
-        finish_opening process_group(pid: u32) => process.kernel.family.parent_and_group(pid).map(|[_, group]| group);
-        finish set_process_group(pid: u32, group: u32) => process.kernel.family.set_group(pid, group);
-        finish set_orphan_signal(pid: u32, signal: u32) =>
+        to_value_or_errno process_parent(pid: u32) => process.kernel.family.parent_and_group(pid).map(|[parent, _]| parent);
+        to_value_or_errno process_group(pid: u32) => process.kernel.family.parent_and_group(pid).map(|[_, group]| group);
+        to_errno set_process_group(pid: u32, group: u32) => process.kernel.family.set_group(pid, group);
+        to_errno set_orphan_signal(pid: u32, signal: u32) =>
             process.kernel.family.set_orphan_signal(pid, signal.to_le_bytes()[0]);
     );
     Ok(())

@@ -2,9 +2,9 @@
 
 use super::sockets;
 use crate::corrections::Addition;
-use crate::errno::{Answer, Errno};
-use crate::files::mappings::Part;
-use crate::files::{Content, Descriptor, Device, InodeId, Open, Syncer};
+use crate::errno::{Errno, SyscallResult};
+use crate::files::mappings::MappedRange;
+use crate::files::{Content, Descriptor, Device, InodeId, Open, SyncRequest};
 use crate::memory::{Buffer, Memory};
 use crate::process::Process;
 use raftbox_event::SyncedBytes;
@@ -42,7 +42,7 @@ fn type_of(process: &Process, inode: InodeId) -> u8 {
 
 /// Returns the type of a descriptor that is no file. As in `go test`, the outputs are pipes, for which WASI has no type. A
 /// terminal would be a device.
-fn type_of_stream(process: &mut Process, fd: u32) -> Answer<u8> {
+fn type_of_stream(process: &mut Process, fd: u32) -> SyscallResult<u8> {
     let is_old = process.kernel.is_released_0_1_1;
     Ok(match process.descriptors.get(fd)? {
         Descriptor::Input => file_type::DEVICE,
@@ -55,7 +55,12 @@ fn type_of_stream(process: &mut Process, fd: u32) -> Answer<u8> {
 }
 
 /// Writes what is known about an inode, or about a stream of a type.
-pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, inode: Result<InodeId, u8>, out: u32) -> Answer {
+pub(super) fn put_status(
+    process: &Process,
+    memory: &mut Memory<'_>,
+    inode: Result<InodeId, u8>,
+    out: u32,
+) -> SyscallResult {
     let mut status = [0; 64];
     let mut put = |at: usize, value: u64| status[at..at + 8].copy_from_slice(&value.to_le_bytes());
     put(0, 1);
@@ -79,29 +84,29 @@ pub(super) fn put_status(process: &Process, memory: &mut Memory<'_>, inode: Resu
 }
 
 /// Returns an open file that the program may write to.
-fn writable(process: &mut Process, fd: u32, otherwise: Errno) -> Answer<InodeId> {
+fn writable(process: &mut Process, fd: u32, otherwise: Errno) -> SyscallResult<InodeId> {
     let is_old = process.kernel.is_released_0_1_1;
     let open = process.descriptors.open(fd)?;
     if open.can_write || is_old { Ok(open.inode) } else { Err(otherwise.into()) }
 }
 
-pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u64, _: u64, _: u32) -> Answer {
+pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u64, _: u64, _: u32) -> SyscallResult {
     process.descriptors.open(fd).map(drop)
 }
 
-pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at: u64, len: u64) -> Answer {
+pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at: u64, len: u64) -> SyscallResult {
     let inode = writable(process, fd, Errno::BadDescriptor)?;
     process.kernel.reserve(inode, at..at.checked_add(len).ok_or(Errno::Invalid)?)
 }
 
-pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Answer {
+pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> SyscallResult {
     let closed = process.descriptors.remove(fd)?;
     process.poller.closed(fd);
     process.kernel.close(process.pid, closed);
     Ok(())
 }
 
-pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, to: u32) -> Answer {
+pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, to: u32) -> SyscallResult {
     let moved = process.descriptors.remove(from)?;
     process.poller.closed(from);
     process.poller.closed(to);
@@ -112,19 +117,19 @@ pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, 
 }
 
 /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> Answer<Option<u64>> {
+pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> SyscallResult<Option<u64>> {
     let Open { inode, opening, .. } = *process.descriptors.open(fd)?;
-    process.sync(memory, Syncer { inode, opening, bytes: SyncedBytes::ALL })
+    process.sync(memory, SyncRequest { inode, opening, bytes: SyncedBytes::ALL })
 }
 
 /// Does the same after a write to a file that was opened with `O_SYNC`, for its bytes. `at` is the offset of `pwrite`, and `out` has the count.
-pub(super) fn sync_write(
+pub(super) fn start_sync_if_o_sync(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
     at: Option<u64>,
     out: u32,
-) -> Answer<Option<u64>> {
+) -> SyscallResult<Option<u64>> {
     let waits = process.kernel.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
     match process.descriptors.get(fd)? {
         Descriptor::Open(open) if waits && open.is_synchronous() => {
@@ -133,16 +138,18 @@ pub(super) fn sync_write(
             let end = match at {
                 _ if open.appends() => process.kernel.files.size(inode),
                 Some(at) => at.saturating_add(count),
-                None => open.at(),
+                None => open.offset(),
             };
-            process
-                .sync(memory, Syncer { inode, opening, bytes: SyncedBytes { start: end.saturating_sub(count), end } })
+            process.sync(
+                memory,
+                SyncRequest { inode, opening, bytes: SyncedBytes { start: end.saturating_sub(count), end } },
+            )
         }
         _ => Ok(None),
     }
 }
 
-pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
+pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
     let (kind, flags) = match process.descriptors.get(fd)? {
         Descriptor::Open(open) => {
             let (inode, flags) = (open.inode, open.flags());
@@ -161,18 +168,24 @@ pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: 
     memory.write(out, &status)
 }
 
-pub(super) fn fd_fdstat_set_flags(process: &mut Process, _: &mut Memory<'_>, fd: u32, flags: u32) -> Answer {
+pub(super) fn fd_fdstat_set_flags(process: &mut Process, _: &mut Memory<'_>, fd: u32, flags: u32) -> SyscallResult {
     if let Descriptor::Open(open) = process.descriptors.get(fd)? {
         open.set_flags(u16::try_from(flags).map_err(|_| Errno::Invalid)?);
     }
     Ok(())
 }
 
-pub(super) fn fd_fdstat_set_rights(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u64, _: u64) -> Answer {
+pub(super) fn fd_fdstat_set_rights(
+    process: &mut Process,
+    _: &mut Memory<'_>,
+    fd: u32,
+    _: u64,
+    _: u64,
+) -> SyscallResult {
     process.descriptors.get(fd).map(drop)
 }
 
-pub(super) fn fd_filestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
+pub(super) fn fd_filestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
     let inode = match process.descriptors.get(fd)? {
         Descriptor::Open(open) => Ok(open.inode),
         Descriptor::Pipe(end) => end.inode.ok_or(file_type::UNKNOWN),
@@ -181,7 +194,7 @@ pub(super) fn fd_filestat_get(process: &mut Process, memory: &mut Memory<'_>, fd
     put_status(process, memory, inode, out)
 }
 
-pub(super) fn fd_filestat_set_size(process: &mut Process, _: &mut Memory<'_>, fd: u32, size: u64) -> Answer {
+pub(super) fn fd_filestat_set_size(process: &mut Process, _: &mut Memory<'_>, fd: u32, size: u64) -> SyscallResult {
     let inode = writable(process, fd, Errno::Invalid)?;
     process.kernel.resize(inode, size)
 }
@@ -193,13 +206,13 @@ pub(super) fn fd_filestat_set_times(
     accessed: u64,
     modified: u64,
     flags: u32,
-) -> Answer {
+) -> SyscallResult {
     let inode = process.descriptors.open(fd)?.inode;
     set_times(process, inode, [accessed, modified], flags)
 }
 
 /// Sets the times of the last access and of the last change. For each, two flags say whether it stays, is given, or is now.
-pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [u64; 2], flags: u32) -> Answer {
+pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [u64; 2], flags: u32) -> SyscallResult {
     let now = process.kernel.date();
     let chosen = |place: usize| match flags >> (2 * place) & 0b11 {
         0 => Ok(None),
@@ -216,7 +229,7 @@ pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [u64; 2], 
 }
 
 /// Fails unless a descriptor is the root folder. A WASI program looks for it from descriptor 3 upward, until it gets `BadDescriptor`.
-fn check_root(process: &Process, fd: u32) -> Answer {
+fn check_root(process: &Process, fd: u32) -> SyscallResult {
     match process.descriptors.root {
         root if fd == root => Ok(()),
         root if (3..root).contains(&fd) => Err(Errno::NotFolder.into()),
@@ -224,10 +237,10 @@ fn check_root(process: &Process, fd: u32) -> Answer {
     }
 }
 
-pub(super) fn fd_prestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
+pub(super) fn fd_prestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
     check_root(process, fd)?;
-    memory.put_u32(out, 0)?;
-    memory.put_u32(out.wrapping_add(4), 1)
+    memory.write_u32(out, 0)?;
+    memory.write_u32(out.wrapping_add(4), 1)
 }
 
 pub(super) fn fd_prestat_dir_name(
@@ -236,16 +249,21 @@ pub(super) fn fd_prestat_dir_name(
     fd: u32,
     room: u32,
     len: u32,
-) -> Answer {
+) -> SyscallResult {
     check_root(process, fd)?;
     if len == 0 { Err(Errno::NameTooLong.into()) } else { memory.write(room, b"/") }
 }
 
 /// Reads from a device. Returns the number of bytes.
-fn read_device(process: &mut Process, memory: &mut Memory<'_>, device: Device, buffers: &[Buffer]) -> Answer<u32> {
+fn read_device(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    device: Device,
+    buffers: &[Buffer],
+) -> SyscallResult<u32> {
     let mut bytes = match device {
         Device::Null | Device::Output | Device::Terminal | Device::Pipe => Vec::new(),
-        Device::Zero | Device::Full | Device::Random => vec![0; Buffer::total(buffers)],
+        Device::Zero | Device::Full | Device::Random => vec![0; Buffer::total_len(buffers)],
     };
     if device == Device::Random {
         process.choices.fill(&mut bytes);
@@ -253,7 +271,7 @@ fn read_device(process: &mut Process, memory: &mut Memory<'_>, device: Device, b
     memory.scatter(buffers, &bytes)
 }
 
-fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> Answer {
+fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> SyscallResult {
     match device {
         Device::Full => Err(Errno::NoSpace.into()),
         Device::Output => process.print(bytes),
@@ -262,12 +280,18 @@ fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> Answer {
 }
 
 /// Reads from a file at a place. Returns the number of bytes.
-fn read(process: &mut Process, memory: &mut Memory<'_>, inode: InodeId, at: u64, buffers: &[Buffer]) -> Answer<u32> {
+fn read(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    inode: InodeId,
+    at: u64,
+    buffers: &[Buffer],
+) -> SyscallResult<u32> {
     if let Content::Device(device) = process.kernel.files.inode(inode).content {
         return read_device(process, memory, device, buffers);
     }
-    let len = Buffer::total(buffers) as u64;
-    process.write_back(memory, Part::File(inode, at, at.saturating_add(len)))?;
+    let len = Buffer::total_len(buffers) as u64;
+    process.write_back(memory, MappedRange::File(inode, at, at.saturating_add(len)))?;
     let now = process.kernel.date();
     process.kernel.files.note_access(inode, now);
     process.note_read(inode, at..at.saturating_add(len));
@@ -287,27 +311,27 @@ pub(super) fn fd_read(
     at: u32,
     count: u32,
     out: u32,
-) -> Answer {
-    let (buffers, is_old) = (memory.buffers(at, count)?, process.kernel.is_released_0_1_1);
+) -> SyscallResult {
+    let (buffers, is_old) = (memory.read_iovecs(at, count)?, process.kernel.is_released_0_1_1);
     let (inode, at) = match process.descriptors.get(fd)? {
-        Descriptor::Input => return memory.put_u32(out, 0),
+        Descriptor::Input => return memory.write_u32(out, 0),
         Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) if !open.can_read && !is_old => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) => open.check_direct(open.at(), &buffers).map(|()| (open.inode, open.at()))?,
+        Descriptor::Open(open) => open.check_direct(open.offset(), &buffers).map(|()| (open.inode, open.offset()))?,
         Descriptor::Pipe(end) => {
-            let bytes = process.kernel.files.watches.read(end, Buffer::total(&buffers))?;
+            let bytes = process.kernel.files.watches.read(end, Buffer::total_len(&buffers))?;
             let read = memory.scatter(&buffers, &bytes)?;
-            return memory.put_u32(out, read);
+            return memory.write_u32(out, read);
         }
         Descriptor::Socket(socket) => {
             let socket = *socket;
             let read = sockets::read(process, memory, socket, &buffers)?;
-            return memory.put_u32(out, read);
+            return memory.write_u32(out, read);
         }
     };
     let read = read(process, memory, inode, at, &buffers)?;
     process.descriptors.open(fd)?.seek(at.saturating_add(read.into()));
-    memory.put_u32(out, read)
+    memory.write_u32(out, read)
 }
 
 pub(super) fn fd_pread(
@@ -318,8 +342,8 @@ pub(super) fn fd_pread(
     count: u32,
     at: u64,
     out: u32,
-) -> Answer {
-    let (is_old, buffers) = (process.kernel.is_released_0_1_1, memory.buffers(buffers, count)?);
+) -> SyscallResult {
+    let (is_old, buffers) = (process.kernel.is_released_0_1_1, memory.read_iovecs(buffers, count)?);
     let open = process.descriptors.open(fd)?;
     if !open.can_read && !is_old {
         return Err(Errno::BadDescriptor.into());
@@ -327,20 +351,20 @@ pub(super) fn fd_pread(
     open.check_direct(at, &buffers)?;
     let inode = open.inode;
     let read = read(process, memory, inode, at, &buffers)?;
-    memory.put_u32(out, read)
+    memory.write_u32(out, read)
 }
 
 /// Returns the bytes of several buffers.
-pub(super) fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> Answer<Vec<u8>> {
+pub(super) fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> SyscallResult<Vec<u8>> {
     let mut bytes = Vec::new();
-    for Buffer { at, len } in memory.buffers(buffers, count)? {
+    for Buffer { at, len } in memory.read_iovecs(buffers, count)? {
         bytes.extend_from_slice(memory.read(at, len)?);
     }
     Ok(bytes)
 }
 
 /// Writes to an open file or device at its place.
-fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> Answer<usize> {
+fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> SyscallResult<usize> {
     let inode = writable(process, fd, Errno::BadDescriptor)?;
     if let Content::Device(device) = process.kernel.files.inode(inode).content {
         return write_device(process, device, bytes).map(|()| bytes.len());
@@ -349,7 +373,7 @@ fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> Answer<usize> {
         return Ok(0);
     }
     let open = process.descriptors.open(fd)?;
-    let (inode, at) = (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.at() });
+    let (inode, at) = (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.offset() });
     let count = process.kernel.write(inode, at, bytes)?;
     process.descriptors.open(fd)?.seek(at + count as u64);
     Ok(count)
@@ -362,7 +386,7 @@ pub(super) fn fd_write(
     at: u32,
     count: u32,
     out: u32,
-) -> Answer {
+) -> SyscallResult {
     let bytes = gather(memory, at, count)?;
     let written = match process.descriptors.get(fd)? {
         Descriptor::Input | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
@@ -371,7 +395,7 @@ pub(super) fn fd_write(
             bytes.len()
         }
         Descriptor::Open(open) => {
-            open.check_direct(open.at(), &memory.buffers(at, count)?)?;
+            open.check_direct(open.offset(), &memory.read_iovecs(at, count)?)?;
             write_file(process, fd, &bytes)?
         }
         Descriptor::Pipe(end) => end.write(&bytes)?,
@@ -380,7 +404,7 @@ pub(super) fn fd_write(
             sockets::write(process, socket, &bytes)?
         }
     };
-    memory.put_u32(out, u32::try_from(written).map_err(|_| Errno::Invalid)?)
+    memory.write_u32(out, u32::try_from(written).map_err(|_| Errno::Invalid)?)
 }
 
 pub(super) fn fd_pwrite(
@@ -391,13 +415,13 @@ pub(super) fn fd_pwrite(
     count: u32,
     at: u64,
     out: u32,
-) -> Answer {
+) -> SyscallResult {
     let bytes = gather(memory, buffers, count)?;
     if !process.kernel.is_released_0_1_1 {
         writable(process, fd, Errno::BadDescriptor)?;
     }
     let open = process.descriptors.open(fd)?;
-    open.check_direct(at, &memory.buffers(buffers, count)?)?;
+    open.check_direct(at, &memory.read_iovecs(buffers, count)?)?;
     // With `O_APPEND`, Linux ignores the offset of `pwrite`, although POSIX does not.
     let (inode, appends) = (open.inode, open.appends() && process.kernel.has(Addition::LinuxFiles));
     let at = if appends { process.kernel.files.size(inode) } else { at };
@@ -405,7 +429,7 @@ pub(super) fn fd_pwrite(
         Content::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
         _ => process.kernel.write(inode, at, &bytes)?,
     };
-    memory.put_u32(out, u32::try_from(count).map_err(|_| Errno::Invalid)?)
+    memory.write_u32(out, u32::try_from(count).map_err(|_| Errno::Invalid)?)
 }
 
 pub(super) fn fd_seek(
@@ -415,18 +439,18 @@ pub(super) fn fd_seek(
     by: i64,
     whence: u32,
     out: u32,
-) -> Answer {
+) -> SyscallResult {
     match process.descriptors.get(fd)? {
         _ if process.kernel.is_released_0_1_1 => {}
         Descriptor::Open(_) => {}
-        Descriptor::Input => return memory.put_u64(out, 0),
+        Descriptor::Input => return memory.write_u64(out, 0),
         _ => return Err(Errno::IllegalSeek.into()),
     }
     let open = process.descriptors.open(fd)?;
     let size = process.kernel.files.size(open.inode);
     let target = match whence {
         0 => 0_u64.checked_add_signed(by),
-        1 => open.at().checked_add_signed(by),
+        1 => open.offset().checked_add_signed(by),
         2 => size.checked_add_signed(by),
         // As on some file systems of Linux, the only hole that these find is the end.
         SEEK_DATA | SEEK_HOLE => match u64::try_from(by).ok().filter(|at| *at < size).ok_or(Errno::NoAddress)? {
@@ -436,12 +460,12 @@ pub(super) fn fd_seek(
         _ => None,
     };
     open.seek(target.filter(|at| i64::try_from(*at).is_ok()).ok_or(Errno::Invalid)?);
-    memory.put_u64(out, open.at())
+    memory.write_u64(out, open.offset())
 }
 
-pub(super) fn fd_tell(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> Answer {
-    let at = process.descriptors.open(fd)?.at();
-    memory.put_u64(out, at)
+pub(super) fn fd_tell(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
+    let at = process.descriptors.open(fd)?.offset();
+    memory.write_u64(out, at)
 }
 
 /// Lists a folder from an entry on. The last entry is cut off if the buffer is full, as WASI demands.
@@ -453,7 +477,7 @@ pub(super) fn fd_readdir(
     len: u32,
     cookie: u64,
     out: u32,
-) -> Answer {
+) -> SyscallResult {
     let open = process.descriptors.open(fd)?;
     if cookie == 0 {
         open.names = process.kernel.files.names(open.inode)?;
@@ -479,5 +503,5 @@ pub(super) fn fd_readdir(
     process.descriptors.open(fd)?.names = names;
     bytes.truncate(len as usize);
     memory.write(room, &bytes)?;
-    memory.put_u32(out, u32::try_from(bytes.len()).map_err(|_| Errno::Invalid)?)
+    memory.write_u32(out, u32::try_from(bytes.len()).map_err(|_| Errno::Invalid)?)
 }

@@ -1,9 +1,9 @@
 //! Makes calls on files and sockets *points*: places where the scheduler can interrupt a thread of Rust. The rewrite of a program
 //! adds points only at atomic instructions, and these calls have none.
 
-use super::abi::{Caller, WASI, finish, parts};
+use super::abi::{Caller, WASI, memory_and_process, to_errno};
 use super::{files, paths, sockets, threads};
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 use crate::files::Descriptor;
 use crate::process::Process;
 use crate::schedule::interrupt::{Decision, Point};
@@ -18,7 +18,7 @@ const FILES: u64 = 1;
 /// Returns whether the running thread is interrupted at a call.
 fn interrupts(caller: &mut Caller<'_>, action: &'static str) -> bool {
     let process = caller.data_mut();
-    let Some(places) = process.threads.places.clone() else { return false };
+    let Some(call_sites) = process.threads.call_sites.clone() else { return false };
     if !process.kernel.interrupter.reach_call(process.threads.is_contended()) {
         return false;
     }
@@ -34,10 +34,10 @@ fn interrupts(caller: &mut Caller<'_>, action: &'static str) -> bool {
         now: process.threads.reach_point().then_some(process.kernel.clock.now),
     };
     let mut place = None;
-    if process.kernel.interrupter.tells() {
-        let name = process.threads.own().name.clone();
+    if process.kernel.interrupter.records_story() {
+        let name = process.threads.current_mut().name.clone();
         process.kernel.interrupter.name(task, name);
-        place = places.own_call(&WasmBacktrace::force_capture(&*caller)).map(|site| places.line(site));
+        place = call_sites.own_call(&WasmBacktrace::force_capture(&*caller)).map(|site| call_sites.line(site));
     }
     caller.data_mut().kernel.interrupter.decide(point, place.unwrap_or_default()) == Decision::Interrupt
 }
@@ -49,7 +49,12 @@ pub(super) async fn pass(caller: &mut Caller<'_>, action: &'static str) -> Resul
 
 /// Lets the scheduler interrupt a write. A long write to a stream socket then sends one segment before the interruption, and the rest
 /// after it, and this returns the number of bytes. `None` means that the caller must still do the write.
-pub(super) async fn write(caller: &mut Caller<'_>, fd: u32, at: u32, count: u32) -> Result<Option<Answer<usize>>> {
+pub(super) async fn write(
+    caller: &mut Caller<'_>,
+    fd: u32,
+    at: u32,
+    count: u32,
+) -> Result<Option<SyscallResult<usize>>> {
     let Process { descriptors, threads, .. } = caller.data_mut();
     let socket = match descriptors.get(fd) {
         _ if !threads.are_used() => return Ok(None),
@@ -61,7 +66,7 @@ pub(super) async fn write(caller: &mut Caller<'_>, fd: u32, at: u32, count: u32)
     if !interrupts(caller, "write") {
         return Ok(None);
     }
-    let (memory, process) = parts(caller);
+    let (memory, process) = memory_and_process(caller);
     let bytes = files::gather(&memory, at, count).ok().filter(|bytes| bytes.len() > SEGMENT);
     let stream = socket.filter(|socket| process.kernel.network().0.is_stream(*socket));
     let (Some(socket), Some(bytes)) = (stream, bytes) else {
@@ -80,8 +85,8 @@ macro_rules! define {
         $linker.func_wrap_async(WASI, stringify!($name), |mut caller: Caller<'_>, ($($arg,)*): ($($kind,)*)| {
             Box::new(async move {
                 pass(&mut caller, $action).await?;
-                let (mut memory, process) = parts(&mut caller);
-                finish($file::$name(process, &mut memory, $($arg),*), process)
+                let (mut memory, process) = memory_and_process(&mut caller);
+                to_errno($file::$name(process, &mut memory, $($arg),*), process)
             })
         })?;
     )*};

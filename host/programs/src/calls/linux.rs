@@ -1,10 +1,11 @@
 //! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, signals, locks, mappings and watches.
 
 use super::abi::{
-    Caller, RAFTBOX, finish, finish_opening, finish_sync, parts, running_test, with_memory, with_process,
+    Caller, RAFTBOX, memory_and_process, running_test, to_errno, to_sync_fd, to_value_or_errno, with_memory,
+    with_process,
 };
 use crate::corrections::Addition;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, InodeId, Interest, Lock, Owner, SOCKET, event};
 use crate::memory::{Buffer, Memory};
@@ -16,7 +17,7 @@ use wasmtime::Linker;
 const MODE: u32 = 0o7777;
 
 /// Returns the inode with a number, as programs see it.
-fn find_inode(process: &Process, inode: u64) -> Answer<InodeId> {
+fn find_inode(process: &Process, inode: u64) -> SyscallResult<InodeId> {
     let inode = usize::try_from(inode).ok().and_then(|inode| inode.checked_sub(1));
     Ok(inode.filter(|inode| process.kernel.files.has(*inode)).ok_or(Errno::NoEntry)?)
 }
@@ -25,7 +26,7 @@ fn bits(mode: u32) -> u16 {
     u16::try_from(mode & MODE).expect("the mask has 12 bits")
 }
 
-fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
+fn set_mode(process: &mut Process, inode: u64, mode: u32) -> SyscallResult {
     let inode = find_inode(process, inode)?;
     process.kernel.files.report(inode, event::ATTRIB);
     let now = process.kernel.date();
@@ -34,17 +35,17 @@ fn set_mode(process: &mut Process, inode: u64, mode: u32) -> Answer {
     process.kernel.set_mode(inode, None, kind | bits(mode))
 }
 
-fn add_watch(process: &mut Process, fd: u32, inode: u64, mask: u32) -> Answer<u32> {
+fn add_watch(process: &mut Process, fd: u32, inode: u64, mask: u32) -> SyscallResult<u32> {
     const READ: u16 = 4;
     let (inode, end) = (find_inode(process, inode)?, watcher(process, fd)?);
     if process.kernel.has(Addition::LinuxWatches) {
-        process.kernel.files.allow(inode, READ)?;
+        process.kernel.files.check_access(inode, READ)?;
     }
     process.kernel.files.watches.add(&end, inode, mask)
 }
 
 /// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
-fn access(process: &mut Process, fd: u32) -> Answer<u32> {
+fn access(process: &mut Process, fd: u32) -> SyscallResult<u32> {
     match process.descriptors.get(fd)? {
         Descriptor::Open(open) => Ok(u32::from(open.can_write) << u32::from(open.can_read)),
         _ => Err(Errno::IllegalSeek.into()),
@@ -52,12 +53,19 @@ fn access(process: &mut Process, fd: u32) -> Answer<u32> {
 }
 
 /// Sets the lock that the `struct flock` at `at` describes. With `only_asks` (`F_GETLK`), writes the conflicting lock there instead.
-fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, only_asks: bool, at: u32) -> Answer {
+fn lock(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    owner: u32,
+    only_asks: bool,
+    at: u32,
+) -> SyscallResult {
     const READ: u8 = 0;
     const WRITE: u8 = 1;
     const NONE: u8 = 2;
     let gives_up = process.kernel.has(Addition::LinuxFiles);
-    let (open, fields) = (process.descriptors.open(fd)?, memory.room(at, 28)?);
+    let (open, fields) = (process.descriptors.open(fd)?, memory.slice_mut(at, 28)?);
     let number = |at: usize| u64::try_from(i64::from_le_bytes(fields[at..at + 8].try_into().unwrap_or_default()));
     let (Ok(start), Ok(len), kind @ READ..=NONE) = (number(8), number(16), fields[0]) else {
         return Err(Errno::Invalid.into());
@@ -91,7 +99,7 @@ fn lock(process: &mut Process, memory: &mut Memory<'_>, fd: u32, owner: u32, onl
     Ok(())
 }
 
-fn watcher(process: &mut Process, fd: u32) -> Answer<Arc<PipeEnd>> {
+fn watcher(process: &mut Process, fd: u32) -> SyscallResult<Arc<PipeEnd>> {
     match process.descriptors.get(fd)? {
         Descriptor::Pipe(end) => Ok(Arc::clone(end)),
         _ => Err(Errno::Invalid.into()),
@@ -103,29 +111,29 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     /// The bytes of the disk of a test, all of which are free.
     const DISK: u64 = 64 << 30;
     with_memory!(linker, |process, memory|
-        finish as_linux() => {
+        to_errno as_linux() => {
             process.runtime.has_linux_errors = true;
             let (now, has_more) = (process.kernel.date(), process.kernel.has(Addition::LinuxFiles));
             process.kernel.files.provide_system(process.pid, &process.arguments.args, has_more, now)
         };
-        finish_opening access(fd: u32) => access(process, fd);
-        finish lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, fd, owner, only_asks != 0, at);
-        finish map(fd: u32, at: u32, room: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
+        to_value_or_errno access(fd: u32) => access(process, fd);
+        to_errno lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, fd, owner, only_asks != 0, at);
+        to_errno map(fd: u32, at: u32, room: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
             let options = MapOptions { offset, is_cut: len > room.into(), writes: writes != 0, is_shared: is_shared != 0 };
             process.map(memory, fd, Buffer { at, len: room }, options)
         };
-        finish unmap(at: u32, len: u32) => process.unmap(memory, Buffer { at, len });
-        finish move_mapping(old: u32, old_len: u32, at: u32, len: u32) =>
+        to_errno unmap(at: u32, len: u32) => process.unmap(memory, Buffer { at, len });
+        to_errno move_mapping(old: u32, old_len: u32, at: u32, len: u32) =>
             process.move_mapping(memory, Buffer { at: old, len: old_len }, Buffer { at, len });
-        finish allow_writes(at: u32, len: u32) => memory.read(at, len).map(|_| process.allow_writes(Buffer { at, len }));
-        finish drop_pages(at: u32, len: u32) => process.drop_pages(memory, Buffer { at, len });
-        finish_sync sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, Buffer { at, len });
-        finish_opening open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
-        finish_opening add_watch(fd: u32, number: u64, mask: u32) => add_watch(process, fd, number, mask);
-        finish remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
+        to_errno allow_writes(at: u32, len: u32) => memory.read(at, len).map(|_| process.allow_writes(Buffer { at, len }));
+        to_errno drop_pages(at: u32, len: u32) => process.drop_pages(memory, Buffer { at, len });
+        to_sync_fd sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, Buffer { at, len });
+        to_value_or_errno open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
+        to_value_or_errno add_watch(fd: u32, number: u64, mask: u32) => add_watch(process, fd, number, mask);
+        to_errno remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
     );
     linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, is_free: u32| {
-        caller.data_mut().kernel.room().map_or(DISK, |room| room[usize::from(is_free != 0)])
+        caller.data_mut().kernel.disk_space().map_or(DISK, |room| room[usize::from(is_free != 0)])
     })?;
     // Programs that 0.1.3 has built call this one.
     linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_>, fd: u32, writes: u32| {
@@ -134,8 +142,8 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     })?;
     linker.func_wrap(RAFTBOX, "unknown_call", |mut caller: Caller<'_>, at: u32, len: u32, number: u32| {
         let test = running_test(&caller);
-        let (memory, process) = parts(&mut caller);
-        let name = memory.text(at, len).ok().filter(|name| !name.is_empty());
+        let (memory, process) = memory_and_process(&mut caller);
+        let name = memory.read_str(at, len).ok().filter(|name| !name.is_empty());
         drop(
             process
                 .kernel
@@ -152,7 +160,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let process = caller.data();
         find_inode(process, inode).map_or(0o600, |inode| u32::from(process.kernel.files.inode(inode).mode))
     })?;
-    with_process!(linker, |process| finish set_mode(inode: u64, mode: u32) => set_mode(process, inode, mode););
+    with_process!(linker, |process| to_errno set_mode(inode: u64, mode: u32) => set_mode(process, inode, mode););
     linker.func_wrap(RAFTBOX, "create_mode", |mut caller: Caller<'_>, mode: u32| {
         caller.data_mut().runtime.create_mode = Some(bits(mode));
     })?;

@@ -1,6 +1,6 @@
 //! Decides the [pauses](crate::schedule::loops) of a goroutine or thread that never waits. Go calls the functions here.
 
-use super::abi::{Caller, RAFTBOX, finish};
+use super::abi::{Caller, RAFTBOX, to_errno};
 use crate::process::Process;
 use crate::schedule::loops::{Pause, Round};
 use wasmtime::Linker;
@@ -42,7 +42,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         } else if nanos > 0 {
             process.loops.start_anew();
         }
-        finish(warned, process).map(|_| if wants_place { DESCRIBE } else { nanos.cast_signed() })
+        to_errno(warned, process).map(|_| if wants_place { DESCRIBE } else { nanos.cast_signed() })
     })?;
     linker.func_wrap(RAFTBOX, "loop_resumed", |mut caller: Caller<'_>| resume(&mut caller))?;
     Ok(())

@@ -1,6 +1,6 @@
 //! The functions by which a test reports to its [monitor](crate::Monitor).
 
-use super::abi::{Caller, RAFTBOX, finish, parts};
+use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
 use crate::process::Process;
 use wasmparser::Payload;
 use wasmtime::Linker;
@@ -23,11 +23,11 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         kernel.monitor.iter_mut().for_each(|monitor| monitor.label(*pid, label));
     })?;
     linker.func_wrap(RAFTBOX, REPORT, |mut caller: Caller<'_>, at: u32, len: u32, more: u32, more_len: u32| {
-        let (memory, process) = parts(&mut caller);
+        let (memory, process) = memory_and_process(&mut caller);
         let [report, attachment] = [memory.read(at, len), memory.read(more, more_len)].map(Result::unwrap_or_default);
-        let answer = process.kernel.report(process.pid, report, attachment);
-        let is_yes = answer == Ok(true);
-        finish(answer.map(drop), process).map(|_| u32::from(is_yes))
+        let result = process.kernel.report(process.pid, report, attachment);
+        let is_yes = result == Ok(true);
+        to_errno(result.map(drop), process).map(|_| u32::from(is_yes))
     })?;
     Ok(())
 }

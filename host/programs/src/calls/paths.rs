@@ -2,8 +2,8 @@
 
 use super::files::{put_status, set_times};
 use crate::corrections::Addition;
-use crate::errno::{Answer, Errno};
-use crate::files::{Content, Descriptor, Device, End, InodeId, Last, Place};
+use crate::errno::{Errno, SyscallResult};
+use crate::files::{Content, Descriptor, Device, InodeId, LastComponent, PathLookup, ResolvedPath};
 use crate::memory::{Buffer, Memory};
 use crate::process::Process;
 use raftbox_observe::source::FileRead;
@@ -29,15 +29,21 @@ mod how {
 }
 
 /// Follows a path of the program.
-fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, last: Last) -> Answer<End> {
+fn look_up(
+    process: &mut Process,
+    memory: &Memory<'_>,
+    fd: u32,
+    path: Buffer,
+    last: LastComponent,
+) -> SyscallResult<PathLookup> {
     let base = process.descriptors.open(fd)?.inode;
-    let path = memory.text(path.at, path.len)?;
+    let path = memory.read_str(path.at, path.len)?;
     if path.is_empty() {
         return Err(Errno::NoEntry.into());
     }
     if process.kernel.is_released_0_1_1 {
-        let follows = matches!(last, Last::Inode { follows: true } | Last::File { follows: true });
-        return Ok(End { place: process.kernel.files.find(base, path, follows)?, has_slash: false });
+        let follows = matches!(last, LastComponent::Inode { follows: true } | LastComponent::File { follows: true });
+        return Ok(PathLookup { resolved: process.kernel.files.find(base, path, follows)?, has_slash: false });
     }
     if path.contains('\0') {
         return Err(Errno::Invalid.into());
@@ -51,41 +57,47 @@ fn look_up(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, la
 /// Notes that the program looks for a file, if the explanation of a failure needs that.
 fn note_lookup(process: &Process, memory: &Memory<'_>, path: Buffer) {
     if let Some(witness) = &process.witness
-        && let Ok(path) = memory.text(path.at, path.len)
+        && let Ok(path) = memory.read_str(path.at, path.len)
     {
         witness.stacks.note_read(FileRead::Lookup(path.to_owned()));
     }
 }
 
 /// Returns the place of an inode that must exist. `lookup` has the flags of WASI.
-fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, lookup: u32) -> Answer<Place> {
-    let place = look_up(process, memory, fd, path, Last::Inode { follows: lookup & FOLLOW != 0 })?.place;
-    place.inode().map(|_| place)
+fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, lookup: u32) -> SyscallResult<ResolvedPath> {
+    let resolved = look_up(process, memory, fd, path, LastComponent::Inode { follows: lookup & FOLLOW != 0 })?.resolved;
+    resolved.inode().map(|_| resolved)
 }
 
 /// Returns the place of a name that the program may create.
-fn find_free(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, is_folder: bool) -> Answer<Place> {
-    match look_up(process, memory, fd, path, Last::Name)? {
-        End { place: Place { inode: Some(_), .. }, .. } => Err(Errno::Exists.into()),
-        End { has_slash: true, .. } if !is_folder => Err(Errno::NoEntry.into()),
-        End { place, .. } => process.kernel.files.allow(place.folder, WRITE).map(|()| place),
+fn find_free(
+    process: &mut Process,
+    memory: &Memory<'_>,
+    fd: u32,
+    path: Buffer,
+    is_folder: bool,
+) -> SyscallResult<ResolvedPath> {
+    match look_up(process, memory, fd, path, LastComponent::Name)? {
+        PathLookup { resolved: ResolvedPath { inode: Some(_), .. }, .. } => Err(Errno::Exists.into()),
+        PathLookup { has_slash: true, .. } if !is_folder => Err(Errno::NoEntry.into()),
+        PathLookup { resolved, .. } => process.kernel.files.check_access(resolved.folder, WRITE).map(|()| resolved),
     }
 }
 
 /// Removes a name.
-fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, is_folder: bool) -> Answer {
-    let end = look_up(process, memory, fd, path, Last::Name)?;
-    if !process.kernel.files.is_folder(end.place.inode()?) && end.has_slash {
+fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, is_folder: bool) -> SyscallResult {
+    let end = look_up(process, memory, fd, path, LastComponent::Name)?;
+    if !process.kernel.files.is_folder(end.resolved.inode()?) && end.has_slash {
         return Err(Errno::NotFolder.into());
     }
-    process.kernel.files.allow(end.place.folder, WRITE)?;
-    process.kernel.remove(&end.place, is_folder)
+    process.kernel.files.check_access(end.resolved.folder, WRITE)?;
+    process.kernel.remove(&end.resolved, is_folder)
 }
 
 /// Gives a new inode the rights that the program has asked for.
-fn created(process: &mut Process, place: &Place, inode: InodeId) -> Answer<InodeId> {
+fn created(process: &mut Process, resolved: &ResolvedPath, inode: InodeId) -> SyscallResult<InodeId> {
     if let Some(mode) = process.runtime.create_mode.take() {
-        process.kernel.set_mode(inode, Some(place), mode)?;
+        process.kernel.set_mode(inode, Some(resolved), mode)?;
     }
     Ok(inode)
 }
@@ -96,17 +108,17 @@ pub(super) fn path_create_directory(
     fd: u32,
     at: u32,
     len: u32,
-) -> Answer {
-    let place = find_free(process, memory, fd, Buffer { at, len }, true)?;
-    let folder = process.kernel.create_folder(&place)?;
-    created(process, &place, folder).map(drop)
+) -> SyscallResult {
+    let resolved = find_free(process, memory, fd, Buffer { at, len }, true)?;
+    let folder = process.kernel.create_folder(&resolved)?;
+    created(process, &resolved, folder).map(drop)
 }
 
 /// Creates a pipe with a name.
-pub(super) fn create_pipe(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer) -> Answer {
-    let place = find_free(process, memory, fd, path, false)?;
-    let pipe = process.kernel.create_pipe(&place)?;
-    created(process, &place, pipe).map(drop)
+pub(super) fn create_pipe(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer) -> SyscallResult {
+    let resolved = find_free(process, memory, fd, path, false)?;
+    let pipe = process.kernel.create_pipe(&resolved)?;
+    created(process, &resolved, pipe).map(drop)
 }
 
 pub(super) fn path_filestat_get(
@@ -117,7 +129,7 @@ pub(super) fn path_filestat_get(
     at: u32,
     len: u32,
     out: u32,
-) -> Answer {
+) -> SyscallResult {
     note_lookup(process, memory, Buffer { at, len });
     let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
     put_status(process, memory, Ok(inode), out)
@@ -134,7 +146,7 @@ pub(super) fn path_filestat_set_times(
     accessed: u64,
     modified: u64,
     flags: u32,
-) -> Answer {
+) -> SyscallResult {
     let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
     set_times(process, inode, [accessed, modified], flags)
 }
@@ -150,21 +162,27 @@ pub(super) fn path_link(
     new_fd: u32,
     new_at: u32,
     new_len: u32,
-) -> Answer {
+) -> SyscallResult {
     let old = find(process, memory, fd, Buffer { at, len }, lookup)?;
     let new = find_free(process, memory, new_fd, Buffer { at: new_at, len: new_len }, false)?;
     process.kernel.create_name(&old, &new)
 }
 
 /// Returns the inode to open, and creates it if the flags say so.
-fn inode_to_open(process: &mut Process, place: &Place, how: u32, reads: bool, writes: bool) -> Answer<InodeId> {
-    let Some(inode) = place.inode else {
+fn inode_to_open(
+    process: &mut Process,
+    resolved: &ResolvedPath,
+    how: u32,
+    reads: bool,
+    writes: bool,
+) -> SyscallResult<InodeId> {
+    let Some(inode) = resolved.inode else {
         if how & how::CREATE == 0 {
             return Err(Errno::NoEntry.into());
         }
-        process.kernel.files.allow(place.folder, WRITE)?;
-        let file = process.kernel.create_file(place)?;
-        return created(process, place, file);
+        process.kernel.files.check_access(resolved.folder, WRITE)?;
+        let file = process.kernel.create_file(resolved)?;
+        return created(process, resolved, file);
     };
     let content = &process.kernel.files.inode(inode).content;
     match content {
@@ -180,7 +198,7 @@ fn inode_to_open(process: &mut Process, place: &Place, how: u32, reads: bool, wr
         _ => {
             let is_emptied = how & how::EMPTY != 0 && matches!(content, Content::File { .. });
             let right = if reads { READ } else { 0 } | if writes || is_emptied { WRITE } else { 0 };
-            process.kernel.files.allow(inode, right)?;
+            process.kernel.files.check_access(inode, right)?;
             if is_emptied {
                 process.kernel.resize(inode, 0)?;
             }
@@ -202,23 +220,26 @@ pub(super) fn path_open(
     _inheriting: u64,
     flags: u32,
     out: u32,
-) -> Answer {
+) -> SyscallResult {
     let (follows, is_exclusive) = (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.kernel.is_released_0_1_1);
-    let last =
-        if how & how::CREATE == 0 { Last::Inode { follows } } else { Last::File { follows: follows && !is_exclusive } };
+    let last = if how & how::CREATE == 0 {
+        LastComponent::Inode { follows }
+    } else {
+        LastComponent::File { follows: follows && !is_exclusive }
+    };
     let [can_read, can_write] = RIGHTS.map(|right| rights & right != 0);
     if can_read && how & how::EMPTY == 0 {
         note_lookup(process, memory, Buffer { at, len });
     }
-    let place = look_up(process, memory, fd, Buffer { at, len }, last)?.place;
-    let inode = inode_to_open(process, &place, how, can_read, can_write)?;
+    let resolved = look_up(process, memory, fd, Buffer { at, len }, last)?.resolved;
+    let inode = inode_to_open(process, &resolved, how, can_read, can_write)?;
     if let Content::Device(Device::Pipe) = process.kernel.files.inode(inode).content {
         let end = process.kernel.files.pipes.open(inode, can_read, can_write);
-        return memory.put_u32(out, process.descriptors.add(Descriptor::Pipe(end.into())));
+        return memory.write_u32(out, process.descriptors.add(Descriptor::Pipe(end.into())));
     }
     let flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
     let open = process.kernel.files.open(inode, [can_read, can_write], flags);
-    memory.put_u32(out, process.descriptors.add(Descriptor::Open(open)))
+    memory.write_u32(out, process.descriptors.add(Descriptor::Open(open)))
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -231,12 +252,12 @@ pub(super) fn path_readlink(
     room: u32,
     room_len: u32,
     out: u32,
-) -> Answer {
+) -> SyscallResult {
     let inode = find(process, memory, fd, Buffer { at, len }, 0)?.inode()?;
     let Content::Link(target) = &process.kernel.files.inode(inode).content else { return Err(Errno::Invalid.into()) };
     let part = &target.as_bytes()[..target.len().min(room_len as usize)];
     memory.write(room, part)?;
-    memory.put_u32(out, u32::try_from(part.len()).map_err(|_| Errno::Invalid)?)
+    memory.write_u32(out, u32::try_from(part.len()).map_err(|_| Errno::Invalid)?)
 }
 
 pub(super) fn path_remove_directory(
@@ -245,7 +266,7 @@ pub(super) fn path_remove_directory(
     fd: u32,
     at: u32,
     len: u32,
-) -> Answer {
+) -> SyscallResult {
     remove(process, memory, fd, Buffer { at, len }, true)
 }
 
@@ -259,19 +280,19 @@ pub(super) fn path_rename(
     new_fd: u32,
     new_at: u32,
     new_len: u32,
-) -> Answer {
-    process.kernel.begin_rename()?;
-    let old = look_up(process, memory, fd, Buffer { at, len }, Last::Name)?;
-    let new = look_up(process, memory, new_fd, Buffer { at: new_at, len: new_len }, Last::Name)?;
+) -> SyscallResult {
+    process.kernel.before_rename_or_unlink()?;
+    let old = look_up(process, memory, fd, Buffer { at, len }, LastComponent::Name)?;
+    let new = look_up(process, memory, new_fd, Buffer { at: new_at, len: new_len }, LastComponent::Name)?;
     if old.is_dots() || new.is_dots() {
         return Err(Errno::Busy.into());
     }
-    if !process.kernel.files.is_folder(old.place.inode()?) && (old.has_slash || new.has_slash) {
+    if !process.kernel.files.is_folder(old.resolved.inode()?) && (old.has_slash || new.has_slash) {
         return Err(Errno::NotFolder.into());
     }
-    process.kernel.files.allow(old.place.folder, WRITE)?;
-    process.kernel.files.allow(new.place.folder, WRITE)?;
-    process.kernel.rename(&old.place, &new.place)
+    process.kernel.files.check_access(old.resolved.folder, WRITE)?;
+    process.kernel.files.check_access(new.resolved.folder, WRITE)?;
+    process.kernel.rename(&old.resolved, &new.resolved)
 }
 
 pub(super) fn path_symlink(
@@ -282,13 +303,19 @@ pub(super) fn path_symlink(
     fd: u32,
     at: u32,
     len: u32,
-) -> Answer {
-    let place = find_free(process, memory, fd, Buffer { at, len }, false)?;
-    let target = memory.text(target, target_len)?;
-    process.kernel.create_link(&place, target)
+) -> SyscallResult {
+    let resolved = find_free(process, memory, fd, Buffer { at, len }, false)?;
+    let target = memory.read_str(target, target_len)?;
+    process.kernel.create_link(&resolved, target)
 }
 
-pub(super) fn path_unlink_file(process: &mut Process, memory: &mut Memory<'_>, fd: u32, at: u32, len: u32) -> Answer {
-    process.kernel.begin_rename()?;
+pub(super) fn path_unlink_file(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    at: u32,
+    len: u32,
+) -> SyscallResult {
+    process.kernel.before_rename_or_unlink()?;
     remove(process, memory, fd, Buffer { at, len }, false)
 }

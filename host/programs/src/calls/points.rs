@@ -1,6 +1,6 @@
 //! The functions that Go and tokio call at [points](crate::schedule::interrupt): places where a goroutine or task can be interrupted.
 
-use super::abi::{Caller, RAFTBOX, parts, record_stack};
+use super::abi::{Caller, RAFTBOX, memory_and_process, record_stack};
 use crate::process::Process;
 use crate::rewrite::go_stacks::HOOK;
 use crate::schedule::interrupt::{Decision, Point};
@@ -28,9 +28,9 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         RAFTBOX,
         "point",
         |mut caller: Caller<'_>, task: u64, site: u64, object: u64, at: u32, len: u32, ready: u32, timer: u64| {
-            let (memory, process) = parts(&mut caller);
-            let (task, site) = (process.mark() | task, process.site(site));
-            let object = if object == 0 { 0 } else { process.mark() | object };
+            let (memory, process) = memory_and_process(&mut caller);
+            let (task, site) = (process.id_prefix() | task, process.site(site));
+            let object = if object == 0 { 0 } else { process.id_prefix() | object };
             let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
             let is_due = timer != 0 && process.kernel.may_be_due(timer);
             let is_contended = others_are_ready || is_due;
@@ -53,16 +53,16 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         RAFTBOX,
         "frame",
         |mut caller: Caller<'_>, name: u32, name_len: u32, file: u32, file_len: u32, line: u32| {
-            let (memory, process) = parts(&mut caller);
+            let (memory, process) = memory_and_process(&mut caller);
             let [name, file] =
-                [memory.text(name, name_len), memory.text(file, file_len)].map(Result::unwrap_or_default);
+                [memory.read_str(name, name_len), memory.read_str(file, file_len)].map(Result::unwrap_or_default);
             let of_loop = process.loops.frame(name, file, line);
             u32::from(of_loop.unwrap_or_else(|| process.kernel.interrupter.frame(name, file, line)))
         },
     )?;
     linker.func_wrap(RAFTBOX, "resumed", |mut caller: Caller<'_>, task: u64| {
         let process = caller.data_mut();
-        let task = process.mark() | task;
+        let task = process.id_prefix() | task;
         process.kernel.interrupter.resumed(task);
     })?;
     linker.func_wrap(RAFTBOX, "delay", |caller: Caller<'_>| caller.data().kernel.interrupter.delay)?;
@@ -70,8 +70,9 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         RAFTBOX,
         "task_point",
         |mut caller: Caller<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
-            let place = if caller.data().kernel.interrupter.tells() { function(&caller) } else { String::new() };
-            let (memory, process) = parts(&mut caller);
+            let place =
+                if caller.data().kernel.interrupter.records_story() { function(&caller) } else { String::new() };
+            let (memory, process) = memory_and_process(&mut caller);
             // Tokio knows neither the line nor the object, so the action stands for the call site.
             let (action, site, is_contended) = (memory.read(at, len).unwrap_or_default(), at.into(), can_yield != 0);
             let point =

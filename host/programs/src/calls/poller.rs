@@ -1,6 +1,6 @@
 //! The functions by which Go waits for many descriptors.
 
-use super::abi::{Caller, RAFTBOX, finish, parts, with_process};
+use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, with_process};
 use super::yielding::wait_until;
 use crate::clock::MONOTONIC;
 use crate::errno::Errno;
@@ -15,7 +15,7 @@ fn ready(process: &mut Process, most: usize) -> Vec<Interest> {
 
 /// Defines the functions of `netpoll.go`.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    with_process!(linker, |process| finish poll_add(fd: u32) => process.poller.add(&mut process.descriptors, fd););
+    with_process!(linker, |process| to_errno poll_add(fd: u32) => process.poller.add(&mut process.descriptors, fd););
     linker.func_wrap(RAFTBOX, "poll_arm", |mut caller: Caller<'_>, fd: u32, writes: u32, token: u32| {
         let Process { poller, descriptors, .. } = caller.data_mut();
         poller.arm(descriptors, Interest { fd, writes: writes != 0 }, token);
@@ -27,11 +27,11 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker
         .func_wrap(RAFTBOX, "poll_peek", |mut caller: Caller<'_>| u32::from(!ready(caller.data_mut(), 1).is_empty()))?;
     linker.func_wrap(RAFTBOX, "poll_take", |mut caller: Caller<'_>, at: u32, most: u32| {
-        let (mut memory, process) = parts(&mut caller);
+        let (mut memory, process) = memory_and_process(&mut caller);
         let mut count = 0;
         for interest in ready(process, most as usize) {
             let token = process.poller.disarm(interest) | u32::from(interest.writes);
-            finish(memory.put_u32(at.wrapping_add(4 * count), token), process)?;
+            to_errno(memory.write_u32(at.wrapping_add(4 * count), token), process)?;
             count += 1;
         }
         Ok(count)
@@ -45,8 +45,8 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             let until =
                 u64::try_from(delay).map_or(u64::MAX, |delay| process.kernel.clock.alarm(MONOTONIC, delay, false));
             let is_over = |process: &mut Process| until <= process.kernel.clock.now || !ready(process, 1).is_empty();
-            let answer = wait_until(&mut caller, until, is_over).await?;
-            finish(answer, caller.data_mut())
+            let result = wait_until(&mut caller, until, is_over).await?;
+            to_errno(result, caller.data_mut())
         })
     })?;
     Ok(())

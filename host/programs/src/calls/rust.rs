@@ -1,6 +1,6 @@
 //! The functions that only Rust calls: two of WASI 0.2, which its standard library calls without its C library, and one for `poll`.
 
-use super::abi::{Caller, RAFTBOX, finish, parts};
+use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
 use crate::files::Descriptor;
 use crate::process::Process;
 use wasmtime::{Extern, Linker, Module, Trap, UnknownImportError, WasmBacktrace};
@@ -19,8 +19,8 @@ async fn give(caller: &mut Caller<'_>, bytes: &[u8], count: usize) -> wasmtime::
 }
 
 fn write(caller: &mut Caller<'_>, at: u32, bytes: &[u8]) -> wasmtime::Result<()> {
-    let (mut memory, process) = parts(caller);
-    match finish(memory.write(at, bytes), process)? {
+    let (mut memory, process) = memory_and_process(caller);
+    match to_errno(memory.write(at, bytes), process)? {
         0 => Ok(()),
         _ => Err(wasmtime::Error::msg("an address lies outside the memory")),
     }

@@ -1,9 +1,9 @@
 //! The system calls of `linux/arm64` on sockets, with its numbers and structures. None of them waits: `calls_sockets.go` repeats a call.
 
-use super::abi::{Caller, RAFTBOX, finish_opening, parts, running_test};
+use super::abi::{Caller, RAFTBOX, memory_and_process, running_test, to_value_or_errno};
 use super::paths::WRITE;
-use crate::errno::{Answer, Errno};
-use crate::files::{CURRENT, Descriptor, Last, ROOT, SOCKET};
+use crate::errno::{Errno, SyscallResult};
+use crate::files::{CURRENT, Descriptor, LastComponent, ROOT, SOCKET};
 use crate::memory::{Buffer, Memory};
 use crate::net::Stack;
 use crate::net::sockets::{Family, Kind, Name, Path, TIMEOUTS};
@@ -62,7 +62,7 @@ fn encode(name: &Name) -> Vec<u8> {
     }
 }
 
-fn decode(bytes: &[u8]) -> Answer<Name> {
+fn decode(bytes: &[u8]) -> SyscallResult<Name> {
     let ip = |ip: IpAddr| Ok(Name::Ip(SocketAddr::new(ip, u16::from_be_bytes([bytes[2], bytes[3]]))));
     match *bytes {
         [1, 0, ref text @ ..] if text.len() <= 108 => {
@@ -88,7 +88,7 @@ struct Call<'a> {
 }
 
 impl Call<'_> {
-    fn stack(&mut self) -> Answer<&mut Stack> {
+    fn stack(&mut self) -> SyscallResult<&mut Stack> {
         self.process.kernel.network().0.stack()
     }
 
@@ -97,35 +97,35 @@ impl Call<'_> {
         self.process.descriptors.add(Descriptor::Socket(id))
     }
 
-    fn lacks<T>(&mut self, feature: &'static str) -> Answer<T> {
+    fn lacks<T>(&mut self, feature: &'static str) -> SyscallResult<T> {
         self.feature = feature;
         Err(Errno::NotSupported.into())
     }
 
     /// Returns the lower halves of some numbers of 64 bits.
-    fn words<const N: usize>(&self, at: u32) -> Answer<[u32; N]> {
+    fn words<const N: usize>(&self, at: u32) -> SyscallResult<[u32; N]> {
         let bytes = self.memory.read(at, u32::try_from(8 * N).unwrap_or_default())?;
-        Ok(std::array::from_fn(|place| u32::from_le_bytes(bytes.as_chunks().0[2 * place])))
+        Ok(std::array::from_fn(|index| u32::from_le_bytes(bytes.as_chunks().0[2 * index])))
     }
 
     /// Writes as much of a value as fits into the length at `len_at`, and returns that length.
-    fn put(&mut self, at: u32, len_at: u32, value: &[u8]) -> Answer<u32> {
+    fn put(&mut self, at: u32, len_at: u32, value: &[u8]) -> SyscallResult<u32> {
         let len = u32::from_le_bytes(self.memory.read(len_at, 4)?.as_chunks().0[0]);
         self.memory.scatter(&[Buffer { at, len }], value)
     }
 
     /// Writes an address and its whole length, if the program wants it.
-    fn put_name(&mut self, at: u32, len_at: u32, name: Option<&Name>) -> Answer {
+    fn put_name(&mut self, at: u32, len_at: u32, name: Option<&Name>) -> SyscallResult {
         if at == 0 {
             return Ok(());
         }
         let bytes = name.map(encode).unwrap_or_default();
         self.put(at, len_at, &bytes)?;
-        self.memory.put_u32(len_at, u32::try_from(bytes.len()).unwrap_or_default())
+        self.memory.write_u32(len_at, u32::try_from(bytes.len()).unwrap_or_default())
     }
 
     /// Reads an address. The path of a Unix socket gets its inode, which is a new one if `creates` is set.
-    fn name(&mut self, at: u32, len: u32, creates: bool) -> Answer<Name> {
+    fn name(&mut self, at: u32, len: u32, creates: bool) -> SyscallResult<Name> {
         let mut name = decode(self.memory.read(at, len)?)?;
         let Name::Unix(Path { text, inode }) = &mut name else { return Ok(name) };
         if text.first().is_none_or(|first| *first == 0) {
@@ -134,19 +134,21 @@ impl Call<'_> {
         let (base, folder) = match self.process.descriptors.open(CURRENT) {
             _ if text[0] == b'/' => (ROOT, ""),
             Ok(current) => (current.inode, "."),
-            Err(_) => (ROOT, self.memory.text(self.folder.at, self.folder.len)?),
+            Err(_) => (ROOT, self.memory.read_str(self.folder.at, self.folder.len)?),
         };
         let path = format!("{folder}/{}", std::str::from_utf8(text).map_err(|_| Errno::IllegalBytes)?);
         let kernel = &mut *self.process.kernel;
-        let place =
-            kernel.files.look_up(base, &path, if creates { Last::Name } else { Last::Inode { follows: true } })?.place;
-        *inode = Some(match place.inode {
+        let resolved = kernel
+            .files
+            .look_up(base, &path, if creates { LastComponent::Name } else { LastComponent::Inode { follows: true } })?
+            .resolved;
+        *inode = Some(match resolved.inode {
             Some(_) if creates => return Err(Errno::AddressInUse.into()),
-            Some(file) => kernel.files.allow(file, WRITE).map(|()| file)?,
+            Some(file) => kernel.files.check_access(file, WRITE).map(|()| file)?,
             None if creates => {
-                kernel.files.allow(place.folder, WRITE)?;
-                let (file, rights) = (kernel.create_file(&place)?, u16::try_from(0o777 & !self.umask));
-                kernel.set_mode(file, Some(&place), SOCKET | rights.unwrap_or_default()).map(|()| file)?
+                kernel.files.check_access(resolved.folder, WRITE)?;
+                let (file, rights) = (kernel.create_file(&resolved)?, u16::try_from(0o777 & !self.umask));
+                kernel.set_mode(file, Some(&resolved), SOCKET | rights.unwrap_or_default()).map(|()| file)?
             }
             None => return Err(Errno::NoEntry.into()),
         });
@@ -154,7 +156,7 @@ impl Call<'_> {
     }
 
     /// Checks the arguments of `socket`. Only root may create raw sockets.
-    fn kind(&mut self, family: u32, kind: u32, protocol: u32) -> Answer<(Family, Kind)> {
+    fn kind(&mut self, family: u32, kind: u32, protocol: u32) -> SyscallResult<(Family, Kind)> {
         const RAW: u32 = 3;
         const NETLINK: u32 = 16;
         const PACKET: u32 = 17;
@@ -175,7 +177,7 @@ impl Call<'_> {
         }
     }
 
-    fn open(&mut self, is_pair: bool, [family, flags, protocol, out, ..]: [u32; 6]) -> Answer<u32> {
+    fn open(&mut self, is_pair: bool, [family, flags, protocol, out, ..]: [u32; 6]) -> SyscallResult<u32> {
         let ((family, kind), pid) = (self.kind(family, flags, protocol)?, self.process.pid);
         if !is_pair {
             let id = self.stack()?.open(family, kind, pid);
@@ -196,7 +198,7 @@ impl Call<'_> {
         flags: u32,
         [name, len]: [u32; 2],
         parcel: Option<u64>,
-    ) -> Answer<u32> {
+    ) -> SyscallResult<u32> {
         if flags & UNSUPPORTED != 0 {
             return self.lacks("send with MSG_OOB or MSG_FASTOPEN");
         }
@@ -213,19 +215,19 @@ impl Call<'_> {
     }
 
     /// Returns the result of the call, and whether the message was too long.
-    fn receive(&mut self, id: SocketId, buffers: &[Buffer], flags: u32, from: [u32; 2]) -> Answer<(u32, bool)> {
+    fn receive(&mut self, id: SocketId, buffers: &[Buffer], flags: u32, from: [u32; 2]) -> SyscallResult<(u32, bool)> {
         if flags & UNSUPPORTED != 0 {
             return self.lacks("recv with MSG_OOB, MSG_WAITALL or MSG_ERRQUEUE");
         }
         let now = self.process.kernel.clock.now;
-        let (sender, bytes) = self.stack()?.receive_from(id, Buffer::total(buffers), flags & PEEK != 0, now)?;
+        let (sender, bytes) = self.stack()?.receive_from(id, Buffer::total_len(buffers), flags & PEEK != 0, now)?;
         self.put_name(from[0], from[1], sender.as_ref())?;
         let (count, all) = (self.memory.scatter(buffers, &bytes)?, u32::try_from(bytes.len()).unwrap_or(u32::MAX));
         Ok((if flags & TRUNCATED == 0 { count } else { all }, count < all))
     }
 
     /// Hands the descriptors of an `SCM_RIGHTS` control message to the kernel. Returns the number of this *parcel* of descriptors.
-    fn pack(&mut self, id: SocketId, control: Buffer) -> Answer<u64> {
+    fn pack(&mut self, id: SocketId, control: Buffer) -> SyscallResult<u64> {
         let is_unix = self.stack()?.socket(id)?.is_unix();
         let bytes = self.memory.read(control.at, control.len)?;
         let words = Vec::from_iter(bytes.as_chunks().0.iter().copied().map(u32::from_le_bytes));
@@ -237,12 +239,13 @@ impl Call<'_> {
             }
             _ => return self.lacks("sendmsg with other control data than one list of descriptors"),
         };
-        let descriptors: Answer<Vec<_>> = numbers.iter().map(|fd| self.process.descriptors.get(*fd).cloned()).collect();
+        let descriptors: SyscallResult<Vec<_>> =
+            numbers.iter().map(|fd| self.process.descriptors.get(*fd).cloned()).collect();
         Ok(self.process.kernel.pack(&descriptors?))
     }
 
     /// Writes the descriptors of the last message as a control message. Returns its length, and the flag if some were lost.
-    fn unpack(&mut self, control: Buffer) -> Answer<(u32, u32)> {
+    fn unpack(&mut self, control: Buffer) -> SyscallResult<(u32, u32)> {
         let Some(parcel) = self.stack()?.take_parcel() else { return Ok((0, 0)) };
         let mut descriptors = self.process.kernel.unpack(parcel);
         let rest = descriptors.split_off(descriptors.len().min(control.len.saturating_sub(HEAD) as usize / 4));
@@ -261,15 +264,15 @@ impl Call<'_> {
     }
 
     /// Sends or receives with the `struct msghdr` at an address.
-    fn message(&mut self, id: SocketId, sends: bool, at: u32, flags: u32) -> Answer<u32> {
+    fn message(&mut self, id: SocketId, sends: bool, at: u32, flags: u32) -> SyscallResult<u32> {
         const PARTS_MAX: u32 = 1_024;
         let [name, name_len, list, count, control, control_len, _] = self.words(at)?;
         let control = Buffer { at: control, len: control_len };
         if count > PARTS_MAX {
             return Err(Errno::MessageSize.into());
         }
-        let part = |place| self.words(list.wrapping_add(16 * place)).map(|[at, len]| Buffer { at, len });
-        let buffers = (0..count).map(part).collect::<Answer<Vec<_>>>()?;
+        let part = |index| self.words(list.wrapping_add(16 * index)).map(|[at, len]| Buffer { at, len });
+        let buffers = (0..count).map(part).collect::<SyscallResult<Vec<_>>>()?;
         if sends {
             let parcel = (control.len > 0).then(|| self.pack(id, control)).transpose()?;
             return self.send(id, &buffers, flags, [name, name_len], parcel).inspect_err(|_| {
@@ -279,13 +282,13 @@ impl Call<'_> {
         }
         let (result, is_cut) = self.receive(id, &buffers, flags, [name, at + 8])?;
         let (len, lost) = self.unpack(control)?;
-        self.memory.put_u64(at + 40, len.into())?;
-        self.memory.put_u32(at + 48, lost | flags & CONTROL_CLOEXEC | if is_cut { TRUNCATED } else { 0 })?;
+        self.memory.write_u64(at + 40, len.into())?;
+        self.memory.write_u32(at + 48, lost | flags & CONTROL_CLOEXEC | if is_cut { TRUNCATED } else { 0 })?;
         Ok(result)
     }
 
     /// Makes a call that returns only an error.
-    fn change(&mut self, number: u32, id: SocketId, [_, a, b, c, d, _]: [u32; 6]) -> Answer {
+    fn change(&mut self, number: u32, id: SocketId, [_, a, b, c, d, _]: [u32; 6]) -> SyscallResult {
         let now = self.process.kernel.clock.now;
         match number {
             number::BIND if self.stack()?.is_bound(id)? => Err(Errno::Invalid.into()),
@@ -316,7 +319,7 @@ impl Call<'_> {
             number::GETSOCKOPT => {
                 let value = self.stack()?.get(id, (a, b), now)?;
                 let len = self.put(c, d, &value)?;
-                self.memory.put_u32(d, len)
+                self.memory.write_u32(d, len)
             }
             number::SHUTDOWN if a <= 2 => {
                 self.feature = "shutdown for UDP or a listener";
@@ -326,7 +329,7 @@ impl Call<'_> {
         }
     }
 
-    fn run(&mut self, number: u32, arguments: u32) -> Answer<u32> {
+    fn run(&mut self, number: u32, arguments: u32) -> SyscallResult<u32> {
         let arguments @ [fd, a, b, c, name @ ..] = self.words::<6>(arguments)?;
         if let number::SOCKET | number::SOCKETPAIR = number {
             return self.open(number == number::SOCKETPAIR, arguments);
@@ -353,15 +356,15 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         RAFTBOX,
         "socket_call",
         |mut caller: Caller<'_>, number: u32, arguments: u32, at: u32, len: u32, umask: u32| {
-            let (memory, process) = parts(&mut caller);
+            let (memory, process) = memory_and_process(&mut caller);
             let mut call = Call { process, memory, folder: Buffer { at, len }, umask, feature: "socket" };
-            let (answer, feature) = (call.run(number, arguments), call.feature);
+            let (result, feature) = (call.run(number, arguments), call.feature);
             caller.data_mut().kernel.drop_parcels();
-            if answer == Err(Errno::NotSupported.into()) {
+            if result == Err(Errno::NotSupported.into()) {
                 let test = running_test(&caller);
                 drop(caller.data_mut().kernel.console.refuse(feature, test.as_deref()));
             }
-            finish_opening(answer, caller.data_mut())
+            to_value_or_errno(result, caller.data_mut())
         },
     )?;
     Ok(())

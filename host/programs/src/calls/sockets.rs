@@ -1,7 +1,7 @@
 //! Sockets: TCP, UDP, and Unix sockets between the programs of a test.
 
-use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts, with_memory, with_process};
-use crate::errno::{Answer, Errno};
+use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, to_value_or_errno, with_memory, with_process};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::Descriptor;
 use crate::memory::{Buffer, Memory};
 use crate::net::Network;
@@ -18,24 +18,24 @@ fn packed(Address { ip, port }: Address) -> u64 {
     u64::from(ip) << 16 | u64::from(port)
 }
 
-fn address_of(ip: u32, port: u32) -> Answer<Address> {
+fn address_of(ip: u32, port: u32) -> SyscallResult<Address> {
     Ok(Address { ip, port: u16::try_from(port).map_err(|_| Errno::Invalid)? })
 }
 
 /// Listens at a port of an address; 0 stands for all addresses.
-fn listen(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
+fn listen(process: &mut Process, ip: u32, port: u32) -> SyscallResult<u32> {
     let socket = network(process).listen(address_of(ip, port)?)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
 
 /// Connects to a port of another program, or of this one. 0 for its own address or port means any.
-fn dial(process: &mut Process, own_ip: u32, own_port: u32, ip: u32, port: u32) -> Answer<u32> {
+fn dial(process: &mut Process, own_ip: u32, own_port: u32, ip: u32, port: u32) -> SyscallResult<u32> {
     let (now, from, to) = (process.kernel.clock.now, address_of(own_ip, own_port)?, address_of(ip, port)?);
     let socket = network(process).dial(from, to, now)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
 
-fn socket(process: &mut Process, fd: u32) -> Answer<SocketId> {
+fn socket(process: &mut Process, fd: u32) -> SyscallResult<SocketId> {
     match process.descriptors.get(fd)? {
         Descriptor::Socket(socket) => Ok(*socket),
         _ => Err(Errno::BadDescriptor.into()),
@@ -43,31 +43,31 @@ fn socket(process: &mut Process, fd: u32) -> Answer<SocketId> {
 }
 
 /// Returns the error number of a new connection.
-fn connected(process: &mut Process, fd: u32) -> Answer {
+fn connected(process: &mut Process, fd: u32) -> SyscallResult {
     let socket = socket(process, fd)?;
     network(process).connected(socket)
 }
 
 /// Returns the address of one end of a connection.
-fn address(process: &mut Process, fd: u32, is_remote: bool) -> Answer<u64> {
+fn address(process: &mut Process, fd: u32, is_remote: bool) -> SyscallResult<u64> {
     let socket = socket(process, fd)?;
     network(process).address(socket, is_remote).map(packed)
 }
 
 /// Sets an option of a connection.
-fn option(process: &mut Process, fd: u32, option: u32, value: u64) -> Answer {
+fn option(process: &mut Process, fd: u32, option: u32, value: u64) -> SyscallResult {
     let socket = socket(process, fd)?;
     network(process).set_option(socket, option, value)
 }
 
-pub(super) fn sock_accept(process: &mut Process, memory: &mut Memory<'_>, fd: u32, _: u32, out: u32) -> Answer {
+pub(super) fn sock_accept(process: &mut Process, memory: &mut Memory<'_>, fd: u32, _: u32, out: u32) -> SyscallResult {
     let listener = socket(process, fd)?;
     let socket = network(process).accept(listener)?;
     let fd = process.descriptors.add(Descriptor::Socket(socket));
-    memory.put_u32(out, fd)
+    memory.write_u32(out, fd)
 }
 
-pub(super) fn sock_shutdown(process: &mut Process, _: &mut Memory<'_>, fd: u32, how: u32) -> Answer {
+pub(super) fn sock_shutdown(process: &mut Process, _: &mut Memory<'_>, fd: u32, how: u32) -> SyscallResult {
     /// The flags for the end of reading and of writing.
     const READING: u32 = 1;
     const WRITING: u32 = 2;
@@ -81,48 +81,48 @@ pub(super) fn read(
     memory: &mut Memory<'_>,
     socket: SocketId,
     buffers: &[Buffer],
-) -> Answer<u32> {
-    let (most, now) = (Buffer::total(buffers), process.kernel.clock.now);
+) -> SyscallResult<u32> {
+    let (most, now) = (Buffer::total_len(buffers), process.kernel.clock.now);
     let bytes = network(process).receive(socket, most, now)?;
     process.kernel.drop_parcels();
     memory.scatter(buffers, &bytes)
 }
 
 /// Writes to a connection, as much as fits.
-pub(super) fn write(process: &mut Process, socket: SocketId, bytes: &[u8]) -> Answer<usize> {
+pub(super) fn write(process: &mut Process, socket: SocketId, bytes: &[u8]) -> SyscallResult<usize> {
     process.note_send(bytes);
     let (network, clock) = process.kernel.network();
     network.send(socket, bytes, clock)
 }
 
-fn udp_open(process: &mut Process, ip: u32, port: u32) -> Answer<u32> {
+fn udp_open(process: &mut Process, ip: u32, port: u32) -> SyscallResult<u32> {
     let socket = network(process).udp()?.open(address_of(ip, port)?)?;
     Ok(process.descriptors.add(Descriptor::Socket(socket)))
 }
 
-fn udp_connect(process: &mut Process, fd: u32, ip: u32, port: u32) -> Answer {
+fn udp_connect(process: &mut Process, fd: u32, ip: u32, port: u32) -> SyscallResult {
     let socket = socket(process, fd)?;
     network(process).udp()?.connect(socket, address_of(ip, port)?)
 }
 
-fn udp_send(process: &mut Process, fd: u32, ip: u32, port: u32, data: &[u8]) -> Answer {
+fn udp_send(process: &mut Process, fd: u32, ip: u32, port: u32, data: &[u8]) -> SyscallResult {
     let socket = socket(process, fd)?;
     process.note_send(data);
     network(process).udp()?.write(socket, Some(address_of(ip, port)?), data).map(drop)
 }
 
 /// Receives a datagram, and writes its sender to `from`. Returns the number of bytes.
-fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer, from: u32) -> Answer<u32> {
+fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer, from: u32) -> SyscallResult<u32> {
     let socket = socket(process, fd)?;
     let (sender, data) = network(process).udp()?.read(socket, room.len as usize)?;
-    memory.put_u64(from, packed(sender))?;
+    memory.write_u64(from, packed(sender))?;
     memory.scatter(&[room], &data)
 }
 
 /// `open_unix` emulates each Unix socket with a TCP port at this address, 127.255.255.7.
 const UNIX: u32 = 0x7fff_ff07;
 
-fn open_unix(process: &mut Process, path: &str, listens: bool) -> Answer<u32> {
+fn open_unix(process: &mut Process, path: &str, listens: bool) -> SyscallResult<u32> {
     if !listens {
         let port = *process.kernel.family.unix.get(path).ok_or(Errno::NoEntry)?;
         return dial(process, 0, 0, UNIX, port.into());
@@ -138,22 +138,22 @@ fn open_unix(process: &mut Process, path: &str, listens: bool) -> Answer<u32> {
 /// Defines the functions that raftbox adds.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_process!(linker, |process|
-        finish_opening listen(port: u32) => listen(process, 0, port);
-        finish_opening listen_at(ip: u32, port: u32) => listen(process, ip, port);
-        finish_opening dial(ip: u32, port: u32) => dial(process, 0, 0, ip, port);
-        finish_opening dial_from(own_ip: u32, own_port: u32, ip: u32, port: u32) => dial(process, own_ip, own_port, ip, port);
-        finish connected(fd: u32) => connected(process, fd);
-        finish option(fd: u32, number: u32, value: u64) => option(process, fd, number, value);
-        finish_opening udp_open(ip: u32, port: u32) => udp_open(process, ip, port);
-        finish udp_connect(fd: u32, ip: u32, port: u32) => udp_connect(process, fd, ip, port);
+        to_value_or_errno listen(port: u32) => listen(process, 0, port);
+        to_value_or_errno listen_at(ip: u32, port: u32) => listen(process, ip, port);
+        to_value_or_errno dial(ip: u32, port: u32) => dial(process, 0, 0, ip, port);
+        to_value_or_errno dial_from(own_ip: u32, own_port: u32, ip: u32, port: u32) => dial(process, own_ip, own_port, ip, port);
+        to_errno connected(fd: u32) => connected(process, fd);
+        to_errno option(fd: u32, number: u32, value: u64) => option(process, fd, number, value);
+        to_value_or_errno udp_open(ip: u32, port: u32) => udp_open(process, ip, port);
+        to_errno udp_connect(fd: u32, ip: u32, port: u32) => udp_connect(process, fd, ip, port);
     );
     with_memory!(linker, |process, memory|
-        finish udp_send(fd: u32, ip: u32, port: u32, at: u32, len: u32) =>
+        to_errno udp_send(fd: u32, ip: u32, port: u32, at: u32, len: u32) =>
             memory.read(at, len).and_then(|data| udp_send(process, fd, ip, port, data));
-        finish_opening udp_receive(fd: u32, at: u32, len: u32, from: u32) =>
+        to_value_or_errno udp_receive(fd: u32, at: u32, len: u32, from: u32) =>
             udp_receive(process, memory, fd, Buffer { at, len }, from);
-        finish_opening open_unix(at: u32, len: u32, listens: u32) =>
-            memory.text(at, len).and_then(|path| open_unix(process, path, listens != 0));
+        to_value_or_errno open_unix(at: u32, len: u32, listens: u32) =>
+            memory.read_str(at, len).and_then(|path| open_unix(process, path, listens != 0));
     );
     linker.func_wrap(RAFTBOX, "address", |mut caller: Caller<'_>, fd: u32, is_remote: u32| {
         address(caller.data_mut(), fd, is_remote != 0).unwrap_or_default()

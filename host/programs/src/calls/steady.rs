@@ -1,7 +1,7 @@
 //! Gives Go a clock and random numbers that logging does not disturb, so an added log line does not change the run of a seed.
 //! They exist since version 3 of the schedule. A `glance` returns the monotonic time, and does not move the clock.
 
-use super::abi::{Caller, RAFTBOX, finish, parts};
+use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
 use crate::process::Process;
 use wasmtime::{Linker, Module};
 
@@ -19,36 +19,36 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "draw", |mut caller: Caller<'_>, stream: u64| caller.data_mut().choices.draw(stream))?;
     linker.func_wrap(RAFTBOX, "glance", |caller: Caller<'_>| {
         let clock = &caller.data().kernel.clock;
-        clock.skew.shown(1, clock.now)
+        clock.skew.reading(1, clock.now)
     })?;
     linker.func_wrap(RAFTBOX, "read_clocks", |mut caller: Caller<'_>, site: u64, out: u32| {
-        let (mut memory, process) = parts(&mut caller);
+        let (mut memory, process) = memory_and_process(&mut caller);
         let Some(is_logger) = process.kernel.interrupter.sites.is_logger(process.site(site)) else {
             return Ok(UNKNOWN_READER);
         };
         let Some(now) = process.kernel.clock.peek(is_logger) else { return Ok(STALE) };
-        let [date, monotonic] = [0, 1].map(|clock| process.kernel.clock.skew.shown(clock, now).to_le_bytes());
-        finish(memory.write(out, &[date, monotonic].concat()), process).map(|_| 0)
+        let [date, monotonic] = [0, 1].map(|clock| process.kernel.clock.skew.reading(clock, now).to_le_bytes());
+        to_errno(memory.write(out, &[date, monotonic].concat()), process).map(|_| 0)
     })?;
     linker.func_wrap(RAFTBOX, "site", |mut caller: Caller<'_>, site: u64, name: u32, len: u32, line: u32| {
-        let (memory, process) = parts(&mut caller);
+        let (memory, process) = memory_and_process(&mut caller);
         let site = process.site(site);
-        process.kernel.interrupter.sites.name(site, memory.text(name, len).unwrap_or_default(), line);
+        process.kernel.interrupter.sites.name(site, memory.read_str(name, len).unwrap_or_default(), line);
     })?;
     linker.func_wrap(RAFTBOX, "failpoint", |mut caller: Caller<'_>, name: u32, len: u32| {
-        let (memory, process) = parts(&mut caller);
+        let (memory, process) = memory_and_process(&mut caller);
         match process.kernel.reach_failpoint(
             process.pid,
-            memory.text(name, len).unwrap_or_default(),
+            memory.read_str(name, len).unwrap_or_default(),
             process.choices.seed(),
         ) {
             Ok(delay) => Ok(delay),
-            Err(stop) => finish(Err(stop), process).map(|_| 0),
+            Err(error) => to_errno(Err(error), process).map(|_| 0),
         }
     })?;
     linker.func_wrap(RAFTBOX, "next_object", |mut caller: Caller<'_>, object: u64, is_alive: u32| {
         let process = caller.data_mut();
-        let mark = process.mark();
+        let mark = process.id_prefix();
         let next = process.kernel.interrupter.next_object(mark | object, object == 0, is_alive != 0) ^ mark;
         if next >> 40 == 0 { next } else { 0 }
     })?;

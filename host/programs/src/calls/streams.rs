@@ -1,8 +1,8 @@
 //! Calls on descriptors that Linux has and WASI lacks: copies, pipes, blocking, and the path of a folder.
 
-use super::abi::{Caller, RAFTBOX, finish, finish_opening, parts, with_memory};
+use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, to_value_or_errno, with_memory};
 use super::paths;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Interest};
 use crate::memory::{Buffer, Memory};
@@ -18,19 +18,19 @@ fn pipe(process: &mut Process) -> u64 {
     writer << 32 | reader
 }
 
-fn pipe_end(process: &mut Process, fd: u32) -> Answer<&PipeEnd> {
+fn pipe_end(process: &mut Process, fd: u32) -> SyscallResult<&PipeEnd> {
     if let Descriptor::Pipe(end) = process.descriptors.get(fd)? { Ok(end) } else { Err(Errno::Invalid.into()) }
 }
 
 /// Copies the first bytes of a pipe, and returns the number of all.
-fn peek(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer) -> Answer<u32> {
+fn peek(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer) -> SyscallResult<u32> {
     let end = pipe_end(process, fd)?;
     memory.write(room.at, &end.peek(room.len as usize))?;
     Ok(u32::try_from(end.count()).expect("a pipe is small"))
 }
 
 /// Copies a descriptor to the lowest free number from one on.
-fn duplicate(Process { kernel, descriptors, .. }: &mut Process, fd: u32, lowest: u32) -> Answer<u32> {
+fn duplicate(Process { kernel, descriptors, .. }: &mut Process, fd: u32, lowest: u32) -> SyscallResult<u32> {
     descriptors.get(fd)?;
     let lowest = Some(lowest).filter(|lowest| *lowest <= NUMBER_MAX).ok_or(Errno::Invalid)?;
     let copy = kernel.copy(descriptors.get(fd)?);
@@ -38,7 +38,7 @@ fn duplicate(Process { kernel, descriptors, .. }: &mut Process, fd: u32, lowest:
 }
 
 /// Returns the result of `F_GETFL` for a pipe, a socket, the input or an output.
-fn stream_flags(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> Answer<u32> {
+fn stream_flags(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> SyscallResult<u32> {
     let [read, write, both, nonblocking] = [0, 1, 2, 0x800];
     let descriptor = descriptors.get(fd)?;
     let access = match descriptor {
@@ -71,7 +71,7 @@ fn poll_events(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> u3
 }
 
 /// Writes as much of the path of an open folder as fits, and returns its length.
-fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer) -> Answer<u32> {
+fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer) -> SyscallResult<u32> {
     let (folder, files) = (process.descriptors.open(fd)?.inode, &process.kernel.files);
     if files.inode(folder).names == 0 {
         return Err(Errno::NoEntry.into());
@@ -83,14 +83,14 @@ fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Bu
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory|
-        finish_opening duplicate(fd: u32, lowest: u32) => duplicate(process, fd, lowest);
-        finish_opening stream_flags(fd: u32) => stream_flags(process, fd);
-        finish set_blocking(fd: u32, blocks: u32) =>
+        to_value_or_errno duplicate(fd: u32, lowest: u32) => duplicate(process, fd, lowest);
+        to_value_or_errno stream_flags(fd: u32) => stream_flags(process, fd);
+        to_errno set_blocking(fd: u32, blocks: u32) =>
             process.descriptors.get(fd).map(|descriptor| process.kernel.set_blocks(descriptor, blocks != 0));
-        finish create_pipe(fd: u32, at: u32, len: u32) => paths::create_pipe(process, memory, fd, Buffer { at, len });
-        finish_opening has_met_peer(fd: u32) => pipe_end(process, fd).map(|end| end.has_met_peer().into());
-        finish_opening peek_pipe(fd: u32, at: u32, len: u32) => peek(process, memory, fd, Buffer { at, len });
-        finish_opening folder_path(fd: u32, at: u32, len: u32) => folder_path(process, memory, fd, Buffer { at, len });
+        to_errno create_pipe(fd: u32, at: u32, len: u32) => paths::create_pipe(process, memory, fd, Buffer { at, len });
+        to_value_or_errno has_met_peer(fd: u32) => pipe_end(process, fd).map(|end| end.has_met_peer().into());
+        to_value_or_errno peek_pipe(fd: u32, at: u32, len: u32) => peek(process, memory, fd, Buffer { at, len });
+        to_value_or_errno folder_path(fd: u32, at: u32, len: u32) => folder_path(process, memory, fd, Buffer { at, len });
     );
     linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_>| pipe(caller.data_mut()))?;
     linker.func_wrap(RAFTBOX, "poll_events", |mut caller: Caller<'_>, fd: u32| poll_events(caller.data_mut(), fd))?;

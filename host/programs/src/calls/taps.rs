@@ -1,15 +1,15 @@
 //! The functions by which the tap of a Raft library reports [facts](raftbox_observe::facts).
 
-use super::abi::{Caller, RAFTBOX, parts};
+use super::abi::{Caller, RAFTBOX, memory_and_process};
 use crate::process::Process;
 use wasmtime::Linker;
 
 /// Defines the functions. They take no virtual time, and no fault is injected during them.
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "fact", |mut caller: Caller<'_>, at: u32, len: u32, data: u32, data_len: i32| {
-        let (memory, process) = parts(&mut caller);
+        let (memory, process) = memory_and_process(&mut caller);
         let (text, data) =
-            (memory.text(at, len).unwrap_or_default(), data_len.try_into().map(|len| memory.read(data, len)));
+            (memory.read_str(at, len).unwrap_or_default(), data_len.try_into().map(|len| memory.read(data, len)));
         match data {
             Ok(Ok(data)) => process.kernel.fact(process.pid, &format!("{text} hash={:x}", raftbox_abi::hash(data))),
             _ => process.kernel.fact(process.pid, text),

@@ -1,15 +1,15 @@
 //! The functions by which the [threads](crate::schedule::threads) of a Rust program start, wait and reach their points.
 
-use super::abi::{Caller, RAFTBOX, WASI, finish, parts, record_stack};
+use super::abi::{Caller, RAFTBOX, WASI, memory_and_process, record_stack, to_errno};
 use super::loops;
 use super::yielding::wait_until;
 use crate::clock::{MONOTONIC, NEVER};
 use crate::corrections::Addition;
 use crate::ending::Ending;
-use crate::errno::{Answer, Stop};
+use crate::errno::{SyscallError, SyscallResult};
 use crate::process::Process;
 use crate::process::fibers;
-use crate::rewrite::places::AFTER;
+use crate::rewrite::call_sites::AFTER;
 use crate::schedule::interrupt::{Decision, Point, RETURN};
 use crate::schedule::loops::{Pause, Round, place};
 use crate::schedule::threads::WaitFor;
@@ -23,7 +23,7 @@ const SLICE: u64 = 200_000;
 const SLICE_BEFORE_5: u64 = 1_000_000;
 
 /// Chooses the next thread. If all wait, time passes, or other programs run.
-async fn choose(caller: &mut Caller<'_>) -> Result<Answer> {
+async fn choose(caller: &mut Caller<'_>) -> Result<SyscallResult> {
     caller.data_mut().wake_threads();
     while !caller.data().threads.are_stuck() && !caller.data_mut().threads.choose() {
         let is_over = |process: &mut Process| {
@@ -32,10 +32,10 @@ async fn choose(caller: &mut Caller<'_>) -> Result<Answer> {
             process.threads.has_ready()
         };
         match wait_until(caller, caller.data().threads.alarm(), is_over).await? {
-            Err(Stop::Ended(ending @ (Ending::Deadlock | Ending::Timeout))) => {
+            Err(SyscallError::Ended(ending @ (Ending::Deadlock | Ending::Timeout))) => {
                 caller.data_mut().threads.give_up(ending);
             }
-            Err(stop) => return Ok(Err(stop)),
+            Err(error) => return Ok(Err(error)),
             Ok(()) => {}
         }
     }
@@ -43,35 +43,35 @@ async fn choose(caller: &mut Caller<'_>) -> Result<Answer> {
 }
 
 /// Adds the running thread to the report on stuck threads. Returns the end of the program after the last one.
-fn describe(caller: &mut Caller<'_>) -> Answer {
+fn describe(caller: &mut Caller<'_>) -> SyscallResult {
     let stack = WasmBacktrace::force_capture(&*caller);
-    let (memory, process) = parts(caller);
+    let (memory, process) = memory_and_process(caller);
     let Some((text, ending)) = process.threads.describe(&stack, &memory) else { return Ok(()) };
     process.kernel.console.explain(&text);
-    Err(Stop::Ended(ending))
+    Err(SyscallError::Ended(ending))
 }
 
 /// Lets other threads run. The running one has put itself into a queue.
-async fn give_way(caller: &mut Caller<'_>) -> Result<Answer> {
+async fn give_way(caller: &mut Caller<'_>) -> Result<SyscallResult> {
     let own = caller.data().threads.running();
-    let mut answer = choose(caller).await?;
-    while answer.is_ok() {
+    let mut result = choose(caller).await?;
+    while result.is_ok() {
         if caller.data().threads.running() != own {
             fibers::switch(caller, own).await?;
         }
         if !caller.data().threads.are_stuck() {
             break;
         }
-        answer = describe(caller);
+        result = describe(caller);
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// Lets the running thread wait.
-pub(super) async fn block(caller: &mut Caller<'_>, event: WaitFor, until: u64) -> Result<Answer> {
+pub(super) async fn block(caller: &mut Caller<'_>, event: WaitFor, until: u64) -> Result<SyscallResult> {
     let stack = caller.data().witness.as_ref().map(|_| WasmBacktrace::force_capture(&*caller));
-    let (memory, process) = parts(caller);
-    process.threads.own().last_wait = stack.map(|stack| (process.kernel.clock.now, stack));
+    let (memory, process) = memory_and_process(caller);
+    process.threads.current_mut().last_wait = stack.map(|stack| (process.kernel.clock.now, stack));
     let may_close_cycle = matches!(event, WaitFor::Futex(_)) && until == NEVER;
     process.threads.block(event, until);
     if may_close_cycle {
@@ -88,8 +88,8 @@ async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
     } else {
         process.threads.pause(process.kernel.clock.now.saturating_add(time));
     }
-    let answer = give_way(caller).await?;
-    finish(answer, caller.data_mut())
+    let result = give_way(caller).await?;
+    to_errno(result, caller.data_mut())
 }
 
 /// Ends a [round](crate::schedule::loops) of the running thread: a slice of time or a futex wait. Pauses the thread if it owes time.
@@ -106,11 +106,11 @@ async fn end_round(caller: &mut Caller<'_>, is_slice: bool) -> Result<()> {
         let Pause { nanos, wants_place } = loops::pause(caller, Round { is_slice, until_event, reads_clock: false })?;
         if wants_place {
             let (stack, process) = (WasmBacktrace::force_capture(&*caller), caller.data_mut());
-            let lines = process.threads.places.iter().flat_map(|places| places.lines(&stack));
+            let lines = process.threads.call_sites.iter().flat_map(|call_sites| call_sites.lines(&stack));
             let warned = process.kernel.warn_of_loop(place(&Vec::from_iter(lines)));
-            finish(warned, process)?;
+            to_errno(warned, process)?;
         }
-        caller.data_mut().threads.own().is_looping |= nanos > 0;
+        caller.data_mut().threads.current_mut().is_looping |= nanos > 0;
         time = time.max(nanos);
     }
     if time > 0 {
@@ -134,26 +134,26 @@ pub(super) async fn interrupt(caller: &mut Caller<'_>) -> Result<()> {
 fn point(caller: &mut Caller<'_>, object: u32, site: u32) -> Option<bool> {
     let process = caller.data_mut();
     let interrupter = &process.kernel.interrupter;
-    if !interrupter.is_active() || interrupter.is_muted || !process.threads.own().pass_point() {
+    if !interrupter.is_active() || interrupter.is_muted || !process.threads.current_mut().pass_point() {
         return None;
     }
     process.wake_threads();
-    let places = process.threads.places.clone()?;
+    let call_sites = process.threads.call_sites.clone()?;
     let is_after = site & AFTER != 0;
-    let (site, task) = (places.site(site & !AFTER)?, process.threads.running());
+    let (site, task) = (call_sites.site(site & !AFTER)?, process.threads.running());
     let (others_are_ready, is_contended) = (process.threads.has_ready(), process.threads.is_contended());
     // `now` lets the interrupter delay this thread while time passes. A delay is useless until a second thread has reached a point.
     let now = process.threads.reach_point().then_some(process.kernel.clock.now);
-    let action = if is_after { RETURN } else { places.text(site.action) }.as_bytes();
+    let action = if is_after { RETURN } else { call_sites.text(site.action) }.as_bytes();
     let key = site.key ^ u64::from(is_after);
     let point =
         Point { task: task.into(), site: key, object: object.into(), action, others_are_ready, is_contended, now };
     let mut place = String::new();
-    if process.kernel.interrupter.tells() {
-        let name = process.threads.own().name.clone();
+    if process.kernel.interrupter.records_story() {
+        let name = process.threads.current_mut().name.clone();
         process.kernel.interrupter.name(task.into(), name);
-        let own = (!site.is_own).then(|| places.own_call(&WasmBacktrace::force_capture(&*caller))).flatten();
-        place = places.line(own.unwrap_or(site));
+        let own = (!site.is_own).then(|| call_sites.own_call(&WasmBacktrace::force_capture(&*caller))).flatten();
+        place = call_sites.line(own.unwrap_or(site));
     }
     Some(caller.data_mut().kernel.interrupter.decide(point, place) == Decision::Interrupt)
 }
@@ -163,9 +163,9 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
         Box::new(async move {
             let until =
                 u64::try_from(time).map_or(NEVER, |time| caller.data().kernel.clock.alarm(MONOTONIC, time, false));
-            let answer = block(&mut caller, WaitFor::Futex(address), until).await?;
-            finish(answer, caller.data_mut())?;
-            let is_timed_out = caller.data_mut().threads.own().is_timed_out;
+            let result = block(&mut caller, WaitFor::Futex(address), until).await?;
+            to_errno(result, caller.data_mut())?;
+            let is_timed_out = caller.data_mut().threads.current_mut().is_timed_out;
             end_round(&mut caller, false).await.map(|()| u32::from(is_timed_out))
         })
     })?;
@@ -174,7 +174,11 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
     })?;
     linker.func_wrap_async(RAFTBOX, "slice", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
-            if caller.data_mut().threads.own().end_slice() { end_round(&mut caller, true).await } else { Ok(()) }
+            if caller.data_mut().threads.current_mut().end_slice() {
+                end_round(&mut caller, true).await
+            } else {
+                Ok(())
+            }
         })
     })?;
     linker.func_wrap_async(WASI, "sched_yield", |mut caller: Caller<'_>, (): ()| {
@@ -186,11 +190,11 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap_async(RAFTBOX, "leave", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
             caller.data_mut().threads.leave();
-            let mut answer = choose(&mut caller).await?;
-            if answer.is_ok() && caller.data().threads.are_stuck() {
-                answer = describe(&mut caller);
+            let mut result = choose(&mut caller).await?;
+            if result.is_ok() && caller.data().threads.are_stuck() {
+                result = describe(&mut caller);
             }
-            finish(answer, caller.data_mut()).map(drop)
+            to_errno(result, caller.data_mut()).map(drop)
         })
     })?;
     Ok(())
@@ -208,11 +212,12 @@ pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap(RAFTBOX, "next_stack", |mut caller: Caller<'_>, size: u32| {
         caller.data_mut().threads.next_stack = size;
     })?;
-    linker
-        .func_wrap(RAFTBOX, "locks_at", |mut caller: Caller<'_>, at: u32| caller.data_mut().threads.own().locks = at)?;
+    linker.func_wrap(RAFTBOX, "locks_at", |mut caller: Caller<'_>, at: u32| {
+        caller.data_mut().threads.current_mut().locks = at
+    })?;
     linker.func_wrap(RAFTBOX, "name_thread", |mut caller: Caller<'_>, at: u32, len: u32| {
-        let (memory, process) = parts(&mut caller);
-        process.threads.own().name = memory.text(at, len).unwrap_or_default().into();
+        let (memory, process) = memory_and_process(&mut caller);
+        process.threads.current_mut().name = memory.read_str(at, len).unwrap_or_default().into();
     })?;
     linker.func_wrap(RAFTBOX, "futex_wake", |mut caller: Caller<'_>, address: u32, most: u32| {
         let Process { threads, choices, .. } = caller.data_mut();
@@ -228,11 +233,11 @@ pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
     })?;
     linker.func_wrap(RAFTBOX, "overflow", |mut caller: Caller<'_>| {
         let (stack, threads) = (WasmBacktrace::force_capture(&caller), &caller.data().threads);
-        let lines = threads.places.iter().flat_map(|places| places.lines(&stack));
+        let lines = threads.call_sites.iter().flat_map(|call_sites| call_sites.lines(&stack));
         let text = lines.fold(threads.full_name(threads.running()) + " has overflowed its stack", |text, line| {
             text + "\n    " + &line
         });
-        finish(Err(Stop::Ended(Ending::Trap(text))), caller.data_mut()).map(drop)
+        to_errno(Err(SyscallError::Ended(Ending::Trap(text))), caller.data_mut()).map(drop)
     })?;
     Ok(())
 }

@@ -1,10 +1,10 @@
 //! Waiting for several events with `poll_oneoff`, and for the disk.
 
-use super::abi::{Caller, parts};
+use super::abi::{Caller, memory_and_process};
 use super::threads;
 use super::yielding::{end_turn, wait_until};
 use crate::clock::NEVER;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::Interest;
 use crate::memory::Memory;
 use crate::process::Process;
@@ -34,7 +34,7 @@ struct Wait {
 
 impl Wait {
     /// Reads the subscriptions.
-    fn new(process: &Process, memory: &Memory<'_>, wanted: u32, count: u32) -> Answer<Self> {
+    fn new(process: &Process, memory: &Memory<'_>, wanted: u32, count: u32) -> SyscallResult<Self> {
         if count == 0 || process.work.is_exhausted() {
             return Err(Errno::Invalid.into());
         }
@@ -85,7 +85,7 @@ impl Wait {
 }
 
 /// Tells the program which events have happened.
-fn report(memory: &mut Memory<'_>, events: u32, out: u32, happened: &[Event]) -> Answer {
+fn report(memory: &mut Memory<'_>, events: u32, out: u32, happened: &[Event]) -> SyscallResult {
     for (number, Event { user, kind }) in (0..).zip(happened) {
         let mut event = [0; EVENT_BYTES as usize];
         event[..8].copy_from_slice(&user.to_le_bytes());
@@ -94,7 +94,7 @@ fn report(memory: &mut Memory<'_>, events: u32, out: u32, happened: &[Event]) ->
         event[16] = u8::from(*kind != CLOCK);
         memory.write(events.wrapping_add(number * EVENT_BYTES), &event)?;
     }
-    memory.put_u32(out, u32::try_from(happened.len()).map_err(|_| Errno::Fault)?)
+    memory.write_u32(out, u32::try_from(happened.len()).map_err(|_| Errno::Fault)?)
 }
 
 /// Waits for the first of several events.
@@ -104,33 +104,36 @@ pub(super) async fn poll_oneoff(
     events: u32,
     count: u32,
     out: u32,
-) -> wasmtime::Result<Answer> {
-    let (memory, process) = parts(caller);
+) -> wasmtime::Result<SyscallResult> {
+    let (memory, process) = memory_and_process(caller);
     let (wait, mut happened) = match Wait::new(process, &memory, wanted, count) {
         Ok(wait) => (wait, Vec::new()),
-        Err(stop) => return Ok(Err(stop)),
+        Err(error) => return Ok(Err(error)),
     };
     let mut is_over = |process: &mut Process| {
         happened = wait.happened(process);
         !happened.is_empty()
     };
-    let mut answer = Ok(());
+    let mut result = Ok(());
     if caller.data().threads.are_used() {
-        while answer.is_ok() && !is_over(caller.data_mut()) {
-            answer = threads::block(caller, wait.awaited(), wait.until()).await?;
+        while result.is_ok() && !is_over(caller.data_mut()) {
+            result = threads::block(caller, wait.awaited(), wait.until()).await?;
         }
     } else {
-        answer = wait_until(caller, wait.until(), is_over).await?;
+        result = wait_until(caller, wait.until(), is_over).await?;
     }
-    Ok(answer.and_then(|()| report(&mut parts(caller).0, events, out, &happened)))
+    Ok(result.and_then(|()| report(&mut memory_and_process(caller).0, events, out, &happened)))
 }
 
 /// Waits for the answer of the disk with this number, if there is one to wait for.
-pub(super) async fn answered(caller: &mut Caller<'_>, number: Answer<Option<u64>>) -> wasmtime::Result<Answer> {
+pub(super) async fn wait_for_sync(
+    caller: &mut Caller<'_>,
+    number: SyscallResult<Option<u64>>,
+) -> wasmtime::Result<SyscallResult> {
     let Ok(Some(number)) = number else { return Ok(number.map(drop)) };
     loop {
-        if let Some(answer) = caller.data_mut().kernel.synced(number) {
-            return Ok(answer);
+        if let Some(result) = caller.data_mut().kernel.take_sync_result(number) {
+            return Ok(result);
         }
         let waited = match caller.data().threads.are_used() {
             true => threads::block(caller, WaitFor::Disk(number), NEVER).await?,

@@ -1,9 +1,9 @@
 //! Lets time pass, or other programs run, while a whole process waits.
 
-use super::abi::{Caller, parts};
+use super::abi::{Caller, memory_and_process};
 use crate::clock::NEVER;
-use crate::errno::Answer;
-use crate::files::mappings::Part;
+use crate::errno::SyscallResult;
+use crate::files::mappings::MappedRange;
 use crate::process::Process;
 use crate::unwind;
 
@@ -12,19 +12,19 @@ pub(super) async fn wait_until(
     caller: &mut Caller<'_>,
     until: u64,
     mut is_over: impl FnMut(&mut Process) -> bool,
-) -> wasmtime::Result<Answer> {
-    let (before, mut answer) = (caller.data().kernel.clock.now, Ok(()));
-    while answer.is_ok() && !is_over(caller.data_mut()) {
+) -> wasmtime::Result<SyscallResult> {
+    let (before, mut result) = (caller.data().kernel.clock.now, Ok(()));
+    while result.is_ok() && !is_over(caller.data_mut()) {
         let process = caller.data_mut();
         assert!(process.kernel.clock.now < until || until == NEVER, "no process waits beyond its alarm");
-        answer = if process.kernel.machine.is_some() {
+        result = if process.kernel.machine.is_some() {
             end_turn(caller, until).await
         } else if process.kernel.family.running() > 0 {
-            let (mut memory, process) = parts(caller);
-            let written = process.write_back(&mut memory, Part::All);
+            let (mut memory, process) = memory_and_process(caller);
+            let written = process.write_back(&mut memory, MappedRange::All);
             let entered = process.yield_to_family(until).await;
-            let (mut memory, process) = parts(caller);
-            process.refresh(&mut memory);
+            let (mut memory, process) = memory_and_process(caller);
+            process.refresh_mmaps(&mut memory);
             written.and(entered)
         } else {
             process.kernel.sleep(until)
@@ -39,12 +39,12 @@ pub(super) async fn wait_until(
         let work = caller.data_mut().work.renew();
         caller.set_fuel(work)?;
     }
-    Ok(answer)
+    Ok(result)
 }
 
 /// Lets other programs run until a time, or the next input.
-pub(super) async fn end_turn(caller: &mut Caller<'_>, until: u64) -> Answer {
-    let (mut memory, process) = parts(caller);
+pub(super) async fn end_turn(caller: &mut Caller<'_>, until: u64) -> SyscallResult {
+    let (mut memory, process) = memory_and_process(caller);
     process.write_back_if_due(&mut memory)?;
     if let Some(witness) = &process.witness
         && let Some(waiters) = &mut *witness.stacks.waiters()

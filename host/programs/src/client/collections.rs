@@ -7,7 +7,7 @@ use super::lock::Lock;
 use super::protocol::{Action, Operation, Reply};
 use super::workload::{Generator, Outcome, PAUSE};
 use super::{Config, Plan, RANGE};
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
 
@@ -24,7 +24,7 @@ struct Tally {
 
 pub(super) struct Collections {
     kind: Workload,
-    chance: Chance,
+    rng: RandomStream,
     /// The first and the last number that was used.
     first: u64,
     newest: u64,
@@ -46,10 +46,10 @@ pub(super) struct Collections {
 
 impl Collections {
     pub(super) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
-        let (chance, first) = (Chance::new(seed, Purpose::Program), plan.first_number() + FIRST);
+        let (rng, first) = (RandomStream::new(seed, Purpose::Program), plan.first_number() + FIRST);
         Self {
             kind: config.kind,
-            chance,
+            rng,
             first,
             newest: first,
             clients: plan.clients,
@@ -97,7 +97,7 @@ fn place(action: Action) -> usize {
 
 impl Generator for Collections {
     fn reseed(&mut self, seed: u64) {
-        self.chance = Chance::new(seed, Purpose::User);
+        self.rng = RandomStream::new(seed, Purpose::User);
     }
 
     fn text(&self, value: u64) -> String {
@@ -106,7 +106,7 @@ impl Generator for Collections {
 
     fn pause(&mut self, is_healed: bool, _: bool) -> (u64, bool) {
         let haste = if is_healed && self.is_careful { self.lock.haste() } else { 1 };
-        (self.chance.within(PAUSE) / haste, false)
+        (self.rng.within(PAUSE) / haste, false)
     }
 
     fn pause_of_reader(&self, usual: u64) -> u64 {
@@ -117,10 +117,10 @@ impl Generator for Collections {
         self.newest += 1;
         let (count, new) = (self.newest - self.first, self.newest);
         let action = match self.kind {
-            Workload::Lock => self.lock.next(&mut self.chance, new, is_healed && self.is_careful),
+            Workload::Lock => self.lock.next(&mut self.rng, new, is_healed && self.is_careful),
             _ if is_healed && self.finished > 0 => Action::Read,
-            Workload::Queue if !is_healed && self.chance.below(2) == 0 => Action::Read,
-            Workload::Set | Workload::Log if !is_healed && self.chance.below(count.max(ELEMENTS)) < ELEMENTS / 4 => {
+            Workload::Queue if !is_healed && self.rng.below(2) == 0 => Action::Read,
+            Workload::Set | Workload::Log if !is_healed && self.rng.below(count.max(ELEMENTS)) < ELEMENTS / 4 => {
                 Action::Read
             }
             _ => Action::Write(new),

@@ -3,11 +3,11 @@
 use super::protocol::excerpt;
 use super::rpc::Rpc;
 use super::{Config, LOOK, Plan};
-use crate::chance::{Chance, Purpose};
 use crate::clock::START;
 use crate::corrections::Addition;
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 use crate::process::Process;
+use crate::random::{Purpose, RandomStream};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
@@ -42,7 +42,7 @@ struct Errand {
 
 pub(super) struct Errands {
     all: Vec<Errand>,
-    chance: Chance,
+    rng: RandomStream,
     progress: Progress,
     /// The servers that have told their state after the last operation, and the entries that all must reach.
     fresh: BTreeSet<u32>,
@@ -61,12 +61,12 @@ fn state(reply: &str) -> String {
 
 impl Errands {
     pub(super) fn new(config: &Config, plan: &Plan, seed: u64, now: u64) -> Self {
-        let mut chance = Chance::new(seed, Purpose::Member);
+        let mut rng = RandomStream::new(seed, Purpose::Member);
         let admin = config
             .admin
             .iter()
             .enumerate()
-            .map(|(place, (_, every))| (Job::Admin(place, 0), 0, pause(&mut chance, *every)));
+            .map(|(place, (_, every))| (Job::Admin(place, 0), 0, pause(&mut rng, *every)));
         let asked = (0..plan.servers.len()).filter(|_| config.state.is_some());
         let all = admin.chain(asked.map(|server| (Job::State, server, 0)));
         let all = all
@@ -80,11 +80,11 @@ impl Errands {
             .collect();
         let rules = config.applied.iter().map(|rule| (APPLIED, rule.clone())).collect();
         let progress = Progress::new(rules, false, plan.servers.iter().map(|server| server.node).collect());
-        Self { all, chance, progress, fresh: BTreeSet::new(), goal: None, error: String::new() }
+        Self { all, rng, progress, fresh: BTreeSet::new(), goal: None, error: String::new() }
     }
 
     pub(super) fn reseed(&mut self, seed: u64) {
-        self.chance = Chance::new(seed, Purpose::Member);
+        self.rng = RandomStream::new(seed, Purpose::Member);
     }
 
     /// Forgets the state of each server that the operator has replaced since the plan got its roster.
@@ -112,7 +112,7 @@ impl Errands {
         plan: &Plan,
         is_idle: bool,
         revision: u64,
-    ) -> Answer {
+    ) -> SyscallResult {
         let mut all = std::mem::take(&mut self.all);
         for errand in &mut all {
             if errand.call.is_none() && process.kernel.clock.now >= errand.next {
@@ -140,7 +140,7 @@ impl Errands {
         plan: &Plan,
         is_idle: bool,
         revision: u64,
-    ) -> Answer<Option<Rpc>> {
+    ) -> SyscallResult<Option<Rpc>> {
         let now = process.kernel.clock.now;
         let window = window(config, plan);
         let request = match errand.job {
@@ -150,12 +150,12 @@ impl Errands {
             }
             Job::Admin(place, _) if window.as_ref().is_none_or(|window| now < window.start) => {
                 let first =
-                    |window: Range<u64>| window.start.saturating_add(pause(&mut self.chance, config.admin[place].1));
+                    |window: Range<u64>| window.start.saturating_add(pause(&mut self.rng, config.admin[place].1));
                 errand.next = window.map_or(now + LOOK, first);
                 return Ok(None);
             }
             Job::Admin(place, refusals) => {
-                let mut any = || plan.any_place(&mut self.chance);
+                let mut any = || plan.any_place(&mut self.rng);
                 errand.server = if refusals == 0 { any() } else { plan.next_place(errand.server) };
                 let (request, node) =
                     (&config.admin[place].0, plan.roster.server(plan.servers[any()].node).number.into());
@@ -163,7 +163,7 @@ impl Errands {
                     true => fill_node(request, node),
                     false => request.replace("{node}", &node.to_string()),
                 };
-                let revision = revision.saturating_sub(self.chance.below(REVISIONS_BACK)).max(1);
+                let revision = revision.saturating_sub(self.rng.below(REVISIONS_BACK)).max(1);
                 let request = request.replace("{revision}", &revision.to_string());
                 // Shrinking makes a step of this line.
                 if plan.has_operator && !request.contains('\n') {
@@ -190,7 +190,7 @@ impl Errands {
         plan: &Plan,
         is_ok: bool,
         text: &str,
-    ) -> Answer {
+    ) -> SyscallResult {
         let (now, server) = (process.kernel.clock.now, plan.servers[errand.server].node);
         errand.next = now + ASK_EVERY;
         let line = match &mut errand.job {
@@ -200,7 +200,7 @@ impl Errands {
             }
             Job::Admin(place, refusals) => {
                 let (request, every) = &config.admin[*place];
-                (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.chance, *every)));
+                (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.rng, *every)));
                 let others = config.admin.iter().filter(|_| config.dialect.version.has(Addition::CarefulClient));
                 let name = Admin::name(request, others.map(|(other, _)| other.as_str()));
                 ClientLine::Request { name, succeeds: is_ok, server, reply: excerpt(text) }
@@ -258,6 +258,6 @@ fn window(config: &Config, Plan { window, roster, healed, .. }: &Plan) -> Option
 }
 
 /// Draws the time until the next request.
-fn pause(chance: &mut Chance, every: u64) -> u64 {
-    (every / 2).saturating_add(chance.below(every.max(1)))
+fn pause(rng: &mut RandomStream, every: u64) -> u64 {
+    (every / 2).saturating_add(rng.below(every.max(1)))
 }

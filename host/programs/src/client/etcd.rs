@@ -12,9 +12,9 @@ mod watch;
 
 use super::protocol::{Action, Operation};
 use super::{Config, Plan, http, report};
-use crate::chance::{Chance, Purpose};
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 use crate::process::Process;
+use crate::random::{Purpose, RandomStream};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
 use record::{Change, Record};
@@ -27,7 +27,7 @@ pub(super) struct Etcd {
     /// The first watch follows all changes. The second one restarts near the newest revision each time that it connects.
     watches: [Watch; 2],
     transactions: Transactions,
-    chance: Chance,
+    rng: RandomStream,
     /// The properties whose result is printed.
     printed: Vec<&'static str>,
 }
@@ -38,13 +38,13 @@ impl Etcd {
             record: Record::new(config.dialect.version),
             watches: [false, true].map(Watch::new),
             transactions: Transactions::new(plan.client),
-            chance: Chance::new(seed, Purpose::Etcd),
+            rng: RandomStream::new(seed, Purpose::Etcd),
             printed: Vec::new(),
         }
     }
 
     pub(super) fn reseed(&mut self, seed: u64) {
-        self.chance = Chance::new(seed, Purpose::Etcd);
+        self.rng = RandomStream::new(seed, Purpose::Etcd);
     }
 
     /// Returns the highest revision in a reply.
@@ -79,17 +79,23 @@ impl Etcd {
     }
 
     /// Does all that it can do without waiting. `is_idle` says whether the operations have ended.
-    pub(super) fn advance(&mut self, process: &mut Process, config: &Config, plan: &Plan, is_idle: bool) -> Answer {
-        let Self { record, watches, transactions, chance, .. } = self;
-        transactions.advance(process, config, plan, record, chance, is_idle)?;
-        watches.iter_mut().try_for_each(|watch| watch.advance(process, config, plan, record, chance))?;
+    pub(super) fn advance(
+        &mut self,
+        process: &mut Process,
+        config: &Config,
+        plan: &Plan,
+        is_idle: bool,
+    ) -> SyscallResult {
+        let Self { record, watches, transactions, rng, .. } = self;
+        transactions.advance(process, config, plan, record, rng, is_idle)?;
+        watches.iter_mut().try_for_each(|watch| watch.advance(process, config, plan, record, rng))?;
         for (property, what) in std::mem::take(&mut self.record.found) {
             self.print(process, property, false, &what)?;
         }
         Ok(())
     }
 
-    fn print(&mut self, process: &mut Process, property: &'static str, holds: bool, text: &str) -> Answer {
+    fn print(&mut self, process: &mut Process, property: &'static str, holds: bool, text: &str) -> SyscallResult {
         if self.printed.contains(&property) {
             return Ok(());
         }
@@ -130,7 +136,7 @@ impl Etcd {
     }
 
     /// Prints the checks that it could not make.
-    fn report_doubts(&mut self, process: &mut Process, config: &Config, has_waited: bool) -> Answer {
+    fn report_doubts(&mut self, process: &mut Process, config: &Config, has_waited: bool) -> SyscallResult {
         if let [Watch { has_worked: false, unsupported: Some(server), .. }, _] = self.watches {
             let (name, reply) = (WATCH_REQUEST.into(), "the server has no watches".into());
             report(process, &ClientLine::Request { name, succeeds: false, server, reply })?;
@@ -159,7 +165,7 @@ impl Etcd {
         config: &Config,
         has_waited: bool,
         has_failed: bool,
-    ) -> Answer {
+    ) -> SyscallResult {
         let holds = self.is_done() || !has_waited;
         if self.record.is_careful() && !has_failed && self.printed.is_empty() {
             self.report_doubts(process, config, has_waited)?;

@@ -1,7 +1,7 @@
 //! Tracks who may hold a lock. At the end the client releases the lock for each possible owner, so the lock must then be free.
 
 use super::protocol::{Action, Reply};
-use crate::chance::Chance;
+use crate::random::RandomStream;
 
 /// The most rejections of the last releases. Some servers reject a release for an owner that does not hold the lock.
 const REJECTIONS_MAX: u32 = 40;
@@ -19,11 +19,11 @@ pub(super) struct Lock {
 
 impl Lock {
     /// Returns the next action. `new` is an unused owner.
-    pub(super) fn next(&mut self, chance: &mut Chance, new: u64, is_final: bool) -> Action {
+    pub(super) fn next(&mut self, rng: &mut RandomStream, new: u64, is_final: bool) -> Action {
         let count = self.owners.len() as u64;
         let owner = match self.last_owner {
             Some(owner) if count == 0 => owner,
-            None if count == 0 || chance.below(2) != 0 => {
+            None if count == 0 || rng.below(2) != 0 => {
                 self.pending += 1;
                 return Action::Acquire(new);
             }
@@ -32,7 +32,7 @@ impl Lock {
                 self.owners[0].0
             }
             _ => {
-                let place = if chance.below(2) == 0 { count - 1 } else { chance.below(count) };
+                let place = if rng.below(2) == 0 { count - 1 } else { rng.below(count) };
                 self.owners[usize::try_from(place).expect("it is a place")].0
             }
         };
@@ -75,23 +75,23 @@ impl Lock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::chance::Purpose;
+    use crate::random::Purpose;
 
     /// Runs two clients with three workers each, which lose replies at first. Returns whether both end.
     fn both_end(seed: u64, sticks: bool) -> bool {
-        let mut chance = Chance::new(seed, Purpose::Program);
+        let mut rng = RandomStream::new(seed, Purpose::Program);
         let (mut locks, mut holder, mut workers) = (<[Lock; 2]>::default(), None, [None; 6]);
         for step in 1..3_000 {
-            let worker = usize::try_from(chance.below(6)).unwrap();
+            let worker = usize::try_from(rng.below(6)).unwrap();
             let (lock, is_final) = (&mut locks[worker % 2], step > 200);
             holder = if sticks && step == 100 { Some(0) } else { holder };
             match workers[worker].take() {
                 _ if lock.is_done() => {}
-                Some((action, _, false)) if chance.below(3) == 0 => lock.follow(action, &Reply::Unknown, false),
+                Some((action, _, false)) if rng.below(3) == 0 => lock.follow(action, &Reply::Unknown, false),
                 Some((action, true, is_final)) => lock.follow(action, &Reply::Done, is_final),
                 Some((action, false, is_final)) => lock.follow(action, &Reply::Mismatch, is_final),
                 None => {
-                    let (action, before) = (lock.next(&mut chance, step, is_final), holder);
+                    let (action, before) = (lock.next(&mut rng, step, is_final), holder);
                     holder = match action {
                         Action::Cas(owner, _) => holder.filter(|holder| *holder != owner),
                         _ => holder.or(Some(step)),

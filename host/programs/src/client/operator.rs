@@ -2,31 +2,31 @@
 
 use super::rpc::Rpc;
 use super::{Config, LOOK, Plan};
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::net::Host;
 use crate::process::Process;
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
 /// Sends the request in the arguments, which follows the name of its machine. The scheduler ends the process if it takes too long.
-pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan, words: &[String]) -> Answer {
-    let [server, request] = words else { return Err(Stop::Exit(2)) };
-    let server = plan.servers.iter().find(|host| format!("S{}", host.node) == *server).ok_or(Stop::Exit(2))?;
+pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan, words: &[String]) -> SyscallResult {
+    let [server, request] = words else { return Err(SyscallError::Exit(2)) };
+    let server = plan.servers.iter().find(|host| format!("S{}", host.node) == *server).ok_or(SyscallError::Exit(2))?;
     config.timeout = u64::MAX;
     let peer = plan.roster.server(server.node).number.to_string();
     let is_list = config.list.as_ref().is_some_and(|list| unescape(&replace(list, PEER, &peer)) == *request);
     let (_, succeeds) = ask(process, &config, *server, request, is_list).await?;
-    if succeeds { Ok(()) } else { Err(Stop::Exit(1)) }
+    if succeeds { Ok(()) } else { Err(SyscallError::Exit(1)) }
 }
 
 /// Sends the request of `[setup]` to the first server, and retries while the connection is refused. Any other failure is final,
 /// because the request may not be safe to repeat.
-pub(super) async fn set_up(process: &mut Process, config: &Config, plan: &Plan, request: &str) -> Answer {
+pub(super) async fn set_up(process: &mut Process, config: &Config, plan: &Plan, request: &str) -> SyscallResult {
     let config = Config { timeout: u64::MAX, ..config.clone() };
     loop {
         match ask(process, &config, plan.servers[0], request, false).await? {
             (_, true) => return Ok(()),
             (call, _) if call.end == Some(Errno::Refused) => call.close(process),
-            _ => return Err(Stop::Exit(1)),
+            _ => return Err(SyscallError::Exit(1)),
         }
         process.yield_to_cluster(process.kernel.clock.now + LOOK).await?;
     }
@@ -39,7 +39,7 @@ async fn ask(
     server: Host,
     request: &str,
     is_list: bool,
-) -> Answer<(Rpc, bool)> {
+) -> SyscallResult<(Rpc, bool)> {
     let mut call = Rpc::start(process, config, server, request)?;
     loop {
         if let Some(usual) = call.reply(process, config)? {

@@ -6,7 +6,7 @@
 
 use super::protocol::{Action, Operation};
 use super::workload::PAUSE;
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 
 /// After one of this many successful reads, the reader also reads a random key.
 const OTHER_KEY: u64 = 4;
@@ -16,7 +16,7 @@ const HASTE: u64 = 4;
 const HALVINGS: u64 = 5;
 
 pub(super) struct Readers {
-    chance: Chance,
+    rng: RandomStream,
     keys: u32,
     /// The key of the last acknowledged write, and the time of that.
     pub(super) written: Option<(u32, u64)>,
@@ -28,11 +28,11 @@ pub(super) struct Readers {
 
 impl Readers {
     pub(super) fn new(seed: u64, keys: u32) -> Self {
-        Self { chance: Chance::new(seed, Purpose::Readers), keys, written: None, is_troubled: false, refused: None }
+        Self { rng: RandomStream::new(seed, Purpose::Readers), keys, written: None, is_troubled: false, refused: None }
     }
 
     pub(super) fn reseed(&mut self, seed: u64) {
-        self.chance = Chance::new(seed, Purpose::Readers);
+        self.rng = RandomStream::new(seed, Purpose::Readers);
     }
 
     /// Whether the reader of a server asks now. Its pause has ended at the time `since`.
@@ -47,21 +47,21 @@ impl Readers {
 
     /// Returns the state of a reader after an attempt, and its pause.
     pub(super) fn pause(&mut self, last: Contact) -> (Contact, u64) {
-        if last == Contact::Value && self.chance.below(OTHER_KEY) == 0 {
+        if last == Contact::Value && self.rng.below(OTHER_KEY) == 0 {
             return (Contact::Again, PAUSE.0);
         }
-        (last, self.chance.within(PAUSE) / if self.hurries(last) { HASTE } else { 1 })
+        (last, self.rng.within(PAUSE) / if self.hurries(last) { HASTE } else { 1 })
     }
 
     /// Returns the time that it waits for a connection.
     pub(super) fn patience(&mut self, timeout: u64) -> u64 {
-        timeout >> self.chance.below(HALVINGS)
+        timeout >> self.rng.below(HALVINGS)
     }
 
     pub(super) fn next(&mut self, last: Contact) -> Operation {
         let key = match self.written {
             Some((key, _)) if last != Contact::Again => key,
-            _ => u32::try_from(self.chance.below(self.keys.into())).expect("it is below a number of 32 bits"),
+            _ => u32::try_from(self.rng.below(self.keys.into())).expect("it is below a number of 32 bits"),
         };
         Operation { key, action: Action::Read }
     }

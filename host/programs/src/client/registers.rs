@@ -6,7 +6,7 @@
 use super::protocol::{Action, Operation, Reply, excerpt};
 use super::workload::{Generator, Outcome, PAUSE};
 use super::{Config, wording};
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -47,7 +47,7 @@ struct Tally {
 }
 
 pub(super) struct Registers {
-    chance: Chance,
+    rng: RandomStream,
     keys: u32,
     workers: u32,
     has_cas: bool,
@@ -83,7 +83,7 @@ impl Registers {
     /// Creates a workload whose values follow `value`.
     pub(super) fn new(config: &Config, seed: u64, value: u64) -> Self {
         Self {
-            chance: Chance::new(seed, Purpose::Program),
+            rng: RandomStream::new(seed, Purpose::Program),
             keys: config.keys,
             workers: config.workers,
             has_cas: config.protocol.has_cas(),
@@ -114,7 +114,7 @@ impl Registers {
     fn haste(&mut self, has_failed: bool) -> u64 {
         let Some(left) = &mut self.rush_left else { return 1 };
         if *left == 0 {
-            *left = if self.chance.below(RUSH) == 0 { RUSH } else { 0 };
+            *left = if self.rng.below(RUSH) == 0 { RUSH } else { 0 };
             return 1;
         }
         *left -= u64::from(!has_failed);
@@ -163,31 +163,31 @@ impl Registers {
     }
 
     fn key(&mut self) -> u32 {
-        u32::try_from(self.chance.below(self.keys.into())).expect("it is below a number of 32 bits")
+        u32::try_from(self.rng.below(self.keys.into())).expect("it is below a number of 32 bits")
     }
 }
 
 impl Generator for Registers {
     fn reseed(&mut self, seed: u64) {
-        self.chance = Chance::new(seed, Purpose::User);
+        self.rng = RandomStream::new(seed, Purpose::User);
     }
 
     /// The text depends on the number alone, so each client can check the values of the others.
     fn text(&self, value: u64) -> String {
-        let mut chance = Chance::new(value, Purpose::Program);
-        let most = if value.is_multiple_of(2) { 0 } else { self.padding >> (3 * chance.below(3)) };
-        format!("{value}{}", "x".repeat(usize::try_from(chance.below(most + 1)).expect("padding is small")))
+        let mut rng = RandomStream::new(value, Purpose::Program);
+        let most = if value.is_multiple_of(2) { 0 } else { self.padding >> (3 * rng.below(3)) };
+        format!("{value}{}", "x".repeat(usize::try_from(rng.below(most + 1)).expect("padding is small")))
     }
 
     fn pause(&mut self, is_healed: bool, has_failed: bool) -> (u64, bool) {
         if has_failed {
             self.burst_left = 0;
         }
-        let starts = self.burst_left == 0 && !is_healed && self.chance.below(BURST_EVERY) == 0;
+        let starts = self.burst_left == 0 && !is_healed && self.rng.below(BURST_EVERY) == 0;
         if starts {
             (self.burst_key, self.burst_left) = (self.key(), BURST * self.workers);
         }
-        let pause = self.chance.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
+        let pause = self.rng.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
         (if is_healed { pause } else { pause / self.haste(has_failed) }, starts)
     }
 
@@ -209,7 +209,7 @@ impl Generator for Registers {
             self.value += self.value % 2;
             let action = match (self.finished.checked_sub(self.keys), self.seen[0][0]) {
                 (Some(0), _) => Action::Write(self.value),
-                (Some(2), Some(old)) if self.chance.below(2) == 0 => Action::Cas(old, self.value),
+                (Some(2), Some(old)) if self.rng.below(2) == 0 => Action::Cas(old, self.value),
                 _ => Action::Read,
             };
             let key = match action {
@@ -224,11 +224,11 @@ impl Generator for Registers {
         let key = if is_burst { self.burst_key } else { self.key() };
         let [newest, stale] = self.seen[key as usize].map(|value| value.filter(|_| self.has_cas));
         let (is_quiet, has_value) = (self.has_delete && key % 3 == 2, self.seen[key as usize][0].is_some());
-        let action = match (self.chance.below(16), newest) {
-            _ if is_quiet && self.chance.below(QUIET_EVERY) > 0 => Action::Read,
+        let action = match (self.rng.below(16), newest) {
+            _ if is_quiet && self.rng.below(QUIET_EVERY) > 0 => Action::Read,
             (0..8, _) if is_quiet && has_value => Action::Delete,
             _ if is_quiet => Action::Write(self.value),
-            _ if self.has_delete && has_value && self.chance.below(DELETE_EVERY) == 0 => Action::Delete,
+            _ if self.has_delete && has_value && self.rng.below(DELETE_EVERY) == 0 => Action::Delete,
             (0..4, _) => Action::Read,
             (4..8, Some(old)) if is_burst => Action::Cas(old, self.value),
             (4..8, _) => Action::Read,

@@ -2,7 +2,7 @@
 
 use super::protocol::Envelope;
 use super::{Config, REPLY_BYTES_MAX, describe};
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::net::Host;
 use crate::net::tcp::{Address, SocketId};
 use crate::process::Process;
@@ -26,7 +26,7 @@ impl Rpc {
         config: &Config,
         Host { node: server, ip }: Host,
         request: &str,
-    ) -> Answer<Self> {
+    ) -> SyscallResult<Self> {
         let (network, clock) = process.kernel.network();
         let socket = network.dial(Address::default(), Address { ip, port: config.port }, clock.now)?;
         let host = &format!("s{server}:{}", config.port);
@@ -36,17 +36,17 @@ impl Rpc {
     }
 
     /// Sends and receives until the connection ends, or its time. Returns whether it has ended.
-    pub(super) fn advance(&mut self, process: &mut Process) -> Answer<bool> {
+    pub(super) fn advance(&mut self, process: &mut Process) -> SyscallResult<bool> {
         self.end = match self.transfer(process) {
             Ok(()) => Some(Errno::Reset),
-            Err(Stop::Failed(Errno::Again)) if process.kernel.clock.now < self.until => None,
-            Err(Stop::Failed(errno)) => Some(errno),
+            Err(SyscallError::Failed(Errno::Again)) if process.kernel.clock.now < self.until => None,
+            Err(SyscallError::Failed(errno)) => Some(errno),
             Err(stop) => return Err(stop),
         };
         Ok(self.end.is_some())
     }
 
-    fn transfer(&mut self, process: &mut Process) -> Answer {
+    fn transfer(&mut self, process: &mut Process) -> SyscallResult {
         let (network, clock) = process.kernel.network();
         network.connected(self.socket)?;
         while !self.unsent.is_empty() {
@@ -64,7 +64,7 @@ impl Rpc {
     }
 
     /// Returns whether the request has succeeded, and the reply or the error. Returns `None` if it must wait.
-    pub(super) fn reply(&mut self, process: &mut Process, config: &Config) -> Answer<Option<(bool, String)>> {
+    pub(super) fn reply(&mut self, process: &mut Process, config: &Config) -> SyscallResult<Option<(bool, String)>> {
         self.advance(process)?;
         let is_closed = !matches!(self.end, None | Some(Errno::Refused | Errno::Again | Errno::TimedOut));
         let reply = config.protocol.decode(&self.received, is_closed);

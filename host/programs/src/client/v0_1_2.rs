@@ -3,11 +3,11 @@
 use super::Config;
 use super::protocol::{Action, Operation, Reply};
 use super::workload::{Generator, Outcome, PAUSE};
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 use serde_json::{Value, json};
 
 pub(super) struct PlainRegisters {
-    chance: Chance,
+    rng: RandomStream,
     keys: u32,
     has_cas: bool,
     /// The last number that was used.
@@ -21,14 +21,14 @@ pub(super) struct PlainRegisters {
 impl PlainRegisters {
     /// Creates a workload whose values follow `value`.
     pub(super) fn new(config: &Config, seed: u64, value: u64) -> Self {
-        let (chance, keys) = (Chance::new(seed, Purpose::Program), config.keys);
-        Self { chance, keys, has_cas: config.protocol.has_cas(), value, seen: vec![None; keys as usize], finished: 0 }
+        let (rng, keys) = (RandomStream::new(seed, Purpose::Program), config.keys);
+        Self { rng, keys, has_cas: config.protocol.has_cas(), value, seen: vec![None; keys as usize], finished: 0 }
     }
 }
 
 impl Generator for PlainRegisters {
     fn reseed(&mut self, seed: u64) {
-        self.chance = Chance::new(seed, Purpose::User);
+        self.rng = RandomStream::new(seed, Purpose::User);
     }
 
     fn text(&self, value: u64) -> String {
@@ -36,7 +36,7 @@ impl Generator for PlainRegisters {
     }
 
     fn pause(&mut self, _: bool, _: bool) -> (u64, bool) {
-        (self.chance.within(PAUSE), false)
+        (self.rng.within(PAUSE), false)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
@@ -46,8 +46,8 @@ impl Generator for PlainRegisters {
             let action = if self.finished < self.keys { Action::Read } else { write };
             return (Operation { key: self.finished % self.keys, action }, Some(self.finished));
         }
-        let key = u32::try_from(self.chance.below(self.keys.into())).expect("it is below a number of 32 bits");
-        let action = match (self.chance.below(4), self.seen[key as usize]) {
+        let key = u32::try_from(self.rng.below(self.keys.into())).expect("it is below a number of 32 bits");
+        let action = match (self.rng.below(4), self.seen[key as usize]) {
             (0 | 1, _) => Action::Read,
             (2, Some(old)) if self.has_cas => Action::Cas(old, self.value),
             _ => write,

@@ -5,7 +5,7 @@ use super::readers::Contact;
 use super::{Client, Config, Etcd, REPLY_BYTES_MAX, describe, report};
 use crate::clock::START;
 use crate::corrections::Addition;
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::net::Host;
 use crate::net::tcp::{Address, SocketId};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
@@ -78,7 +78,7 @@ impl Worker {
 
 impl Client<'_> {
     /// Does all that a worker can do without waiting. Returns whether a burst begins.
-    pub(super) fn advance(&mut self, worker: &mut Worker) -> Answer<bool> {
+    pub(super) fn advance(&mut self, worker: &mut Worker) -> SyscallResult<bool> {
         let now = self.process.kernel.clock.now;
         if let (Task::Reader(last), Stage::Pausing) = (worker.task, &worker.stage) {
             let is_needed = || now < START + self.plan.healed && self.plan.places().contains(&worker.server);
@@ -94,8 +94,8 @@ impl Client<'_> {
             }
             Ok((reply @ Reply::Value(_), text)) => (reply, text, Contact::Value),
             Ok((reply, text)) => (reply, text, Contact::Refusal),
-            Err(Stop::Failed(Errno::Again)) if now < worker.until => return Ok(false),
-            Err(Stop::Failed(errno)) => (Reply::Unknown, describe(errno).into(), Contact::None),
+            Err(SyscallError::Failed(Errno::Again)) if now < worker.until => return Ok(false),
+            Err(SyscallError::Failed(errno)) => (Reply::Unknown, describe(errno).into(), Contact::None),
             Err(stop) => return Err(stop),
         };
         match std::mem::replace(&mut worker.stage, Stage::Pausing) {
@@ -118,7 +118,7 @@ impl Client<'_> {
         Ok(self.go_on(worker, &reply, text))
     }
 
-    fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> Answer {
+    fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> SyscallResult {
         let Request { operation, last, floor, ref received, .. } = *request;
         let server = self.plan.servers[worker.server].node;
         match worker.task {
@@ -203,7 +203,7 @@ impl Client<'_> {
     }
 
     /// Returns the next reply of a worker, or `Again` if it must wait.
-    fn poll(&mut self, worker: &mut Worker) -> Answer<(Reply, String)> {
+    fn poll(&mut self, worker: &mut Worker) -> SyscallResult<(Reply, String)> {
         let Host { node: number, ip } = self.plan.servers[worker.server];
         loop {
             let (network, clock) = self.process.kernel.network();
@@ -277,7 +277,7 @@ impl Client<'_> {
         operation: Operation,
         value: &Value,
         error: Option<&str>,
-    ) -> Answer {
+    ) -> SyscallResult {
         if worker.task == Task::TryDelete {
             return Ok(());
         }

@@ -68,7 +68,7 @@ impl Addresses {
     }
 
     /// Returns the old and the new lines, if they have changed since the last call.
-    pub(super) fn take_names(&mut self) -> Option<[String; 2]> {
+    pub(super) fn take_hosts_change(&mut self) -> Option<[String; 2]> {
         Some([self.stale_names.take()?, self.names()]).filter(|[old, new]| old != new)
     }
 
@@ -115,7 +115,7 @@ mod tests {
         let mut views = [1, client].map(|own| Addresses::new(own, &[1, 2, client], vec![1, 2], roster));
         roster.apply(0, 2, Operation::Installs { number: 12, joins_as: None, program: None });
         views.iter_mut().for_each(|view| view.update(&roster));
-        assert_eq!(views[0].take_names(), None);
+        assert_eq!(views[0].take_hosts_change(), None);
         roster.apply(0, 2, Operation::Moves);
         views.iter_mut().for_each(|view| view.update(&roster));
         let reached = |view: &Addresses| {
@@ -123,7 +123,7 @@ mod tests {
                 .map(|ip| view.machine_at(Ip::from_be_bytes(ip)))
         };
         assert_eq!(views.each_ref().map(reached), [[None, None, Some(2), None], [Some(2), Some(2), Some(2), None]]);
-        let [old, new] = views[0].take_names().unwrap();
+        let [old, new] = views[0].take_hosts_change().unwrap();
         assert!(old.contains("\n10.0.0.12 s12\n") && new.contains("\n10.1.0.12 s12\n"));
     }
 }

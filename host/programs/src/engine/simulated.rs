@@ -9,9 +9,9 @@ use super::storage::Storage;
 use crate::clock::{Clock, START, Skew};
 use crate::corrections::Addition;
 use crate::ending::Ending;
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::mappings::Mapping;
-use crate::files::{Files, InodeId, NameChange, Syncer};
+use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::kernel::Kernel;
 use crate::kernel::machine::Machine;
 use crate::net::tcp;
@@ -64,7 +64,7 @@ impl SharedExchange {
     }
 }
 
-impl From<engine::Stop> for Stop {
+impl From<engine::Stop> for SyscallError {
     fn from(stop: engine::Stop) -> Self {
         Self::Ended(match stop {
             engine::Stop::Down => Ending::Crash,
@@ -269,18 +269,18 @@ fn running(turn: &mut Option<Box<Turn>>) -> &mut Turn {
 }
 
 impl Machine for Simulated {
-    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> Answer {
+    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> SyscallResult {
         self.lines(&printed)?;
         self.end(now, until)?;
         self.return_turn();
         Ok(())
     }
 
-    fn resume(&mut self, clock: &mut Clock) -> Answer<u64> {
+    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<u64> {
         Ok(self.take_input(clock))
     }
 
-    fn is_over(&self, clock: &Clock) -> bool {
+    fn is_turn_over(&self, clock: &Clock) -> bool {
         clock.now - self.began > TURN
     }
 
@@ -288,12 +288,12 @@ impl Machine for Simulated {
         self.turn.as_ref().map_or(0, |turn| turn.step.ends().len())
     }
 
-    fn print(&mut self, bytes: &[u8]) -> Answer<bool> {
+    fn print(&mut self, bytes: &[u8]) -> SyscallResult<bool> {
         self.lines(bytes)?;
         Ok(true)
     }
 
-    fn say(&mut self, line: &str) -> Answer {
+    fn say(&mut self, line: &str) -> SyscallResult {
         Ok(self.turn().print(line.as_bytes())?)
     }
 
@@ -305,11 +305,18 @@ impl Machine for Simulated {
         self.storage.read(running(&mut self.turn), files, inode, &bytes);
     }
 
-    fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], _: &mut Clock) -> Answer<usize> {
+    fn write(
+        &mut self,
+        files: &mut Files,
+        inode: InodeId,
+        at: u64,
+        bytes: &[u8],
+        _: &mut Clock,
+    ) -> SyscallResult<usize> {
         self.storage.write(running(&mut self.turn), files, inode, at, bytes)
     }
 
-    fn write_page(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8]) -> Answer {
+    fn write_page(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8]) -> SyscallResult {
         self.storage.write_page(running(&mut self.turn), files, inode, at, bytes)
     }
 
@@ -317,31 +324,31 @@ impl Machine for Simulated {
         self.storage.may_be_dirty(running(&mut self.turn), files, part);
     }
 
-    fn room(&mut self, files: &mut Files) -> Option<[u64; 2]> {
-        Some(self.storage.room(running(&mut self.turn), files))
+    fn disk_space(&mut self, files: &mut Files) -> Option<[u64; 2]> {
+        Some(self.storage.disk_space(running(&mut self.turn), files))
     }
 
-    fn resize(&mut self, files: &mut Files, inode: InodeId, len: u64) -> Answer {
+    fn resize(&mut self, files: &mut Files, inode: InodeId, len: u64) -> SyscallResult {
         self.storage.resize(running(&mut self.turn), files, inode, len)
     }
 
-    fn reserve(&mut self, files: &mut Files, inode: InodeId, bytes: Range<u64>) -> Answer {
+    fn reserve(&mut self, files: &mut Files, inode: InodeId, bytes: Range<u64>) -> SyscallResult {
         self.storage.reserve(running(&mut self.turn), files, inode, &bytes)
     }
 
-    fn touched(&mut self, files: &Files, inode: InodeId) {
+    fn record_mtime(&mut self, files: &Files, inode: InodeId) {
         self.storage.keep_time(running(&mut self.turn), files, inode);
     }
 
-    fn renamed(&mut self, files: &mut Files, change: NameChange) -> Answer {
-        self.storage.renamed(running(&mut self.turn), files, change)
+    fn record_directory_change(&mut self, files: &mut Files, change: DirectoryChange) -> SyscallResult {
+        self.storage.record_directory_change(running(&mut self.turn), files, change)
     }
 
-    fn sync(&mut self, files: &mut Files, syncer: Syncer, _: &mut Clock) -> Answer<Option<u64>> {
+    fn sync(&mut self, files: &mut Files, syncer: SyncRequest, _: &mut Clock) -> SyscallResult<Option<u64>> {
         self.storage.sync(running(&mut self.turn), files, syncer).map(Some)
     }
 
-    fn synced(&mut self, number: u64) -> Option<Answer> {
+    fn take_sync_result(&mut self, number: u64) -> Option<SyscallResult> {
         let is_done = self.answers.remove(&number)?;
         Some(if is_done { Ok(()) } else { Err(Errno::Io.into()) })
     }
@@ -358,8 +365,8 @@ impl Machine for Simulated {
         self.turn.as_deref().map(Turn::roster)
     }
 
-    fn take_names(&mut self) -> Option<[String; 2]> {
-        self.addresses.take_names()
+    fn take_hosts_change(&mut self) -> Option<[String; 2]> {
+        self.addresses.take_hosts_change()
     }
 
     fn take_seed(&mut self) -> Option<u64> {

@@ -11,9 +11,9 @@ use super::damage::Damage;
 use super::sync_errors::SyncErrors;
 use crate::clock::START;
 use crate::corrections::{Addition, Version};
-use crate::errno::{Answer, Errno};
-use crate::files::mappings::{Mapping, small};
-use crate::files::{Content, Files, Freed, InodeId, Journal, NameChange, ROOT, Syncer};
+use crate::errno::{Errno, SyscallResult};
+use crate::files::mappings::{Mapping, saturating_usize};
+use crate::files::{Content, DirectoryChange, Files, FreedFile, InodeId, Journal, ROOT, SyncRequest};
 use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
 use raftbox_sim::world::metadata::ByteRanges;
@@ -122,24 +122,25 @@ impl Storage {
     }
 
     /// Notes a change of the names or the rights of a file or folder, if a sync of it must cover that.
-    fn change_named(&mut self, turn: &mut Turn, inode: InodeId, change: &NameChange) {
-        if matches!(change, NameChange::File(..) | NameChange::Folder(_)) && self.version.has(Addition::UnsyncedRights)
+    fn change_named(&mut self, turn: &mut Turn, inode: InodeId, change: &DirectoryChange) {
+        if matches!(change, DirectoryChange::File(..) | DirectoryChange::Folder(_))
+            && self.version.has(Addition::UnsyncedRights)
         {
             self.created.insert(inode, (self.changes, vec![self.journal.next_line()]));
         }
         // A crash can take a new file away together with its rights, but cannot leave it without them.
-        if let (NameChange::Mode(_, mode), Some((_, lines))) = (change, self.created.get_mut(&inode)) {
+        if let (DirectoryChange::Mode(_, mode), Some((_, lines))) = (change, self.created.get_mut(&inode)) {
             turn.metadata().rights.extend(lines.iter().map(|line| (*line, *mode)));
             lines.push(self.journal.next_line());
         }
-        let has_new_rights = matches!(change, NameChange::Mode(..)) && !self.created.contains_key(&inode);
+        let has_new_rights = matches!(change, DirectoryChange::Mode(..)) && !self.created.contains_key(&inode);
         if has_new_rights || self.rules.names == NameRule::Ext4 {
             self.change(inode);
         }
     }
 
     /// Returns the number of a file on the disk. A file that the machine had from the start gets one when it first changes.
-    fn disk_file(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> Answer<u32> {
+    fn disk_file(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> SyscallResult<u32> {
         if let Some(file) = files.disk_file(inode) {
             return Ok(file);
         }
@@ -153,19 +154,19 @@ impl Storage {
             if self.version.has(Addition::PathNotes) {
                 turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
             }
-            self.record(turn, &NameChange::File(path, file))?;
+            self.record(turn, &DirectoryChange::File(path, file))?;
         }
         Ok(file)
     }
 
-    fn record(&mut self, turn: &mut Turn, change: &NameChange) -> Answer {
+    fn record(&mut self, turn: &mut Turn, change: &DirectoryChange) -> SyscallResult {
         let (at, line) = self.journal.line(change);
         Ok(turn.write_names(at, &line)?)
     }
 
     /// Frees the space of the files that have lost their last name and descriptor.
     fn free(&mut self, turn: &mut Turn, files: &mut Files) {
-        for Freed { file, size } in files.take_freed() {
+        for FreedFile { file, size } in files.take_freed() {
             if self.version.has(Addition::DiskSpace) {
                 turn.drop_unsynced(file);
             }
@@ -186,7 +187,7 @@ impl Storage {
     }
 
     /// Prepares a change of a file. Returns its number.
-    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, end: u64) -> Answer<u32> {
+    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, end: u64) -> SyscallResult<u32> {
         files.check_size(inode, end)?;
         self.free(turn, files);
         let file = self.disk_file(turn, files, inode)?;
@@ -248,7 +249,7 @@ impl Storage {
         inode: InodeId,
         at: u64,
         bytes: &[u8],
-    ) -> Answer<usize> {
+    ) -> SyscallResult<usize> {
         let file = self.prepare(turn, files, inode, at.saturating_add(bytes.len() as u64))?;
         let (size, free, own) = (files.size(inode), self.free_room(), holes(turn, file));
         let bytes = match longest(bytes.len(), |len| self.cost(own, size, &(at..at + len as u64)) <= free) {
@@ -287,7 +288,7 @@ impl Storage {
         inode: InodeId,
         at: u64,
         bytes: &[u8],
-    ) -> Answer {
+    ) -> SyscallResult {
         let file = self.prepare(turn, files, inode, 0)?;
         self.overwrite(file, &(at..at + bytes.len() as u64));
         self.take_room(holes(turn, file), files.size(inode), &(at..at + bytes.len() as u64));
@@ -297,12 +298,12 @@ impl Storage {
     /// A store of an unchanged value also dirties a page, but the host cannot see it. So the next sync retries failed writes in this part.
     pub(crate) fn may_be_dirty(&self, turn: &mut Turn, files: &Files, part: &Mapping) {
         if let Some(file) = files.disk_file(part.inode).filter(|_| self.version.has(Addition::LinuxFiles)) {
-            turn.retry_failed_writes(&|other, at| other == file && part.bytes().contains(&small(at)));
+            turn.retry_failed_writes(&|other, at| other == file && part.bytes().contains(&saturating_usize(at)));
         }
     }
 
     /// Returns the bytes of the disk, and those that are free.
-    pub(crate) fn room(&mut self, turn: &mut Turn, files: &mut Files) -> [u64; 2] {
+    pub(crate) fn disk_space(&mut self, turn: &mut Turn, files: &mut Files) -> [u64; 2] {
         if self.version.has(Addition::LinuxFiles) {
             self.free(turn, files);
         }
@@ -314,7 +315,7 @@ impl Storage {
     }
 
     /// Sets the length of a file. New bytes are a hole.
-    pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, len: u64) -> Answer {
+    pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, len: u64) -> SyscallResult {
         let size = files.size(inode);
         if len > size && !self.version.has(Addition::LinuxFiles) {
             return self.reserve(turn, files, inode, &(size..len));
@@ -330,7 +331,13 @@ impl Storage {
     }
 
     /// Takes room for some bytes of a file, which grows up to their end.
-    pub(crate) fn reserve(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, bytes: &Range<u64>) -> Answer {
+    pub(crate) fn reserve(
+        &mut self,
+        turn: &mut Turn,
+        files: &mut Files,
+        inode: InodeId,
+        bytes: &Range<u64>,
+    ) -> SyscallResult {
         let size = files.size(inode);
         if bytes.end <= size && files.disk_file(inode).is_none_or(|file| holes(turn, file).within(bytes) == 0) {
             return Ok(());
@@ -347,13 +354,18 @@ impl Storage {
     }
 
     /// Records a change of names that has happened in memory.
-    pub(crate) fn renamed(&mut self, turn: &mut Turn, files: &mut Files, mut change: NameChange) -> Answer {
-        if let NameChange::File(path, file) = &mut change {
+    pub(crate) fn record_directory_change(
+        &mut self,
+        turn: &mut Turn,
+        files: &mut Files,
+        mut change: DirectoryChange,
+    ) -> SyscallResult {
+        if let DirectoryChange::File(path, file) = &mut change {
             *file = self.journal.new_file();
             let inode = files.find(ROOT, path, false)?.inode()?;
             files.set_disk_file(inode, *file);
         }
-        if let NameChange::Remove(path, true) = &change {
+        if let DirectoryChange::Remove(path, true) = &change {
             turn.metadata().folders.remove(path);
         }
         for path in change.paths() {
@@ -375,7 +387,7 @@ impl Storage {
     }
 
     /// Begins to make a file or a folder durable. Returns the number of the answer.
-    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: Syncer) -> Answer<u64> {
+    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: SyncRequest) -> SyscallResult<u64> {
         let number = self.sync_inode(turn, files, syncer)?;
         if files.disk_file(syncer.inode).is_some() && self.version.has(Addition::LinuxFiles) {
             self.errors.begin(number, syncer, files.openings);
@@ -383,7 +395,12 @@ impl Storage {
         Ok(number)
     }
 
-    fn sync_inode(&mut self, turn: &mut Turn, files: &mut Files, Syncer { inode, bytes, .. }: Syncer) -> Answer<u64> {
+    fn sync_inode(
+        &mut self,
+        turn: &mut Turn,
+        files: &mut Files,
+        SyncRequest { inode, bytes, .. }: SyncRequest,
+    ) -> SyscallResult<u64> {
         self.free(turn, files);
         let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.names == NameRule::Posix);
         let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
@@ -438,11 +455,13 @@ fn holes(turn: &mut Turn, file: u32) -> &mut ByteRanges {
 }
 
 /// Records the paths that files have after a change, so that people can read the events of the disk.
-fn tell_names(turn: &mut Turn, files: &mut Files, change: &NameChange) {
-    if let NameChange::Move(path, _) | NameChange::Remove(path, false) = change {
+fn tell_names(turn: &mut Turn, files: &mut Files, change: &DirectoryChange) {
+    if let DirectoryChange::Move(path, _) | DirectoryChange::Remove(path, false) = change {
         turn.name_file(&FileName::Removed { path });
     }
-    let (NameChange::File(new, _) | NameChange::Move(_, new) | NameChange::Name(_, new)) = change else { return };
+    let (DirectoryChange::File(new, _) | DirectoryChange::Move(_, new) | DirectoryChange::Name(_, new)) = change else {
+        return;
+    };
     let Ok(inode) = files.find(ROOT, new, false).and_then(|place| place.inode()) else { return };
     for (path, inode) in files.paths_below(inode, new) {
         if let Some(file) = files.disk_file(inode) {
@@ -451,7 +470,7 @@ fn tell_names(turn: &mut Turn, files: &mut Files, change: &NameChange) {
     }
 }
 
-fn answer(written: Written) -> Answer {
+fn answer(written: Written) -> SyscallResult {
     match written {
         Written::Done => Ok(()),
         Written::Failed => Err(Errno::Io.into()),

@@ -1,6 +1,6 @@
 //! Reports a failed sync to each descriptor that was open then, once, as Linux does. The failure has lost the writes of all of them.
 
-use crate::files::{InodeId, Syncer};
+use crate::files::{InodeId, SyncRequest};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The last failed sync of a file.
@@ -13,18 +13,18 @@ struct Failure {
 #[derive(Default)]
 pub(super) struct SyncErrors {
     /// The syncs without an answer, each with the number of the newest descriptor at its start.
-    pending: BTreeMap<u64, (Syncer, u64)>,
+    pending: BTreeMap<u64, (SyncRequest, u64)>,
     failures: BTreeMap<InodeId, Failure>,
 }
 
 impl SyncErrors {
-    pub(super) fn begin(&mut self, number: u64, syncer: Syncer, newest: u64) {
+    pub(super) fn begin(&mut self, number: u64, syncer: SyncRequest, newest: u64) {
         self.pending.insert(number, (syncer, newest));
     }
 
     /// Takes the answer of the disk. Returns whether the call succeeds.
     pub(super) fn end(&mut self, number: u64, succeeds: bool) -> bool {
-        let Some((Syncer { inode, opening, .. }, newest)) = self.pending.remove(&number) else { return succeeds };
+        let Some((SyncRequest { inode, opening, .. }, newest)) = self.pending.remove(&number) else { return succeeds };
         if !succeeds {
             self.failures.insert(inode, Failure { newest, reported: BTreeSet::new() });
         }
@@ -50,7 +50,7 @@ mod tests {
             (1, 2, 4, true, true),
         ];
         for (number, (inode, opening, newest, of_disk, of_call)) in (0..).zip(syncs) {
-            errors.begin(number, Syncer { inode, opening, bytes: raftbox_event::SyncedBytes::ALL }, newest);
+            errors.begin(number, SyncRequest { inode, opening, bytes: raftbox_event::SyncedBytes::ALL }, newest);
             assert_eq!(errors.end(number, of_disk), of_call, "sync {number}");
         }
     }

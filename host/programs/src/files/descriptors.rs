@@ -1,7 +1,7 @@
 //! The descriptors of a program.
 
 use super::InodeId;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::memory::Buffer;
 use crate::net::tcp::SocketId;
@@ -29,7 +29,7 @@ pub(crate) struct Open {
 
 /// The file and the [opening](Open::opening) through which a program asks for a sync of some bytes.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Syncer {
+pub(crate) struct SyncRequest {
     pub(crate) inode: InodeId,
     pub(crate) opening: u64,
     pub(crate) bytes: SyncedBytes,
@@ -41,7 +41,7 @@ impl Open {
     }
 
     /// Returns the place of the next byte.
-    pub(crate) fn at(&self) -> u64 {
+    pub(crate) fn offset(&self) -> u64 {
         self.shared.0.load(Relaxed)
     }
 
@@ -68,7 +68,7 @@ impl Open {
     }
 
     /// Fails if the file was opened with `O_DIRECT`, and a transfer does not consist of whole sectors. WASI has no such flag.
-    pub(crate) fn check_direct(&self, at: u64, buffers: &[Buffer]) -> Answer {
+    pub(crate) fn check_direct(&self, at: u64, buffers: &[Buffer]) -> SyscallResult {
         const DIRECT: u16 = 0x100;
         const SECTOR: u64 = 512;
         let numbers = || buffers.iter().flat_map(|buffer| [buffer.at, buffer.len].map(u64::from)).chain([at]);
@@ -135,12 +135,12 @@ impl Descriptors {
         std::mem::take(&mut self.all).into_values().filter(move |descriptor| !is_root(descriptor))
     }
 
-    pub(crate) fn get(&mut self, number: u32) -> Answer<&mut Descriptor> {
+    pub(crate) fn get(&mut self, number: u32) -> SyscallResult<&mut Descriptor> {
         Ok(self.all.get_mut(&number).ok_or(Errno::BadDescriptor)?)
     }
 
     /// Returns an open file or folder.
-    pub(crate) fn open(&mut self, number: u32) -> Answer<&mut Open> {
+    pub(crate) fn open(&mut self, number: u32) -> SyscallResult<&mut Open> {
         match self.get(number)? {
             Descriptor::Open(open) => Ok(open),
             _ => Err(Errno::BadDescriptor.into()),
@@ -170,7 +170,7 @@ impl Descriptors {
         self.all.insert(number, descriptor)
     }
 
-    pub(crate) fn remove(&mut self, number: u32) -> Answer<Descriptor> {
+    pub(crate) fn remove(&mut self, number: u32) -> SyscallResult<Descriptor> {
         Ok(self.all.remove(&number).ok_or(Errno::BadDescriptor)?)
     }
 }

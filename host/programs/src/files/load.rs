@@ -1,27 +1,27 @@
 //! Reads folders and files of the machine, when a program first looks at them.
 
 use super::disk::Entry;
-use super::{Content, Device, Files, InodeId, Place, ROOT};
-use crate::errno::{Answer, Errno};
+use super::{Content, Device, Files, InodeId, ROOT, ResolvedPath};
+use crate::errno::{Errno, SyscallResult};
 use std::collections::BTreeMap;
 use std::path::Path;
 
 impl Files {
     /// Creates all folders of an absolute path, and returns the last one.
-    pub(crate) fn folders(&mut self, path: &str, now: u64) -> Answer<InodeId> {
+    pub(crate) fn folders(&mut self, path: &str, now: u64) -> SyscallResult<InodeId> {
         let mut at = ROOT;
         for name in path.split('/').filter(|name| !name.is_empty()) {
-            let place = self.find(at, name, true)?;
-            at = match place.inode {
+            let resolved = self.find(at, name, true)?;
+            at = match resolved.inode {
                 Some(inode) => inode,
-                None => self.create_folder(&place, now)?,
+                None => self.create_folder(&resolved, now)?,
             };
         }
         Ok(at)
     }
 
     /// Shows a folder or a file of the machine at a path.
-    pub(crate) fn mount(&mut self, path: &str, source: &Path, now: u64) -> Answer {
+    pub(crate) fn mount(&mut self, path: &str, source: &Path, now: u64) -> SyscallResult {
         let entry = self.disk.entry(source).ok_or(Errno::NoEntry)?;
         if entry.is_folder {
             self.mount_folder(path, source, now)
@@ -30,7 +30,7 @@ impl Files {
         }
     }
 
-    fn mount_folder(&mut self, path: &str, folder: &Path, now: u64) -> Answer {
+    fn mount_folder(&mut self, path: &str, folder: &Path, now: u64) -> SyscallResult {
         let inode = self.folders(path, now)?;
         match &mut self.inodes[inode].content {
             Content::Folder { source, .. } => *source = Some(folder.to_owned()),
@@ -39,27 +39,29 @@ impl Files {
         Ok(())
     }
 
-    fn mount_file(&mut self, path: &str, file: &Path, size: u64, now: u64) -> Answer {
+    fn mount_file(&mut self, path: &str, file: &Path, size: u64, now: u64) -> SyscallResult {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
-        let place = Place { folder: self.folders(folder, now)?, name: name.to_owned(), inode: None };
-        self.create(&place, Content::File { bytes: Vec::new(), source: Some((file.to_owned(), size)) }, now)?;
+        let resolved = ResolvedPath { folder: self.folders(folder, now)?, name: name.to_owned(), inode: None };
+        self.create(&resolved, Content::File { bytes: Vec::new(), source: Some((file.to_owned(), size)) }, now)?;
         Ok(())
     }
 
     /// Creates a file in memory, with its folders.
-    pub(crate) fn provide(&mut self, path: &str, bytes: &[u8], now: u64) -> Answer {
+    pub(crate) fn provide(&mut self, path: &str, bytes: &[u8], now: u64) -> SyscallResult {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
         let folder = self.folders(folder, now)?;
-        let place = self.find(folder, name, true)?;
-        if place.inode.is_none() {
-            self.create(&place, Content::File { bytes: bytes.to_owned(), source: None }, now)?;
+        let resolved = self.find(folder, name, true)?;
+        if resolved.inode.is_none() {
+            self.create(&resolved, Content::File { bytes: bytes.to_owned(), source: None }, now)?;
         }
         Ok(())
     }
 
     /// Replaces the end of a file that the machine provides, unless the user or the program has changed it.
     pub(crate) fn replace_provided(&mut self, path: &str, old: &str, new: &str, now: u64) {
-        let Ok(Place { inode: Some(inode), .. }) = self.find(ROOT, path.trim_start_matches('/'), true) else { return };
+        let Ok(ResolvedPath { inode: Some(inode), .. }) = self.find(ROOT, path.trim_start_matches('/'), true) else {
+            return;
+        };
         let inode = &mut self.inodes[inode];
         if let Content::File { bytes, source: None } = &mut inode.content
             && let Some(start) = bytes.strip_suffix(old.as_bytes())
@@ -68,11 +70,11 @@ impl Files {
         }
     }
 
-    pub(crate) fn provide_device(&mut self, name: &str, device: Device, now: u64) -> Answer {
+    pub(crate) fn provide_device(&mut self, name: &str, device: Device, now: u64) -> SyscallResult {
         let folder = self.folders("/dev", now)?;
-        let place = self.find(folder, name, true)?;
-        if place.inode.is_none() {
-            self.create(&place, Content::Device(device), now)?;
+        let resolved = self.find(folder, name, true)?;
+        if resolved.inode.is_none() {
+            self.create(&resolved, Content::Device(device), now)?;
         }
         Ok(())
     }

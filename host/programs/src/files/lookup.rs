@@ -1,14 +1,14 @@
 //! Follows paths, in the order in which Linux does. That order decides which error a wrong path gets.
 
-use super::{Content, Files, InodeId, Place, ROOT};
-use crate::errno::{Answer, Errno};
+use super::{Content, Files, InodeId, ROOT, ResolvedPath};
+use crate::errno::{Errno, SyscallResult};
 
 /// The most symbolic links that a path may lead through.
 const LINKS_MAX: u32 = 40;
 
 /// The use of the last part of a path.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Last {
+pub(crate) enum LastComponent {
     /// The name itself is to change, so it is never followed.
     Name,
     /// It must lead to a folder if a slash follows. Otherwise `follows` says whether a symbolic link is followed.
@@ -19,65 +19,65 @@ pub(crate) enum Last {
 
 /// The end of a path.
 #[derive(Debug)]
-pub(crate) struct End {
-    pub(crate) place: Place,
+pub(crate) struct PathLookup {
+    pub(crate) resolved: ResolvedPath,
     /// Whether a slash follows the last name.
     pub(crate) has_slash: bool,
 }
 
-impl End {
+impl PathLookup {
     /// Whether the last name is `.` or `..`.
     pub(crate) fn is_dots(&self) -> bool {
-        matches!(self.place.name.as_str(), "." | "..")
+        matches!(self.resolved.name.as_str(), "." | "..")
     }
 }
 
 impl Files {
     /// Follows a path from a folder.
-    pub(crate) fn look_up(&mut self, base: InodeId, path: &str, last: Last) -> Answer<End> {
+    pub(crate) fn look_up(&mut self, base: InodeId, path: &str, last: LastComponent) -> SyscallResult<PathLookup> {
         let mut links = 0;
         let end = self.walk(base, path, &mut links)?;
         self.follow(end, last, &mut links)
     }
 
     /// Returns the place of a path, without regard to a slash at its end. `follows` says whether a symbolic link there is followed.
-    pub(crate) fn find(&mut self, base: InodeId, path: &str, follows: bool) -> Answer<Place> {
+    pub(crate) fn find(&mut self, base: InodeId, path: &str, follows: bool) -> SyscallResult<ResolvedPath> {
         let trimmed = Some(path.trim_end_matches('/')).filter(|path| !path.is_empty());
-        Ok(self.look_up(base, trimmed.unwrap_or(path), Last::Inode { follows })?.place)
+        Ok(self.look_up(base, trimmed.unwrap_or(path), LastComponent::Inode { follows })?.resolved)
     }
 
     /// Follows all parts of a path but the last one.
-    fn walk(&mut self, base: InodeId, path: &str, links: &mut u32) -> Answer<End> {
+    fn walk(&mut self, base: InodeId, path: &str, links: &mut u32) -> SyscallResult<PathLookup> {
         let mut folder = if path.starts_with('/') { ROOT } else { base };
         let mut names = path.split('/').filter(|name| !name.is_empty());
         let last = names.next_back().unwrap_or(".");
         for name in names {
-            let end = End { place: self.child(folder, name)?, has_slash: true };
-            folder = self.follow(end, Last::Inode { follows: true }, links)?.place.inode()?;
+            let end = PathLookup { resolved: self.child(folder, name)?, has_slash: true };
+            folder = self.follow(end, LastComponent::Inode { follows: true }, links)?.resolved.inode()?;
         }
-        Ok(End { place: self.child(folder, last)?, has_slash: path.ends_with('/') })
+        Ok(PathLookup { resolved: self.child(folder, last)?, has_slash: path.ends_with('/') })
     }
 
-    fn child(&mut self, folder: InodeId, name: &str) -> Answer<Place> {
+    fn child(&mut self, folder: InodeId, name: &str) -> SyscallResult<ResolvedPath> {
         let Content::Folder { parent, .. } = self.inodes[folder].content else { return Err(Errno::NotFolder.into()) };
-        self.allow(folder, 1)?;
+        self.check_access(folder, 1)?;
         let inode = match name {
             "." => Some(folder),
             ".." => Some(parent),
             _ if name.len() > 255 => return Err(Errno::NameTooLong.into()),
             _ => self.entries(folder)?.get(name).copied(),
         };
-        Ok(Place { folder, name: name.to_owned(), inode })
+        Ok(ResolvedPath { folder, name: name.to_owned(), inode })
     }
 
-    fn follow(&mut self, mut end: End, last: Last, links: &mut u32) -> Answer<End> {
+    fn follow(&mut self, mut end: PathLookup, last: LastComponent, links: &mut u32) -> SyscallResult<PathLookup> {
         loop {
             let follows = match last {
-                Last::Name => return Ok(end),
-                Last::File { .. } if end.has_slash && !end.is_dots() => return Err(Errno::IsFolder.into()),
-                Last::Inode { follows } | Last::File { follows } => follows || end.has_slash,
+                LastComponent::Name => return Ok(end),
+                LastComponent::File { .. } if end.has_slash && !end.is_dots() => return Err(Errno::IsFolder.into()),
+                LastComponent::Inode { follows } | LastComponent::File { follows } => follows || end.has_slash,
             };
-            let target = match end.place.inode.map(|inode| &self.inodes[inode].content) {
+            let target = match end.resolved.inode.map(|inode| &self.inodes[inode].content) {
                 Some(Content::Link(target)) if follows => target.clone(),
                 Some(Content::File { .. } | Content::Device(_)) if end.has_slash => return Err(Errno::NotFolder.into()),
                 _ => return Ok(end),
@@ -86,8 +86,8 @@ impl Files {
             if *links > LINKS_MAX {
                 return Err(Errno::TooManyLinks.into());
             }
-            let next = self.walk(end.place.folder, &target, links)?;
-            end = End { has_slash: next.has_slash || end.has_slash, ..next };
+            let next = self.walk(end.resolved.folder, &target, links)?;
+            end = PathLookup { has_slash: next.has_slash || end.has_slash, ..next };
         }
     }
 }

@@ -28,7 +28,7 @@ pub(crate) struct Mapping {
 
 /// Selects mapped bytes.
 #[derive(Clone, Copy)]
-pub(crate) enum Part {
+pub(crate) enum MappedRange {
     All,
     /// Those of a file, from a place up to another.
     File(InodeId, u64, u64),
@@ -36,13 +36,13 @@ pub(crate) enum Part {
     Memory(usize, usize),
 }
 
-impl From<Buffer> for Part {
+impl From<Buffer> for MappedRange {
     fn from(buffer: Buffer) -> Self {
         Self::Memory(buffer.addresses().start, buffer.addresses().end)
     }
 }
 
-pub(crate) fn small(number: u64) -> usize {
+pub(crate) fn saturating_usize(number: u64) -> usize {
     usize::try_from(number).unwrap_or(usize::MAX)
 }
 
@@ -57,16 +57,16 @@ impl Mapping {
     }
 
     /// Returns the part of it that is selected.
-    fn part(&self, part: Part) -> Option<Self> {
+    fn part(&self, part: MappedRange) -> Option<Self> {
         let addresses = match part {
-            Part::All => self.addresses.clone(),
-            Part::File(inode, ..) if inode != self.inode => return None,
-            Part::File(_, start, end) => {
-                let bytes = common(&self.bytes(), &(small(start)..small(end)))?;
+            MappedRange::All => self.addresses.clone(),
+            MappedRange::File(inode, ..) if inode != self.inode => return None,
+            MappedRange::File(_, start, end) => {
+                let bytes = common(&self.bytes(), &(saturating_usize(start)..saturating_usize(end)))?;
                 let start = self.addresses.start + (bytes.start - self.offset);
                 start..start + bytes.len()
             }
-            Part::Memory(start, end) => common(&self.addresses, &(start..end))?,
+            MappedRange::Memory(start, end) => common(&self.addresses, &(start..end))?,
         };
         let offset = self.offset + (addresses.start - self.addresses.start);
         (!addresses.is_empty()).then(|| Self { addresses, offset, ..self.clone() })
@@ -86,7 +86,7 @@ impl Mappings {
     pub(super) fn changed(&mut self, inode: InodeId, bytes: Range<u64>) {
         let concerned = |mapping: &&mut Mapping| mapping.inode == inode && (mapping.is_shared || !mapping.writes);
         for mapping in self.all.iter_mut().filter(concerned).filter(|_| !bytes.is_empty()) {
-            mapping.stale.push(small(bytes.start)..small(bytes.end));
+            mapping.stale.push(saturating_usize(bytes.start)..saturating_usize(bytes.end));
         }
     }
 
@@ -96,7 +96,7 @@ impl Mappings {
     }
 
     /// Returns the selected parts of the mappings of a process.
-    pub(crate) fn select(&self, pid: u32, part: Part) -> Vec<Mapping> {
+    pub(crate) fn select(&self, pid: u32, part: MappedRange) -> Vec<Mapping> {
         self.all.iter().filter(|mapping| mapping.pid == pid).filter_map(|mapping| mapping.part(part)).collect()
     }
 
@@ -111,7 +111,7 @@ impl Mappings {
         let mut parts = Vec::new();
         for mapping in self.all.iter_mut().filter(|mapping| mapping.pid == pid) {
             for bytes in std::mem::take(&mut mapping.stale) {
-                parts.extend(mapping.part(Part::File(mapping.inode, bytes.start as u64, bytes.end as u64)));
+                parts.extend(mapping.part(MappedRange::File(mapping.inode, bytes.start as u64, bytes.end as u64)));
             }
         }
         parts
@@ -127,7 +127,7 @@ impl Mappings {
     }
 
     /// Lets a process write to the mappings that reach into a part of its memory.
-    pub(crate) fn allow_writes(&mut self, pid: u32, part: Part) {
+    pub(crate) fn allow_writes(&mut self, pid: u32, part: MappedRange) {
         for mapping in self.all.iter_mut().filter(|mapping| mapping.pid == pid) {
             mapping.writes |= mapping.part(part).is_some();
         }
@@ -143,8 +143,8 @@ impl Files {
 
     /// Ends the mappings of a process at some addresses. Those that reach further keep the rest.
     pub(crate) fn unmap(&mut self, pid: u32, addresses: Range<usize>) {
-        let ended = Part::Memory(addresses.start, addresses.end);
-        let around = [Part::Memory(0, addresses.start), Part::Memory(addresses.end, usize::MAX)];
+        let ended = MappedRange::Memory(addresses.start, addresses.end);
+        let around = [MappedRange::Memory(0, addresses.start), MappedRange::Memory(addresses.end, usize::MAX)];
         let ends = |mapping: &mut Mapping| mapping.pid == pid && mapping.part(ended).is_some();
         for mapping in Vec::from_iter(self.mappings.all.extract_if(.., ends)) {
             around.into_iter().filter_map(|part| mapping.part(part)).for_each(|rest| self.map(rest));

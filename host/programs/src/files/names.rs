@@ -3,15 +3,15 @@
 //! After a crash, the names are those of the first lines that are whole. A line has the number of its boot and its own number. So
 //! lines behind a lost one, which a later boot has not replaced yet, do not count.
 
-use super::{Content, Files, Freed, InodeId, Place, ROOT};
-use crate::errno::{Answer, Errno};
+use super::{Content, Files, FreedFile, InodeId, ROOT, ResolvedPath};
+use crate::errno::{Errno, SyscallResult};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
 /// A change of names, with absolute paths.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub(crate) enum NameChange {
+pub(crate) enum DirectoryChange {
     /// A new folder.
     Folder(String),
     /// A file whose content has this number on the disk.
@@ -30,7 +30,7 @@ pub(crate) enum NameChange {
     Mode(String, u16),
 }
 
-impl NameChange {
+impl DirectoryChange {
     /// Returns the paths whose names or rights change.
     pub(crate) fn paths(&self) -> Vec<&str> {
         match self {
@@ -47,7 +47,7 @@ impl NameChange {
 }
 
 /// A line of the file: the boot, the number of the line, and the change.
-type Line = (u32, u64, NameChange);
+type Line = (u32, u64, DirectoryChange);
 
 /// The file with all names.
 #[derive(Clone, Debug, Default)]
@@ -70,14 +70,15 @@ impl Journal {
             if number != journal.lines || written < last {
                 break;
             }
-            if let NameChange::File(_, file) = &change {
+            if let DirectoryChange::File(_, file) = &change {
                 journal.last_file = journal.last_file.max(*file);
             }
             // A change that was possible once is possible again, in the same order.
             let _ = files.rename_again(&change, now);
-            if let NameChange::Mode(path, _) | NameChange::File(path, _) | NameChange::Folder(path) = &change
-                && (rights.contains_key(&number) || matches!(change, NameChange::Mode(..)))
-                && let Ok(Place { inode: Some(inode), .. }) = files.find(ROOT, path, false)
+            if let DirectoryChange::Mode(path, _) | DirectoryChange::File(path, _) | DirectoryChange::Folder(path) =
+                &change
+                && (rights.contains_key(&number) || matches!(change, DirectoryChange::Mode(..)))
+                && let Ok(ResolvedPath { inode: Some(inode), .. }) = files.find(ROOT, path, false)
             {
                 replaced.insert(inode, rights.get(&number));
             }
@@ -96,7 +97,7 @@ impl Journal {
     }
 
     /// Returns the place and the bytes of the line for a change.
-    pub(crate) fn line(&mut self, change: &NameChange) -> (u64, Vec<u8>) {
+    pub(crate) fn line(&mut self, change: &DirectoryChange) -> (u64, Vec<u8>) {
         let mut line =
             serde_json::to_vec(&(self.boot, self.lines, change)).expect("texts and numbers have a JSON form");
         line.push(b'\n');
@@ -133,7 +134,7 @@ impl Files {
     }
 
     /// Returns the absolute path of a place.
-    pub(crate) fn path_of(&self, place: &Place) -> String {
+    pub(crate) fn path_of(&self, place: &ResolvedPath) -> String {
         self.path(place.folder, &place.name)
     }
 
@@ -185,7 +186,7 @@ impl Files {
     }
 
     /// Returns the files that were freed since the last call.
-    pub(crate) fn take_freed(&mut self) -> Vec<Freed> {
+    pub(crate) fn take_freed(&mut self) -> Vec<FreedFile> {
         std::mem::take(&mut self.freed)
     }
 
@@ -197,14 +198,14 @@ impl Files {
     }
 
     /// Does a recorded change again.
-    fn rename_again(&mut self, change: &NameChange, now: u64) -> Answer {
+    fn rename_again(&mut self, change: &DirectoryChange, now: u64) -> SyscallResult {
         let mut place = |path: &str| self.find(ROOT, path, false);
         match change {
-            NameChange::Folder(path) => {
+            DirectoryChange::Folder(path) => {
                 let place = place(path)?;
                 self.create_folder(&place, now).map(drop)
             }
-            NameChange::File(path, file) => {
+            DirectoryChange::File(path, file) => {
                 let place = place(path)?;
                 let inode = match place.inode {
                     Some(inode) => inode,
@@ -213,27 +214,27 @@ impl Files {
                 self.set_disk_file(inode, *file);
                 Ok(())
             }
-            NameChange::Link(path, target) => {
+            DirectoryChange::Link(path, target) => {
                 let place = place(path)?;
                 self.create_link(&place, target, now).map(drop)
             }
-            NameChange::Pipe(path) => {
+            DirectoryChange::Pipe(path) => {
                 let place = place(path)?;
                 self.create_pipe(&place, now).map(drop)
             }
-            NameChange::Name(old, new) => {
+            DirectoryChange::Name(old, new) => {
                 let (old, new) = (place(old)?, place(new)?);
                 self.create_name(&old, &new, now)
             }
-            NameChange::Remove(path, is_folder) => {
+            DirectoryChange::Remove(path, is_folder) => {
                 let place = place(path)?;
                 self.remove(&place, *is_folder, now)
             }
-            NameChange::Move(old, new) => {
+            DirectoryChange::Move(old, new) => {
                 let (old, new) = (place(old)?, place(new)?);
                 if old.inode.is_none() { Err(Errno::NoEntry.into()) } else { self.rename(&old, &new, now) }
             }
-            NameChange::Mode(path, mode) => {
+            DirectoryChange::Mode(path, mode) => {
                 let inode = place(path)?.inode()?;
                 self.set_mode(inode, *mode);
                 Ok(())
@@ -251,13 +252,13 @@ mod tests {
     fn lines(journal: &mut Journal) -> Vec<Vec<u8>> {
         let file = journal.new_file();
         let changes = [
-            NameChange::Folder("/data".into()),
-            NameChange::File("/data/new".into(), file),
-            NameChange::Move("/data/new".into(), "/data/log".into()),
-            NameChange::Link("/last".into(), "data/log".into()),
-            NameChange::Name("/data/log".into(), "/data/copy".into()),
-            NameChange::Remove("/data/log".into(), false),
-            NameChange::Mode("/data/copy".into(), 0o600),
+            DirectoryChange::Folder("/data".into()),
+            DirectoryChange::File("/data/new".into(), file),
+            DirectoryChange::Move("/data/new".into(), "/data/log".into()),
+            DirectoryChange::Link("/last".into(), "data/log".into()),
+            DirectoryChange::Name("/data/log".into(), "/data/copy".into()),
+            DirectoryChange::Remove("/data/log".into(), false),
+            DirectoryChange::Mode("/data/copy".into(), 0o600),
         ];
         changes.iter().map(|change| journal.line(change).1).collect()
     }
@@ -300,7 +301,7 @@ mod tests {
         let mut journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, 5);
         assert_eq!(names(&mut files), ["/data"]);
         // The new line fits exactly into the gap.
-        let (at, line) = journal.line(&NameChange::File("/data/old".into(), 1));
+        let (at, line) = journal.line(&DirectoryChange::File("/data/old".into(), 1));
         assert_eq!((at, line.len()), (lost as u64, lines[1].len()));
         bytes[lost..lost + line.len()].copy_from_slice(&line);
         let mut files = Files::new(Disk::default(), 0);

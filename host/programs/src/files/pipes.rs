@@ -1,7 +1,7 @@
 //! Pipes, with or without a name.
 
 use super::InodeId;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -105,7 +105,7 @@ impl PipeEnd {
     }
 
     /// Takes up to `most` bytes out of the pipe. There are none after the last one if the other end is closed.
-    pub(crate) fn read(&self, most: usize) -> Answer<Vec<u8>> {
+    pub(crate) fn read(&self, most: usize) -> SyscallResult<Vec<u8>> {
         let mut pipe = self.lock();
         match pipe.bytes.len() {
             _ if !self.reads => Err(Errno::BadDescriptor.into()),
@@ -125,7 +125,7 @@ impl PipeEnd {
     }
 
     /// Writes as much as fits, and returns the number of bytes.
-    pub(crate) fn write(&self, new: &[u8]) -> Answer<usize> {
+    pub(crate) fn write(&self, new: &[u8]) -> SyscallResult<usize> {
         let mut pipe = self.lock();
         let room = BYTES_MAX.saturating_sub(pipe.bytes.len());
         match new.len() {
@@ -144,23 +144,23 @@ impl PipeEnd {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::errno::Stop;
+    use crate::errno::SyscallError;
 
     #[test]
     fn a_pipe_is_full_empty_or_closed() {
         let [reader, writer] = PipeEnd::pair();
-        assert_eq!(reader.read(1), Err(Stop::Failed(Errno::Again)));
+        assert_eq!(reader.read(1), Err(SyscallError::Failed(Errno::Again)));
         assert_eq!(writer.write(&[7; 100_000]), Ok(BYTES_MAX));
-        assert_eq!((writer.write(b"x"), writer.is_ready(true)), (Err(Stop::Failed(Errno::Again)), false));
+        assert_eq!((writer.write(b"x"), writer.is_ready(true)), (Err(SyscallError::Failed(Errno::Again)), false));
         assert_eq!(reader.read(1_000).unwrap().len(), 1_000);
-        assert_eq!(writer.write(&[7; 1_001]), Err(Stop::Failed(Errno::Again)), "small writes are never split");
+        assert_eq!(writer.write(&[7; 1_001]), Err(SyscallError::Failed(Errno::Again)), "small writes are never split");
         assert_eq!(writer.write(b"x"), Ok(1));
         drop(writer);
         assert_eq!(reader.read(usize::MAX).unwrap().len(), BYTES_MAX - 999);
         assert_eq!((reader.read(1), reader.is_ready(false)), (Ok(Vec::new()), true));
         let [reader, writer] = PipeEnd::pair();
         drop(reader);
-        assert_eq!(writer.write(b"x"), Err(Stop::Failed(Errno::BrokenPipe)));
+        assert_eq!(writer.write(b"x"), Err(SyscallError::Failed(Errno::BrokenPipe)));
     }
 
     #[test]
@@ -172,6 +172,6 @@ mod tests {
         assert_eq!((reader.read(1), reader.is_alone()), (Ok(b"a".to_vec()), true));
         assert!(!pipes.open(1, true, false).has_met_peer());
         drop(reader);
-        assert_eq!(pipes.open(1, true, true).read(1), Err(Stop::Failed(Errno::Again)));
+        assert_eq!(pipes.open(1, true, true).read(1), Err(SyscallError::Failed(Errno::Again)));
     }
 }

@@ -1,7 +1,7 @@
 //! The files of `/proc` and `/sys` that libraries for metrics read. They describe one idle processor and 4 GiB, and never change.
 
 use super::{Device, Files, ROOT};
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 
 const MACHINE: [(&str, &str); 20] = [
     ("/proc/cpuinfo", "processor\t: 0\nmodel name\t: raftbox\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\n\n"),
@@ -49,7 +49,7 @@ const PROCESS: [(&str, &str); 7] = [
 
 impl Files {
     /// Creates the link from a process to the file of its program.
-    pub(crate) fn provide_executable(&mut self, pid: u32, path: &str, now: u64) -> Answer {
+    pub(crate) fn provide_executable(&mut self, pid: u32, path: &str, now: u64) -> SyscallResult {
         let folder = self.folders(&format!("/proc/{pid}"), now)?;
         let link = self.find(folder, "exe", false)?;
         self.create_link(&link, path, now).map(drop)
@@ -57,7 +57,7 @@ impl Files {
 
     /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine. `has_more` adds
     /// `/dev/tty`, `/bin` and a few other paths, which runs saved before release 0.1.4 lack.
-    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], has_more: bool, now: u64) -> Answer {
+    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], has_more: bool, now: u64) -> SyscallResult {
         let program = String::from_utf8_lossy(args.first().map(Vec::as_slice).unwrap_or_default());
         let name = program.trim_end_matches('\0').rsplit('/').next().unwrap_or_default();
         let stat = format!(

@@ -3,8 +3,8 @@
 //! Names are durable at once, in the order of their changes, as on a file system with a journal.
 
 use super::{Content, Files, InodeId};
-use crate::chance::Chance;
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
+use crate::random::RandomStream;
 
 /// A change of a file that is not durable yet: what it replaced.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ impl Files {
     }
 
     /// Remembers the bytes from `start` to `end` before they change.
-    pub(crate) fn remember(&mut self, inode: InodeId, start: usize, end: usize) -> Answer {
+    pub(crate) fn remember(&mut self, inode: InodeId, start: usize, end: usize) -> SyscallResult {
         if !self.can_crash {
             return Ok(());
         }
@@ -42,11 +42,11 @@ impl Files {
 
     /// Loses what was not synced, and all descriptors. Half of the crashes lose all of it, and the others the last part of
     /// it, a whole number of writes.
-    pub(crate) fn crash(&mut self, chance: &mut Chance) {
+    pub(crate) fn crash(&mut self, rng: &mut RandomStream) {
         for inode in 1..self.inodes.len() {
             let unsynced = std::mem::take(&mut self.inodes[inode].unsynced);
-            let most = if chance.below(2) == 0 { 0 } else { unsynced.len() as u64 };
-            let kept = usize::try_from(chance.below(most + 1)).unwrap_or_default();
+            let most = if rng.below(2) == 0 { 0 } else { unsynced.len() as u64 };
+            let kept = usize::try_from(rng.below(most + 1)).unwrap_or_default();
             if let Content::File { bytes, .. } = &mut self.inodes[inode].content {
                 for Change { at, replaced, len } in unsynced.into_iter().skip(kept).rev() {
                     bytes.resize(len, 0);
@@ -69,8 +69,8 @@ impl Files {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::chance::Purpose;
     use crate::files::{Disk, ROOT};
+    use crate::random::Purpose;
     use std::collections::BTreeSet;
 
     #[test]
@@ -86,7 +86,7 @@ mod tests {
             files.write(file, 0, b"DUR", 3).unwrap();
             files.resize(file, 4, 4).unwrap();
             files.write(file, 6, b"!", 5).unwrap();
-            files.crash(&mut Chance::new(seed, Purpose::Disk));
+            files.crash(&mut RandomStream::new(seed, Purpose::Disk));
             seen.insert(String::from_utf8(files.bytes(file).unwrap().clone()).unwrap());
         }
         assert_eq!(seen.iter().map(String::as_str).collect::<Vec<_>>(), ["DURa", "DURa\0\0!", "DURable", "durable"]);

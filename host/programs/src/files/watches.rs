@@ -1,7 +1,7 @@
 //! inotify. A *watcher* is a pipe that gets the events of its watches. Writing to a mapping is no event.
 
-use super::{Content, Files, InodeId, Place};
-use crate::errno::{Answer, Errno};
+use super::{Content, Files, InodeId, ResolvedPath};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use std::sync::{Arc, Weak};
 
@@ -97,7 +97,7 @@ impl Watches {
     }
 
     /// Reads up to `most` bytes from any pipe. A watcher returns only whole events.
-    pub(crate) fn read(&self, reader: &Arc<PipeEnd>, most: usize) -> Answer<Vec<u8>> {
+    pub(crate) fn read(&self, reader: &Arc<PipeEnd>, most: usize) -> SyscallResult<Vec<u8>> {
         if !self.are_like_linux || !self.is_watcher(reader) || reader.count() <= most {
             return reader.read(most);
         }
@@ -113,7 +113,7 @@ impl Watches {
     }
 
     /// Adds a watch, or changes that of the same inode. Returns its number.
-    pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, inode: InodeId, mask: u32) -> Answer<u32> {
+    pub(crate) fn add(&mut self, reader: &Arc<PipeEnd>, inode: InodeId, mask: u32) -> SyscallResult<u32> {
         let watcher = self.place(reader).ok_or(Errno::Invalid)?;
         let mask = if self.are_like_linux { mask } else { mask & !(event::OPEN | event::ACCESS) };
         let watches = &mut self.watchers[watcher].watches;
@@ -123,7 +123,7 @@ impl Watches {
         Ok(u32::try_from(place + 1).map_err(|_| Errno::NoSpace)?)
     }
 
-    pub(crate) fn remove(&mut self, reader: &Arc<PipeEnd>, number: u32) -> Answer {
+    pub(crate) fn remove(&mut self, reader: &Arc<PipeEnd>, number: u32) -> SyscallResult {
         let watcher = self.place(reader).ok_or(Errno::Invalid)?;
         let watcher = &mut self.watchers[watcher];
         let watch = watcher.watches.get_mut((number as usize).wrapping_sub(1));
@@ -162,11 +162,11 @@ impl Files {
     }
 
     /// Reports that a name has come or gone.
-    pub(super) fn report_name(&self, place: &Place, inode: InodeId, event: u32) {
+    pub(super) fn report_name(&self, place: &ResolvedPath, inode: InodeId, event: u32) {
         self.watches.send(place.folder, self.mask(inode, event), 0, &place.name);
     }
 
-    pub(super) fn report_move(&mut self, old: &Place, new: &Place, inode: InodeId) {
+    pub(super) fn report_move(&mut self, old: &ResolvedPath, new: &ResolvedPath, inode: InodeId) {
         self.watches.moves = self.watches.moves.wrapping_add(1);
         for (place, event) in [(old, event::MOVED_FROM), (new, event::MOVED_TO)] {
             self.watches.send(place.folder, self.mask(inode, event), self.watches.moves, &place.name);

@@ -1,7 +1,7 @@
 //! The output of a machine: that of its programs, and the messages of the host.
 
 use crate::ending::Ending;
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use raftbox_observe::host_line::{HostLine, UnsupportedCall};
 use std::collections::BTreeSet;
 use std::sync::mpsc::Sender;
@@ -30,9 +30,9 @@ impl Console {
     }
 
     /// Prints bytes of a program.
-    pub(super) fn print(&mut self, bytes: &[u8]) -> Answer {
+    pub(super) fn print(&mut self, bytes: &[u8]) -> SyscallResult {
         if self.output.len() + bytes.len() > BYTES_MAX {
-            return Err(Stop::Ended(Ending::Output));
+            return Err(SyscallError::Ended(Ending::Output));
         }
         self.append(bytes);
         Ok(())
@@ -64,7 +64,7 @@ impl Console {
     }
 
     /// Reports a call that the host does not support. The call fails.
-    pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> Answer {
+    pub(crate) fn refuse(&mut self, name: &str, test: Option<&str>) -> SyscallResult {
         if self.unsupported.insert(name.to_owned()) {
             self.append_line(HostLine::Unsupported(UnsupportedCall { name, test }));
         }

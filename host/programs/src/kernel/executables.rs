@@ -2,8 +2,8 @@
 
 use super::Kernel;
 use super::family::{CHILDREN_MAX, FIRST};
-use crate::errno::{Answer, Errno};
-use crate::files::{InodeId, Place, ROOT};
+use crate::errno::{Errno, SyscallResult};
+use crate::files::{InodeId, ROOT, ResolvedPath};
 use crate::settings::Settings;
 use std::collections::BTreeSet;
 
@@ -47,7 +47,7 @@ impl Executables {
 
 impl Kernel {
     /// Sets the programs of a test. They get files if its own path is in [`Settings::PROGRAMS`].
-    pub(crate) fn install(&mut self, path: &str, others: impl Iterator<Item = Executable>) -> Answer {
+    pub(crate) fn install(&mut self, path: &str, others: impl Iterator<Item = Executable>) -> SyscallResult {
         let all = Vec::from_iter([Executable { name: base(path).into(), errors: None }].into_iter().chain(others));
         let (has_files, now) = (path.starts_with(Settings::PROGRAMS), self.date());
         for Executable { name, .. } in all.iter().filter(|_| has_files) {
@@ -64,7 +64,7 @@ impl Kernel {
     }
 
     /// Returns the program that a file names.
-    fn program_in(&mut self, place: &Place) -> Option<usize> {
+    fn program_in(&mut self, place: &ResolvedPath) -> Option<usize> {
         // No file of the user's machine is read for this.
         let inode = place.inode.filter(|inode| self.files.size(*inode) < 512 && self.files.is_loaded(*inode))?;
         let name = self.files.bytes(inode).ok()?.strip_prefix(MARK.as_bytes())?;
@@ -73,14 +73,14 @@ impl Kernel {
 
     /// Returns the number of a program that can start now, and the path of its file if it has one. If it never can, this prints the
     /// reason once.
-    pub(crate) fn admit(&mut self, folder: InodeId, path: &str) -> Answer<(usize, Option<String>)> {
+    pub(crate) fn admit(&mut self, folder: InodeId, path: &str) -> SyscallResult<(usize, Option<String>)> {
         let place = self.files.find(folder, path, true).ok();
         let (in_file, inode) = place.as_ref().map_or((None, None), |place| (self.program_in(place), place.inode));
         let file = place.map(|place| self.files.path_of(&place));
         let program = in_file.or_else(|| self.executables.find(path));
         if in_file.is_some() || program.is_none() && file.as_deref().unwrap_or(path).starts_with(OWN_FOLDER) {
             let inode = inode.ok_or(Errno::NoEntry)?;
-            if self.files.is_folder(inode) { Err(Errno::Access.into()) } else { self.files.allow(inode, 1) }?;
+            if self.files.is_folder(inode) { Err(Errno::Access.into()) } else { self.files.check_access(inode, 1) }?;
         }
         let why = match program.map(|program| (program, &self.executables.all[program].errors)) {
             Some((_, None)) if self.family.running() >= CHILDREN_MAX => return Err(Errno::Again.into()),

@@ -1,7 +1,7 @@
 //! The process table of a test and the programs that it starts. In each *round*, every process runs once, until it waits.
 
 use crate::clock::NEVER;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Descriptors};
 use crate::settings::Arguments;
@@ -101,24 +101,24 @@ impl Family {
         self.spawned > 0
     }
 
-    fn member(&mut self, pid: u32) -> Answer<&mut Member> {
+    fn member(&mut self, pid: u32) -> SyscallResult<&mut Member> {
         Ok(self.members.get_mut(&pid).ok_or(Errno::NoProcess)?)
     }
 
     /// Returns the parent and the group of a process.
-    pub(crate) fn parent_and_group(&mut self, pid: u32) -> Answer<[u32; 2]> {
+    pub(crate) fn parent_and_group(&mut self, pid: u32) -> SyscallResult<[u32; 2]> {
         self.member(pid).map(|member| [member.parent, member.group])
     }
 
     /// Moves a process to a group that exists, or to a new one with its own number.
-    pub(crate) fn set_group(&mut self, pid: u32, group: u32) -> Answer {
+    pub(crate) fn set_group(&mut self, pid: u32, group: u32) -> SyscallResult {
         let exists = group == pid || self.members.values().any(|member| member.group == group);
         self.member(pid)?.group = Some(group).filter(|_| exists).ok_or(Errno::NotPermitted)?;
         Ok(())
     }
 
     /// Sets the signal that a process gets when its parent ends.
-    pub(crate) fn set_orphan_signal(&mut self, pid: u32, signal: u8) -> Answer {
+    pub(crate) fn set_orphan_signal(&mut self, pid: u32, signal: u8) -> SyscallResult {
         self.member(pid).map(|member| member.orphan_signal = signal)
     }
 
@@ -164,26 +164,26 @@ impl Family {
     }
 
     /// Returns a pipe that is readable when a child has ended.
-    pub(crate) fn exit_pipe(&mut self, own: u32, number: i32) -> Answer<Descriptor> {
+    pub(crate) fn exit_pipe(&mut self, own: u32, number: i32) -> SyscallResult<Descriptor> {
         let (_, child) = self.children(own, number).next().ok_or(Errno::NoChild)?;
         Ok(Descriptor::Pipe(Arc::clone(&child.exit_reader)))
     }
 
     /// Returns one of the named children that has ended.
-    pub(crate) fn ended(&mut self, own: u32, number: i32) -> Answer<u32> {
+    pub(crate) fn ended(&mut self, own: u32, number: i32) -> SyscallResult<u32> {
         let first = self.children(own, number).min_by_key(|(_, child)| child.status.is_none());
         let (pid, child) = first.ok_or(Errno::NoChild)?;
         Ok(child.status.map(|_| pid).ok_or(Errno::Again)?)
     }
 
     /// Returns the status of such a child, and forgets the child.
-    pub(crate) fn status(&mut self, own: u32, number: i32) -> Answer<u32> {
+    pub(crate) fn status(&mut self, own: u32, number: i32) -> SyscallResult<u32> {
         let pid = self.ended(own, number)?;
         Ok(self.members.remove(&pid).and_then(|child| child.status).expect("it has ended"))
     }
 
     /// Sends a signal to the named processes. The signal 0 only asks whether one exists. The sender handles its own signal.
-    pub(crate) fn signal(&mut self, own: u32, number: i32, signal: u8) -> Answer {
+    pub(crate) fn signal(&mut self, own: u32, number: i32, signal: u8) -> SyscallResult {
         let mut answer = Err(Errno::NoProcess.into());
         for (pid, member) in self.named(own, number) {
             if pid == own {

@@ -6,9 +6,9 @@
 //! | `v0_1_1::context` | saved runs of release 0.1.1 |
 
 use crate::clock::Clock;
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 use crate::files::mappings::Mapping;
-use crate::files::{Files, InodeId, NameChange, Syncer};
+use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::net::Network;
 use raftbox_event::Signal;
 use raftbox_observe::roster::Roster;
@@ -18,11 +18,11 @@ use std::ops::Range;
 /// The machine of a program.
 pub(crate) trait Machine: Any + Send {
     /// Ends a turn. The program continues at `until`, or at the next input.
-    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> Answer;
+    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> SyscallResult;
     /// Begins a turn, and returns its time.
-    fn resume(&mut self, clock: &mut Clock) -> Answer<u64>;
+    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<u64>;
     /// Whether the program has worked so long that others must have their turn.
-    fn is_over(&self, _clock: &Clock) -> bool {
+    fn is_turn_over(&self, _clock: &Clock) -> bool {
         false
     }
     /// Returns the number of events in the current step.
@@ -30,11 +30,11 @@ pub(crate) trait Machine: Any + Send {
         0
     }
     /// Prints bytes now. Returns `false` if the output is passed on at the end of the turn.
-    fn print(&mut self, _bytes: &[u8]) -> Answer<bool> {
+    fn print(&mut self, _bytes: &[u8]) -> SyscallResult<bool> {
         Ok(false)
     }
     /// Prints a line of raftbox, also while the program is in the middle of one.
-    fn say(&mut self, _line: &str) -> Answer {
+    fn say(&mut self, _line: &str) -> SyscallResult {
         Ok(())
     }
 
@@ -44,39 +44,46 @@ pub(crate) trait Machine: Any + Send {
     /// The program reads or maps some bytes of a file, or lists a folder.
     fn read(&mut self, _files: &Files, _node: InodeId, _bytes: Range<u64>) {}
     /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
-    fn write(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize>;
+    fn write(
+        &mut self,
+        files: &mut Files,
+        inode: InodeId,
+        at: u64,
+        bytes: &[u8],
+        clock: &mut Clock,
+    ) -> SyscallResult<usize>;
     /// Does the same for a part of a dirty page of a mapping.
-    fn write_page(&mut self, _files: &mut Files, _node: InodeId, _at: u64, _bytes: &[u8]) -> Answer {
+    fn write_page(&mut self, _files: &mut Files, _node: InodeId, _at: u64, _bytes: &[u8]) -> SyscallResult {
         Ok(())
     }
     /// The program may have stored to a part of a mapping, even if no byte has changed.
     fn may_be_dirty(&mut self, _files: &Files, _part: &Mapping) {}
     /// Returns the bytes of the disk, and those that are free.
-    fn room(&mut self, _files: &mut Files) -> Option<[u64; 2]> {
+    fn disk_space(&mut self, _files: &mut Files) -> Option<[u64; 2]> {
         None
     }
     /// Sets the length of a file, before it changes in memory.
-    fn resize(&mut self, _files: &mut Files, _node: InodeId, _len: u64) -> Answer {
+    fn resize(&mut self, _files: &mut Files, _node: InodeId, _len: u64) -> SyscallResult {
         Ok(())
     }
     /// Takes room for some bytes of a file, before it grows in memory.
-    fn reserve(&mut self, _files: &mut Files, _node: InodeId, _bytes: Range<u64>) -> Answer {
+    fn reserve(&mut self, _files: &mut Files, _node: InodeId, _bytes: Range<u64>) -> SyscallResult {
         Ok(())
     }
     /// The time of a file or folder has changed.
-    fn touched(&mut self, _files: &Files, _node: InodeId) {}
+    fn record_mtime(&mut self, _files: &Files, _node: InodeId) {}
     /// A name is about to change.
-    fn begin_rename(&mut self, _clock: &mut Clock) -> Answer {
+    fn before_rename_or_unlink(&mut self, _clock: &mut Clock) -> SyscallResult {
         Ok(())
     }
     /// Names have changed.
-    fn renamed(&mut self, _files: &mut Files, _change: NameChange) -> Answer {
+    fn record_directory_change(&mut self, _files: &mut Files, _change: DirectoryChange) -> SyscallResult {
         Ok(())
     }
     /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-    fn sync(&mut self, files: &mut Files, syncer: Syncer, clock: &mut Clock) -> Answer<Option<u64>>;
+    fn sync(&mut self, files: &mut Files, syncer: SyncRequest, clock: &mut Clock) -> SyscallResult<Option<u64>>;
     /// Takes the answer with this number, if it is there.
-    fn synced(&mut self, _number: u64) -> Option<Answer> {
+    fn take_sync_result(&mut self, _number: u64) -> Option<SyscallResult> {
         None
     }
     /// Whether the answer with this number is there.
@@ -95,7 +102,7 @@ pub(crate) trait Machine: Any + Send {
         None
     }
     /// Returns the old and the new lines of `/etc/hosts`, if an address has changed since the last call.
-    fn take_names(&mut self) -> Option<[String; 2]> {
+    fn take_hosts_change(&mut self) -> Option<[String; 2]> {
         None
     }
     /// Returns the seed for the remaining choices, if it has changed since the last call.

@@ -1,7 +1,7 @@
 //! Reuses the last port that a test has freed, in some seeds. Linux chooses ports at random, so the next socket can get the same one.
 
 use super::tcp::FREE;
-use crate::chance::unusual::Unusual;
+use crate::random::unusual::Unusual;
 use raftbox_scenario::schedule::Variation;
 
 #[derive(Debug, Default)]

@@ -16,7 +16,7 @@ use super::Stack;
 use super::tcp::{Address, LOCALHOST, SocketId};
 use super::unix::{Unix, UnixId};
 use crate::clock::Clock;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use options::Key;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -120,7 +120,7 @@ fn unix_name(text: Vec<u8>) -> Name {
 }
 
 impl Stack {
-    pub(crate) fn socket(&mut self, id: SocketId) -> Answer<&mut Socket> {
+    pub(crate) fn socket(&mut self, id: SocketId) -> SyscallResult<&mut Socket> {
         Ok(self.table.sockets.get_mut(&id).ok_or(Errno::NotSocket)?)
     }
 
@@ -153,7 +153,7 @@ impl Stack {
     }
 
     /// Accepts a connection, and returns it with the address of its peer.
-    pub(crate) fn accept_from(&mut self, id: SocketId) -> Answer<(SocketId, Name)> {
+    pub(crate) fn accept_from(&mut self, id: SocketId) -> SyscallResult<(SocketId, Name)> {
         let listener = self.socket(id)?.clone();
         let (state, peer) = match listener.state {
             _ if listener.kind == Kind::Datagram => return Err(Errno::WrongOperation.into()),
@@ -174,7 +174,7 @@ impl Stack {
     }
 
     /// Returns the address of one end.
-    pub(crate) fn name(&mut self, id: SocketId, is_remote: bool) -> Answer<Name> {
+    pub(crate) fn name(&mut self, id: SocketId, is_remote: bool) -> SyscallResult<Name> {
         let ends = match self.socket(id)?.state {
             State::Unix(unix) => {
                 let end = self.table.unix.end(unix);
@@ -222,7 +222,7 @@ impl Stack {
         most: usize,
         peeks: bool,
         now: u64,
-    ) -> Answer<(Option<Name>, Vec<u8>)> {
+    ) -> SyscallResult<(Option<Name>, Vec<u8>)> {
         let socket = self.socket(id)?;
         match socket.state {
             State::New if !socket.is_stream() => Err(Errno::Again.into()),
@@ -248,7 +248,7 @@ impl Stack {
         bytes: &[u8],
         parcel: Option<u64>,
         clock: &mut Clock,
-    ) -> Answer<usize> {
+    ) -> SyscallResult<usize> {
         let count = self.pass_on(id, to, bytes, parcel, clock.now)?;
         // Without a cluster nothing else takes time, so an endless stream would never meet its deadline.
         if self.own == LOCALHOST {
@@ -264,7 +264,7 @@ impl Stack {
         bytes: &[u8],
         parcel: Option<u64>,
         now: u64,
-    ) -> Answer<usize> {
+    ) -> SyscallResult<usize> {
         let socket = self.socket(id)?;
         match (socket.state, to) {
             (State::Unix(unix), Some(Name::Unix(path))) => self.table.unix.send(unix, Some(path), bytes, parcel),
@@ -286,7 +286,7 @@ impl Stack {
     }
 
     /// Ends one direction, or both. Fails with `NotSupported` for UDP and for listeners of TCP.
-    pub(crate) fn stop(&mut self, id: SocketId, reading: bool, writing: bool, now: u64) -> Answer {
+    pub(crate) fn stop(&mut self, id: SocketId, reading: bool, writing: bool, now: u64) -> SyscallResult {
         match self.socket(id)?.state {
             State::New | State::Bound(_) => Err(Errno::NotConnected.into()),
             State::Listening(_) | State::Udp(_) => Err(Errno::NotSupported.into()),

@@ -43,8 +43,8 @@ pub(crate) use ports::FREE;
 #[cfg(test)]
 use segment::describe;
 
-use crate::chance::unusual::SegmentSizes;
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
+use crate::random::unusual::SegmentSizes;
 use connection::{Connection, Stage};
 use options::Options;
 use remnant::Remnant;
@@ -169,7 +169,7 @@ impl Sockets {
         SocketId(self.next_id)
     }
 
-    fn connection(&mut self, socket: SocketId) -> Answer<&mut Connection> {
+    fn connection(&mut self, socket: SocketId) -> SyscallResult<&mut Connection> {
         match self.connections.get_mut(&socket) {
             Some(entry) => Ok(&mut entry.connection),
             None if self.listeners.contains_key(&socket) => Err(Errno::NotConnected.into()),
@@ -178,7 +178,7 @@ impl Sockets {
     }
 
     /// Listens at an address. IP 0 means all addresses of the machine, and port 0 a free port.
-    pub(crate) fn listen(&mut self, at: Address) -> Answer<SocketId> {
+    pub(crate) fn listen(&mut self, at: Address) -> SyscallResult<SocketId> {
         let at = self.free_address(at, true)?;
         let id = self.next_id();
         self.listening.insert(at, id);
@@ -192,13 +192,13 @@ impl Sockets {
     }
 
     /// Begins to connect, from a free port unless `from` has one. [`Sockets::connected`] returns the result.
-    pub(crate) fn dial(&mut self, from: Option<Address>, to: Address, now: u64) -> Answer<SocketId> {
+    pub(crate) fn dial(&mut self, from: Option<Address>, to: Address, now: u64) -> SyscallResult<SocketId> {
         let route = self.route(from.unwrap_or_default(), to)?;
         Ok(self.start(route, now))
     }
 
     /// Does the same from an address that [`Sockets::free_address`] has returned. Connections to others may have it too.
-    pub(super) fn dial_bound(&mut self, from: Address, to: Address, now: u64) -> Answer<SocketId> {
+    pub(super) fn dial_bound(&mut self, from: Address, to: Address, now: u64) -> SyscallResult<SocketId> {
         let route = self.ends(from, to)?;
         if self.routes.contains_key(&route) {
             return Err(Errno::AddressNotAvailable.into());
@@ -217,7 +217,7 @@ impl Sockets {
     }
 
     /// Accepts a connection.
-    pub(crate) fn accept(&mut self, listener: SocketId) -> Answer<SocketId> {
+    pub(crate) fn accept(&mut self, listener: SocketId) -> SyscallResult<SocketId> {
         let Some(listener) = self.listeners.get_mut(&listener) else {
             self.connection(listener)?;
             return Err(Errno::Invalid.into());
@@ -231,12 +231,12 @@ impl Sockets {
     }
 
     /// Returns the result of [`Sockets::dial`]: `Again` while there is none, or the reason why it failed.
-    pub(crate) fn connected(&mut self, socket: SocketId) -> Answer {
+    pub(crate) fn connected(&mut self, socket: SocketId) -> SyscallResult {
         self.connection(socket)?.connected()
     }
 
     /// Returns the addresses of both ends: this one, and the other one. A listener has no other end.
-    pub(crate) fn addresses(&self, socket: SocketId) -> Answer<[Address; 2]> {
+    pub(crate) fn addresses(&self, socket: SocketId) -> SyscallResult<[Address; 2]> {
         let route = self.connections.get(&socket).map(|entry| entry.connection.route);
         let listener = || self.listeners.get(&socket).map(|listener| Route { own: listener.at, ..Route::default() });
         let Route { own, other } = route.or_else(listener).ok_or(Errno::BadDescriptor)?;
@@ -267,33 +267,33 @@ impl Sockets {
     }
 
     /// Takes up to `most` bytes that have arrived. None are left at the end of the stream.
-    pub(crate) fn read(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>> {
+    pub(crate) fn read(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
         let bytes = self.connection(socket)?.read(most, now);
         self.settle(socket, now);
         bytes
     }
 
     /// Does the same, and leaves the bytes there.
-    pub(super) fn peek(&mut self, socket: SocketId, most: usize, now: u64) -> Answer<Vec<u8>> {
+    pub(super) fn peek(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
         self.connection(socket)?.peek(most).map_or_else(|| self.read(socket, most, now), Ok)
     }
 
     /// Sends bytes. Returns how many of them fit.
-    pub(crate) fn write(&mut self, socket: SocketId, bytes: &[u8], now: u64) -> Answer<usize> {
+    pub(crate) fn write(&mut self, socket: SocketId, bytes: &[u8], now: u64) -> SyscallResult<usize> {
         let count = self.connection(socket)?.write(bytes);
         self.settle(socket, now);
         count
     }
 
     /// Closes one or both directions of a connection.
-    pub(crate) fn shut_down(&mut self, socket: SocketId, reading: bool, writing: bool, now: u64) -> Answer {
+    pub(crate) fn shut_down(&mut self, socket: SocketId, reading: bool, writing: bool, now: u64) -> SyscallResult {
         let done = self.connection(socket)?.shut_down(reading, writing);
         self.settle(socket, now);
         done
     }
 
     /// Changes a setting of a listener or a connection.
-    pub(crate) fn set(&mut self, socket: SocketId, option: SocketOption) -> Answer {
+    pub(crate) fn set(&mut self, socket: SocketId, option: SocketOption) -> SyscallResult {
         if let Some(listener) = self.listeners.get_mut(&socket) {
             listener.options.set(option);
             return Ok(());

@@ -8,7 +8,7 @@
 //! | any | the data |
 //! | 4 | a checksum |
 
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::net::ip::{is_loopback, is_wildcard, localhost_of, overlap};
 use crate::net::tcp::{Address, FREE, Ip, LOCALHOST, SocketId};
 use raftbox_event::datagram::wire::UDP as PROTOCOL;
@@ -63,18 +63,18 @@ impl Udp {
         ip == 0 || ip == self.own || is_loopback(ip)
     }
 
-    fn socket(&mut self, id: SocketId) -> Answer<&mut Socket> {
+    fn socket(&mut self, id: SocketId) -> SyscallResult<&mut Socket> {
         Ok(self.sockets.get_mut(&id).ok_or(Errno::BadDescriptor)?)
     }
 
     /// Returns a socket, or the error that it has not reported yet.
-    fn healthy(&mut self, id: SocketId) -> Answer<&mut Socket> {
+    fn healthy(&mut self, id: SocketId) -> SyscallResult<&mut Socket> {
         let socket = self.socket(id)?;
         if std::mem::take(&mut socket.is_refused) { Err(Errno::Refused.into()) } else { Ok(socket) }
     }
 
     /// Opens a socket. IP 0 means all addresses of the machine, and port 0 a free port.
-    pub(crate) fn open(&mut self, at: Address) -> Answer<SocketId> {
+    pub(crate) fn open(&mut self, at: Address) -> SyscallResult<SocketId> {
         if !self.is_own(at.ip) {
             return Err(Errno::AddressNotAvailable.into());
         }
@@ -101,7 +101,7 @@ impl Udp {
     }
 
     /// Lets a socket talk to one address only.
-    pub(crate) fn connect(&mut self, id: SocketId, to: Address) -> Answer {
+    pub(crate) fn connect(&mut self, id: SocketId, to: Address) -> SyscallResult {
         let at = self.socket(id)?.at;
         let [at, peer] = self.route(at, to);
         let socket = self.socket(id)?;
@@ -110,18 +110,18 @@ impl Udp {
     }
 
     /// Returns the address of a socket, and that of its peer.
-    pub(crate) fn addresses(&self, id: SocketId) -> Answer<[Address; 2]> {
+    pub(crate) fn addresses(&self, id: SocketId) -> SyscallResult<[Address; 2]> {
         let socket = self.sockets.get(&id).ok_or(Errno::BadDescriptor)?;
         Ok([socket.at, socket.peer.unwrap_or_default()])
     }
 
     /// Fails with the error that the program has not heard of.
-    pub(super) fn take_failure(&mut self, id: SocketId) -> Answer {
+    pub(super) fn take_failure(&mut self, id: SocketId) -> SyscallResult {
         self.healthy(id).map(drop)
     }
 
     /// Returns the next datagram with its sender, and leaves it there.
-    pub(super) fn peek(&mut self, id: SocketId) -> Answer<(Address, Vec<u8>)> {
+    pub(super) fn peek(&mut self, id: SocketId) -> SyscallResult<(Address, Vec<u8>)> {
         Ok(self.healthy(id)?.unread.front().ok_or(Errno::Again)?.clone())
     }
 
@@ -130,7 +130,7 @@ impl Udp {
     }
 
     /// Takes a datagram, with its sender. Bytes beyond `most` are lost.
-    pub(crate) fn read(&mut self, id: SocketId, most: usize) -> Answer<(Address, Vec<u8>)> {
+    pub(crate) fn read(&mut self, id: SocketId, most: usize) -> SyscallResult<(Address, Vec<u8>)> {
         let socket = self.healthy(id)?;
         let (from, mut data) = socket.unread.pop_front().ok_or(Errno::Again)?;
         socket.used_bytes -= data.len() + OVERHEAD_BYTES;
@@ -139,7 +139,7 @@ impl Udp {
     }
 
     /// Sends a datagram to an address, or to the peer.
-    pub(crate) fn write(&mut self, id: SocketId, to: Option<Address>, data: &[u8]) -> Answer<usize> {
+    pub(crate) fn write(&mut self, id: SocketId, to: Option<Address>, data: &[u8]) -> SyscallResult<usize> {
         let socket = self.healthy(id)?;
         let (from, to) = (socket.at, to.or(socket.peer).ok_or(Errno::NoDestination)?);
         if data.len() > DATA_BYTES_MAX {

@@ -1,6 +1,6 @@
 //! The Unix sockets of a machine. A message is in the buffer of its receiver as soon as it is sent.
 
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The bytes that a socket can send before its peer reads (`wmem_default`).
@@ -110,7 +110,7 @@ impl Unix {
     }
 
     /// Gives a socket a name. The machine chooses an abstract one in place of an empty one.
-    pub(super) fn bind(&mut self, id: UnixId, mut path: Path) -> Answer {
+    pub(super) fn bind(&mut self, id: UnixId, mut path: Path) -> SyscallResult {
         if path.text.is_empty() {
             path.text = format!("\0{:05x}", id.0).into();
         }
@@ -124,7 +124,7 @@ impl Unix {
         Ok(())
     }
 
-    pub(super) fn listen(&mut self, id: UnixId, backlog: usize) -> Answer {
+    pub(super) fn listen(&mut self, id: UnixId, backlog: usize) -> SyscallResult {
         let end = self.end(id);
         if end.key.is_none() || end.peer.is_some() {
             return Err(Errno::Invalid.into());
@@ -133,7 +133,7 @@ impl Unix {
         Ok(())
     }
 
-    fn find(&self, path: &Path, kind: Kind) -> Answer<UnixId> {
+    fn find(&self, path: &Path, kind: Kind) -> SyscallResult<UnixId> {
         let id = *self.bound.get(&path.key(kind)).ok_or(Errno::Refused)?;
         if self.ends[&id].kind == kind { Ok(id) } else { Err(Errno::WrongType.into()) }
     }
@@ -149,7 +149,7 @@ impl Unix {
         self.point(other, one);
     }
 
-    pub(super) fn connect(&mut self, id: UnixId, path: &Path) -> Answer {
+    pub(super) fn connect(&mut self, id: UnixId, path: &Path) -> SyscallResult {
         let kind = self.end(id).kind;
         let found = self.find(path, kind)?;
         if kind == Kind::Datagram {
@@ -172,7 +172,7 @@ impl Unix {
         Ok(())
     }
 
-    pub(super) fn accept(&mut self, id: UnixId) -> Answer<UnixId> {
+    pub(super) fn accept(&mut self, id: UnixId) -> SyscallResult<UnixId> {
         let end = self.end(id);
         let waits = end.backlog.is_some() && !end.has_stopped_reading;
         Ok(end.waiting.pop_front().ok_or(if waits { Errno::Again } else { Errno::Invalid })?)
@@ -189,7 +189,7 @@ impl Unix {
     }
 
     /// Returns the name of the sender and the next message, or up to `most` bytes of a stream.
-    pub(super) fn receive(&mut self, id: UnixId, most: usize, peeks: bool) -> Answer<(Vec<u8>, Vec<u8>)> {
+    pub(super) fn receive(&mut self, id: UnixId, most: usize, peeks: bool) -> SyscallResult<(Vec<u8>, Vec<u8>)> {
         let end = self.end(id);
         let (overhead, is_stream) = (end.overhead(), end.kind == Kind::Stream);
         let Some(Message { sender, bytes, parcel }) = end.unread.front_mut() else {
@@ -214,7 +214,7 @@ impl Unix {
     }
 
     /// Returns the socket that gets a message.
-    fn receiver(&mut self, id: UnixId, to: Option<&Path>) -> Answer<UnixId> {
+    fn receiver(&mut self, id: UnixId, to: Option<&Path>) -> SyscallResult<UnixId> {
         let end = &self.ends[&id];
         let peer = end.peer.as_ref().map(|peer| peer.id);
         match (end.kind, to, peer) {
@@ -232,7 +232,13 @@ impl Unix {
     }
 
     /// Sends a message, or as many bytes of a stream as fit.
-    pub(super) fn send(&mut self, id: UnixId, to: Option<&Path>, bytes: &[u8], parcel: Option<u64>) -> Answer<usize> {
+    pub(super) fn send(
+        &mut self,
+        id: UnixId,
+        to: Option<&Path>,
+        bytes: &[u8],
+        parcel: Option<u64>,
+    ) -> SyscallResult<usize> {
         let receiver = self.receiver(id, to)?;
         let end = self.end(id);
         end.receiver = Some(receiver);

@@ -84,7 +84,7 @@ async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, numbe
         return Ok(Some(LastCall { called, store }));
     }
     // The argument begins with the top of the stack.
-    let (Start { argument, stack }, mut top) = (store.data_mut().threads.own().start, [0; 4]);
+    let (Start { argument, stack }, mut top) = (store.data_mut().threads.current_mut().start, [0; 4]);
     memory.read(&store, argument as usize, &mut top)?;
     let end =
         if stack == 0 { 0 } else { i32::from_le_bytes(top).wrapping_sub_unsigned(stack).wrapping_add(STACK_MARGIN) };

@@ -10,9 +10,9 @@ mod touched;
 use super::Process;
 use crate::corrections::Addition;
 use crate::ending::Ending;
-use crate::errno::{Answer, Errno, Stop};
-use crate::files::mappings::{Mapping, Part, small};
-use crate::files::{Content, Syncer};
+use crate::errno::{Errno, SyscallError, SyscallResult};
+use crate::files::mappings::{MappedRange, Mapping, saturating_usize};
+use crate::files::{Content, SyncRequest};
 use crate::memory::{Buffer, Memory};
 use raftbox_event::SyncedBytes;
 use std::ops::Range;
@@ -43,7 +43,7 @@ fn copy(bytes: &[u8], room: &mut [u8]) {
 }
 
 impl Process {
-    fn mapped(&self, part: Part) -> Vec<Mapping> {
+    fn mapped(&self, part: MappedRange) -> Vec<Mapping> {
         self.kernel.files.mappings.select(self.pid, part)
     }
 
@@ -54,24 +54,24 @@ impl Process {
     }
 
     /// Copies the changes of mapped files into the memory.
-    pub(crate) fn refresh(&mut self, memory: &mut Memory<'_>) {
+    pub(crate) fn refresh_mmaps(&mut self, memory: &mut Memory<'_>) {
         for part in self.kernel.files.mappings.take_stale(self.pid) {
             self.load(memory, &part);
         }
     }
 
     /// Writes the dirty pages of a part to their files.
-    pub(crate) fn write_back(&mut self, memory: &mut Memory<'_>, part: Part) -> Answer {
+    pub(crate) fn write_back(&mut self, memory: &mut Memory<'_>, part: MappedRange) -> SyscallResult {
         for mapping in self.mapped(part) {
-            if mapping.is_cut && matches!(part, Part::All | Part::File(_, 0, u64::MAX)) {
+            if mapping.is_cut && matches!(part, MappedRange::All | MappedRange::File(_, 0, u64::MAX)) {
                 self.check_room(&mapping)?;
             }
             if !mapping.writes || !mapping.is_shared {
                 continue;
             }
-            self.refresh(memory);
+            self.refresh_mmaps(memory);
             self.kernel.may_be_dirty(&mapping);
-            let len = small(self.kernel.files.size(mapping.inode))
+            let len = saturating_usize(self.kernel.files.size(mapping.inode))
                 .saturating_sub(mapping.offset)
                 .min(mapping.addresses.len());
             let shown = &memory.0[mapping.addresses.start..][..len];
@@ -88,28 +88,34 @@ impl Process {
                 );
             }
         }
-        self.refresh(memory);
+        self.refresh_mmaps(memory);
         Ok(())
     }
 
     /// Does the same for all pages, if it is time.
-    pub(crate) fn write_back_if_due(&mut self, memory: &mut Memory<'_>) -> Answer {
+    pub(crate) fn write_back_if_due(&mut self, memory: &mut Memory<'_>) -> SyscallResult {
         let now = self.kernel.clock.now;
-        if self.kernel.files.mappings.take_due(now) { self.write_back(memory, Part::All) } else { Ok(()) }
+        if self.kernel.files.mappings.take_due(now) { self.write_back(memory, MappedRange::All) } else { Ok(()) }
     }
 
     /// Ends the program if a file has outgrown the memory of its mapping.
-    fn check_room(&self, mapping: &Mapping) -> Answer {
-        if mapping.is_cut && small(self.kernel.files.size(mapping.inode)) > mapping.bytes().end {
+    fn check_room(&self, mapping: &Mapping) -> SyscallResult {
+        if mapping.is_cut && saturating_usize(self.kernel.files.size(mapping.inode)) > mapping.bytes().end {
             let room = mapping.addresses.len() >> 20;
             let text = format!("a limit of raftbox: a file with a mapping of 4 GiB or more can have only {room} MiB");
-            return Err(Stop::Ended(Ending::Trap(text)));
+            return Err(SyscallError::Ended(Ending::Trap(text)));
         }
         Ok(())
     }
 
     /// Maps an open file to memory that is zero.
-    pub(crate) fn map(&mut self, memory: &mut Memory<'_>, fd: u32, buffer: Buffer, options: MapOptions) -> Answer {
+    pub(crate) fn map(
+        &mut self,
+        memory: &mut Memory<'_>,
+        fd: u32,
+        buffer: Buffer,
+        options: MapOptions,
+    ) -> SyscallResult {
         let MapOptions { offset, is_cut, writes, is_shared } = options;
         memory.read(buffer.at, buffer.len)?;
         let open = self.descriptors.open(fd)?;
@@ -119,16 +125,16 @@ impl Process {
         } else if !matches!(self.kernel.files.inode(inode).content, Content::File { .. }) {
             return Err(Errno::NoDevice.into());
         }
-        let offset = small(offset.min(1 << 48));
+        let offset = saturating_usize(offset.min(1 << 48));
         let addresses = buffer.addresses();
-        self.write_back(memory, Part::File(inode, offset as u64, offset as u64 + u64::from(buffer.len)))?;
+        self.write_back(memory, MappedRange::File(inode, offset as u64, offset as u64 + u64::from(buffer.len)))?;
         self.add_mapping(
             memory,
             Mapping { pid: self.pid, inode, opening, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
         )
     }
 
-    fn add_mapping(&mut self, memory: &mut Memory<'_>, mapping: Mapping) -> Answer {
+    fn add_mapping(&mut self, memory: &mut Memory<'_>, mapping: Mapping) -> SyscallResult {
         self.check_room(&mapping)?;
         self.load(memory, &mapping);
         self.kernel.files.map(mapping);
@@ -136,12 +142,12 @@ impl Process {
     }
 
     /// Returns a part of the memory to the state after its mapping: the bytes of a file, or zeros.
-    pub(crate) fn drop_pages(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> Answer {
+    pub(crate) fn drop_pages(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> SyscallResult {
         let part = buffer.into();
         self.write_back(memory, part)?;
         let mapped = self.mapped(part);
         if mapped.is_empty() {
-            copy(&[], memory.room(buffer.at, buffer.len)?);
+            copy(&[], memory.slice_mut(buffer.at, buffer.len)?);
         }
         mapped
             .iter()
@@ -151,15 +157,15 @@ impl Process {
     }
 
     /// Ends the mappings in a part of the memory, and fills it with zeros.
-    pub(crate) fn unmap(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> Answer {
+    pub(crate) fn unmap(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> SyscallResult {
         self.write_back(memory, buffer.into())?;
-        copy(&[], memory.room(buffer.at, buffer.len)?);
+        copy(&[], memory.slice_mut(buffer.at, buffer.len)?);
         self.kernel.files.unmap(self.pid, buffer.addresses());
         Ok(())
     }
 
     /// Moves a mapping to more memory, which is zero.
-    pub(crate) fn move_mapping(&mut self, memory: &mut Memory<'_>, old: Buffer, buffer: Buffer) -> Answer {
+    pub(crate) fn move_mapping(&mut self, memory: &mut Memory<'_>, old: Buffer, buffer: Buffer) -> SyscallResult {
         memory.read(old.at, old.len).and(memory.read(buffer.at, buffer.len.max(old.len)))?;
         self.write_back(memory, old.into())?;
         let mapping = self.mapped(old.into()).into_iter().next();
@@ -179,7 +185,7 @@ impl Process {
     }
 
     /// Begins to make a part of the memory durable, which belongs to one file. Returns the number of the answer, if there is one to wait for.
-    pub(crate) fn sync_mapped(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> Answer<Option<u64>> {
+    pub(crate) fn sync_mapped(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> SyscallResult<Option<u64>> {
         self.write_back(memory, buffer.into())?;
         let shared = Vec::from_iter(self.mapped(buffer.into()).into_iter().filter(|mapping| mapping.is_shared));
         let Some(&Mapping { inode, opening, .. }) = shared.first() else { return Ok(None) };
@@ -189,20 +195,20 @@ impl Process {
         };
         let bytes = shared.iter().map(Mapping::bytes).fold(SyncedBytes { start: u64::MAX, end: 0 }, hull);
         if self.kernel.has(Addition::LinuxFiles) {
-            self.sync(memory, Syncer { inode, opening, bytes })
+            self.sync(memory, SyncRequest { inode, opening, bytes })
         } else {
-            self.kernel.sync(Syncer { inode, opening, bytes: SyncedBytes::ALL })
+            self.kernel.sync(SyncRequest { inode, opening, bytes: SyncedBytes::ALL })
         }
     }
 
     /// Begins to make some pages of a file durable, with the stores of all their mappings. Returns the same as [`Self::sync_mapped`].
-    pub(crate) fn sync(&mut self, memory: &mut Memory<'_>, syncer: Syncer) -> Answer<Option<u64>> {
+    pub(crate) fn sync(&mut self, memory: &mut Memory<'_>, syncer: SyncRequest) -> SyscallResult<Option<u64>> {
         let (SyncedBytes { start, end }, page) = (syncer.bytes, PAGE as u64);
         let bytes = match end.checked_next_multiple_of(page) {
             Some(end) if self.kernel.has(Addition::LinuxFiles) => SyncedBytes { start: start / page * page, end },
             _ => SyncedBytes::ALL,
         };
-        self.write_back(memory, Part::File(syncer.inode, bytes.start, bytes.end))?;
-        self.kernel.sync(Syncer { bytes, ..syncer })
+        self.write_back(memory, MappedRange::File(syncer.inode, bytes.start, bytes.end))?;
+        self.kernel.sync(SyncRequest { bytes, ..syncer })
     }
 }

@@ -1,6 +1,6 @@
 //! The descriptors that goroutines wait for, as with `epoll`. A poll costs time only for the connections that have changed.
 
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::files::{Descriptor, Descriptors, Interest};
 use crate::kernel::Kernel;
 use crate::net::sockets::is_tcp;
@@ -33,7 +33,7 @@ fn both_directions(fd: u32) -> [Interest; 2] {
 
 impl Poller {
     /// Adds a descriptor. As on Linux, a file is always ready, and is refused.
-    pub(crate) fn add(&mut self, descriptors: &mut Descriptors, fd: u32) -> Answer {
+    pub(crate) fn add(&mut self, descriptors: &mut Descriptors, fd: u32) -> SyscallResult {
         match descriptors.get(fd)? {
             Descriptor::Open(_) | Descriptor::Input => Err(Errno::NotPermitted.into()),
             _ => Ok(self.added.insert(fd).then_some(()).ok_or(Errno::Exists)?),

@@ -19,7 +19,7 @@ pub(crate) struct Runtime {
 impl Runtime {
     /// Returns its number for an error.
     pub(crate) fn number(&self, errno: Errno) -> u32 {
-        if self.has_linux_errors { errno.of_linux() } else { errno as u32 }
+        if self.has_linux_errors { errno.linux_number() } else { errno as u32 }
     }
 
     /// Returns the time that a clock shows.
@@ -30,6 +30,6 @@ impl Runtime {
             None if std::mem::take(&mut self.is_switching) => kernel.clock.now,
             None => kernel.read_clock(),
         };
-        kernel.clock.skew.shown(clock, now)
+        kernel.clock.skew.reading(clock, now)
     }
 }

@@ -1,6 +1,6 @@
 //! The reactions of a process to signals.
 
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::{Descriptor, Descriptors};
 use crate::kernel::family::SIGCHLD;
 use raftbox_event::Signal;
@@ -54,7 +54,7 @@ impl Signals {
         self.held.is_some()
     }
 
-    pub(super) fn deliver(&mut self, signal: u8, descriptors: &mut Descriptors) -> Answer {
+    pub(super) fn deliver(&mut self, signal: u8, descriptors: &mut Descriptors) -> SyscallResult {
         if signal == SIGCONT {
             self.held.take().into_iter().flatten().try_for_each(|held| self.deliver(held, descriptors))?;
         }
@@ -70,7 +70,9 @@ impl Signals {
             _ => self.on_others,
         };
         match disposition {
-            Disposition::Default if ENDING.contains(&signal) => return Err(Stop::Exit(128 + u32::from(signal))),
+            Disposition::Default if ENDING.contains(&signal) => {
+                return Err(SyscallError::Exit(128 + u32::from(signal)));
+            }
             // The wait fails, so Go prints its goroutines and exits.
             Disposition::Default if CRASHING.contains(&signal) => return Err(Errno::Interrupted.into()),
             Disposition::Default if STOPPING.contains(&signal) => self.held = Some(Vec::new()),

@@ -5,7 +5,7 @@ use super::engines::{Compiler, Form, Kind, Pool, Slot};
 use super::linked::Linked;
 use crate::calls;
 use crate::ending::Failure;
-use crate::rewrite::places::Places;
+use crate::rewrite::call_sites::CallSites;
 use crate::rewrite::{self, go_stacks};
 use crate::split::{self, GoModule};
 use raftbox_sim::cache::{self, ModuleCache};
@@ -20,7 +20,7 @@ pub(super) struct Source<'a> {
     pub(super) bytes: &'a [u8],
     hash: u128,
     /// The call sites of a Rust program with threads.
-    places: Option<&'a Places>,
+    call_sites: Option<&'a CallSites>,
     pauses_loops: bool,
     is_go: bool,
     /// The functions of a Go program that runs split.
@@ -28,18 +28,18 @@ pub(super) struct Source<'a> {
 }
 
 impl<'a> Source<'a> {
-    pub(super) fn new(bytes: &'a [u8], places: Option<&'a Places>) -> Self {
-        let pauses_loops = places.is_some() || calls::loops::is_used_by(bytes);
-        let is_go = places.is_none() && go_stacks::is_go(bytes);
+    pub(super) fn new(bytes: &'a [u8], call_sites: Option<&'a CallSites>) -> Self {
+        let pauses_loops = call_sites.is_some() || calls::loops::is_used_by(bytes);
+        let is_go = call_sites.is_none() && go_stacks::is_go(bytes);
 
         // A Go program that pauses no loops comes from an old release, or from plain Go. Nobody edits it through raftbox.
         let go_module = if is_go && pauses_loops { GoModule::read(bytes) } else { None };
-        Self { bytes, hash: xxh3_128(bytes), places, pauses_loops, is_go, go_module }
+        Self { bytes, hash: xxh3_128(bytes), call_sites, pauses_loops, is_go, go_module }
     }
 
     /// Whether both compilers count the same fuel for it, and notice the end of that fuel in the same function.
     pub(super) fn compilers_agree(&self) -> bool {
-        self.can_split() || self.places.is_some_and(|places| places.checks_fuel_after_copies)
+        self.can_split() || self.call_sites.is_some_and(|call_sites| call_sites.checks_fuel_after_copies)
     }
 
     /// Looks for the code that the cache has from this compiler. A Go program is split if that is possible.
@@ -64,7 +64,7 @@ impl<'a> Source<'a> {
     ) -> Result<CompilePlan<'s>> {
         let form = match split {
             Some(_) => Form::SplitGo,
-            None if self.places.is_some() => Form::Threads,
+            None if self.call_sites.is_some() => Form::Threads,
             None if self.pauses_loops => Form::WholeGo,
             None => Form::Plain,
         };

@@ -1,9 +1,9 @@
 //! Runs a test and the programs that it starts. In a round, each runs until it waits. If none can go on, time passes.
 
-use crate::chance::{Chance, Purpose};
 use crate::ending::{Ending, Failure};
-use crate::errno::Stop;
+use crate::errno::SyscallError;
 use crate::process::{Ended, Execution, Process, run_turn};
+use crate::random::{Purpose, RandomStream};
 use crate::schedule::Order;
 use crate::schedule::choices::Choices;
 use crate::schedule::work::Work;
@@ -23,18 +23,19 @@ pub(super) fn run(
 ) -> Result<Ended, Failure> {
     let (mut kernel, seed) = (test.kernel.share(), test.choices.seed());
     let mut running = vec![Running { execution: start(0, test), is_child: false }];
-    let mut rotations = Chance::new(seed, Purpose::Order);
+    let mut rotations = RandomStream::new(seed, Purpose::Order);
     loop {
         if let Some(ended) = run_round(&mut running)? {
             return Ok(ended);
         }
         kernel.acquire();
         let round = kernel.family.end_round();
-        if let Some(Err(Stop::Ended(ending))) = round.idle_until().map(|until| kernel.sleep(until)) {
+        if let Some(Err(SyscallError::Ended(ending))) = round.idle_until().map(|until| kernel.sleep(until)) {
             return Ok(Ended::new(ending, kernel));
         }
         for spawn in round.spawns {
-            let choices = Choices::new(Chance::keyed(seed, Purpose::Program, [spawn.pid.into(), 0, 0]).number(), order);
+            let choices =
+                Choices::new(RandomStream::keyed(seed, Purpose::Program, [spawn.pid.into(), 0, 0]).number(), order);
             let execution = start(spawn.program, Process::child(spawn, kernel.share(), choices, Work::new(work)));
             running.push(Running { execution, is_child: true });
         }

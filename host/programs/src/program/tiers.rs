@@ -11,7 +11,7 @@
 
 use super::compiled::{Compiled, Source};
 use super::engines::Compiler;
-use crate::rewrite::places::Places;
+use crate::rewrite::call_sites::CallSites;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
@@ -193,8 +193,8 @@ impl Upgrade {
     fn run(&self, module: &[u8], cache: Option<&Path>) {
         // Processes wait for the result, so it must also arrive after a panic of the compiler.
         let compiled = catch_unwind(AssertUnwindSafe(|| {
-            let places = Places::of(module);
-            let source = Source::new(module, places.as_ref());
+            let call_sites = CallSites::of(module);
+            let source = Source::new(module, call_sites.as_ref());
             let plan = match self.tier {
                 Tier::Optimized => source.plan(Compiler::Optimizing, cache),
                 Tier::Whole => source.plan_fastest(cache),

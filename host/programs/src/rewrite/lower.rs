@@ -15,7 +15,7 @@ mod unwinding;
 pub use super::origins::Workspace;
 
 use crate::ending::Failure;
-use crate::rewrite::places::{self, Places};
+use crate::rewrite::call_sites::{self, CallSites};
 use survey::{ATOMIC, FENCE, Mark, Survey};
 use unwinding::Blocks;
 use wasm_encoder::reencode::{Error, Reencode, utils};
@@ -37,7 +37,7 @@ pub const LOWERING: &str = concat!(
     include_str!("origins.rs"),
     include_str!("lower/survey.rs"),
     include_str!("lower/unwinding.rs"),
-    include_str!("places.rs"),
+    include_str!("call_sites.rs"),
 );
 
 /// The export with the lowest address that the stack of a thread may reach.
@@ -62,7 +62,7 @@ struct Globals {
 struct Lowering<'a> {
     survey: &'a Survey<'a>,
     globals: Globals,
-    places: Places,
+    places: CallSites,
     /// The number of the function that is rewritten next.
     next: u32,
 }
@@ -81,7 +81,7 @@ impl Lowering<'_> {
         }
         write(function);
         // If the user's function returns to a library next, the library's next step is a point too.
-        let after = |mark: &Mark| if own.is_some() { mark.site | places::AFTER } else { 0 };
+        let after = |mark: &Mark| if own.is_some() { mark.site | call_sites::AFTER } else { 0 };
         mark.iter().filter(|mark| mark.is_point).for_each(|mark| pass(function, after(mark)));
     }
 
@@ -208,7 +208,7 @@ fn rewrite(bytes: &[u8], workspace: &Workspace) -> Done<Vec<u8>> {
             module.section(&wasm_encoder::RawSection { id, data: &whole[range] });
         }
     }
-    module.section(&CustomSection { name: places::SECTION.into(), data: lowering.places.encode().into() });
+    module.section(&CustomSection { name: call_sites::SECTION.into(), data: lowering.places.encode().into() });
     Ok(module.finish())
 }
 

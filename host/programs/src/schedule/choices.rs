@@ -1,22 +1,22 @@
 //! The random choices of one process: its random numbers, and the order of its goroutines or threads.
 
 use super::Order;
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 
 pub(crate) struct Choices {
     seed: u64,
     order: Order,
-    bytes: Chance,
-    places: Chance,
+    bytes: RandomStream,
+    places: RandomStream,
     /// The numbers of Go's `math/rand`, and those of its `select`.
-    user: Chance,
-    select: Chance,
+    user: RandomStream,
+    select: RandomStream,
 }
 
 impl Choices {
     pub(crate) fn new(seed: u64, order: Order) -> Self {
         let purposes = [Purpose::Program, Purpose::Order, Purpose::User, Purpose::Select];
-        let [bytes, places, user, select] = purposes.map(|purpose| Chance::new(seed, purpose));
+        let [bytes, places, user, select] = purposes.map(|purpose| RandomStream::new(seed, purpose));
         Self { seed, order, bytes, places, user, select }
     }
 
@@ -39,7 +39,7 @@ impl Choices {
         match stream {
             0 => self.user.number(),
             1 => self.select.number(),
-            _ => Chance::keyed(self.seed, Purpose::Maps, [stream, 0, 0]).number(),
+            _ => RandomStream::keyed(self.seed, Purpose::Maps, [stream, 0, 0]).number(),
         }
     }
 

@@ -5,7 +5,7 @@ mod stuck;
 use super::choices::Choices;
 use crate::clock::NEVER;
 use crate::files::Interest;
-use crate::rewrite::places::Places;
+use crate::rewrite::call_sites::CallSites;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
@@ -91,7 +91,7 @@ impl Thread {
 #[derive(Default)]
 pub(crate) struct Threads {
     /// Only a program with threads has places.
-    pub(crate) places: Option<Arc<Places>>,
+    pub(crate) call_sites: Option<Arc<CallSites>>,
     all: BTreeMap<u32, Thread>,
     running: u32,
     newest: u32,
@@ -120,13 +120,13 @@ pub(crate) struct Threads {
 }
 
 impl Threads {
-    pub(crate) fn new(places: Arc<Places>) -> Self {
+    pub(crate) fn new(call_sites: Arc<CallSites>) -> Self {
         let all = [(MAIN, Thread { name: "main".into(), state: State::Running, ..Thread::default() })].into();
-        Self { places: Some(places), all, running: MAIN, newest: MAIN, ..Self::default() }
+        Self { call_sites: Some(call_sites), all, running: MAIN, newest: MAIN, ..Self::default() }
     }
 
     pub(crate) fn are_used(&self) -> bool {
-        self.places.is_some()
+        self.call_sites.is_some()
     }
 
     pub(crate) fn running(&self) -> u32 {
@@ -134,7 +134,7 @@ impl Threads {
     }
 
     /// Returns the running thread.
-    pub(crate) fn own(&mut self) -> &mut Thread {
+    pub(crate) fn current_mut(&mut self) -> &mut Thread {
         self.all.get_mut(&self.running).expect("a thread that has ended does not run")
     }
 
@@ -166,7 +166,7 @@ impl Threads {
 
     /// Counts a round of the running thread. Returns whether it costs time.
     pub(crate) fn count_round(&mut self) -> bool {
-        let (waits, own) = (self.waits, self.own());
+        let (waits, own) = (self.waits, self.current_mut());
         let goes_on = std::mem::replace(&mut own.waits, waits) == waits || own.is_looping;
         own.rounds = if goes_on { own.rounds.saturating_add(1) } else { 1 };
         own.rounds > FREE_ROUNDS
@@ -174,14 +174,14 @@ impl Threads {
 
     /// The running thread continues after a pause, which is no wait of its own.
     pub(crate) fn end_pause(&mut self) {
-        self.own().waits = self.waits;
+        self.current_mut().waits = self.waits;
     }
 
     /// Adds a thread, and returns its number.
     pub(crate) fn spawn(&mut self, argument: u32, choices: &mut Choices) -> u32 {
         self.newest += 1;
         let start = Start { argument, stack: std::mem::take(&mut self.next_stack) };
-        let (is_main, parent) = (self.running == MAIN, self.own());
+        let (is_main, parent) = (self.running == MAIN, self.current_mut());
         let ancestor = if is_main || !parent.ancestor.is_empty() { &parent.ancestor } else { &parent.name }.clone();
         self.all.insert(self.newest, Thread { ancestor, start, ..Thread::default() });
         self.enqueue(self.newest, choices);
@@ -190,13 +190,13 @@ impl Threads {
 
     /// Lets the running thread wait, because it asks for that.
     pub(crate) fn block(&mut self, event: WaitFor, until: u64) {
-        (self.own().slices, self.own().is_paused) = (0, false);
+        (self.current_mut().slices, self.current_mut().is_paused) = (0, false);
         self.park(event, until);
     }
 
     /// Lets the running thread stand still until a time.
     pub(crate) fn pause(&mut self, until: u64) {
-        self.own().is_paused = true;
+        self.current_mut().is_paused = true;
         self.park(WaitFor::Time, until);
     }
 
@@ -218,13 +218,13 @@ impl Threads {
     }
 
     fn stop(&mut self, state: State) {
-        let before = std::mem::replace(&mut self.own().state, state);
+        let before = std::mem::replace(&mut self.current_mut().state, state);
         assert_eq!(before, State::Running, "only the chosen thread runs");
     }
 
     /// Removes the running thread.
     pub(crate) fn leave(&mut self) {
-        assert_eq!(self.own().state, State::Running, "a thread that ends is in no queue");
+        assert_eq!(self.current_mut().state, State::Running, "a thread that ends is in no queue");
         self.all.remove(&self.running);
     }
 
@@ -244,7 +244,7 @@ impl Threads {
             return false;
         };
         self.running = next;
-        let before = std::mem::replace(&mut self.own().state, State::Running);
+        let before = std::mem::replace(&mut self.current_mut().state, State::Running);
         assert_eq!(before, expected, "a thread is only in the queue of its state");
         true
     }

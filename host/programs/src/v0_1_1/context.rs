@@ -2,14 +2,14 @@
 //! both exchange while the program waits.
 
 use super::sockets::{self, End, Packet, Sockets};
-use crate::chance::{Chance, Purpose};
 use crate::clock::Clock;
 use crate::ending::Ending;
-use crate::errno::{Answer, Errno, Stop};
-use crate::files::{Files, InodeId, Syncer};
+use crate::errno::{Errno, SyscallError, SyscallResult};
+use crate::files::{Files, InodeId, SyncRequest};
 use crate::kernel::machine::Machine;
 use crate::net::Network;
 use crate::net::tcp::{Address, SocketId};
+use crate::random::{Purpose, RandomStream};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
@@ -99,7 +99,7 @@ pub(crate) struct Released {
     is_full: bool,
     /// The shortest and the longest time of an `fsync`.
     sync: (u64, u64),
-    disk: Chance,
+    disk: RandomStream,
 }
 
 impl Released {
@@ -110,22 +110,22 @@ impl Released {
         sync: (u64, u64),
         seed: u64,
     ) -> Self {
-        let disk = Chance::new(seed, Purpose::Disk);
+        let disk = RandomStream::new(seed, Purpose::Disk);
         let (sync_fails, write_fails, is_full) = (false, false, false);
         let numbers = Vec::new();
         Self { exchange, sockets, numbers, hosts, crash_after: None, sync_fails, write_fails, is_full, sync, disk }
     }
 
-    fn number(&mut self, socket: Socket) -> Answer<SocketId> {
+    fn number(&mut self, socket: Socket) -> SyscallResult<SocketId> {
         self.numbers.push(socket);
         Ok(SocketId(u32::try_from(self.numbers.len() - 1).map_err(|_| Errno::Invalid)?))
     }
 
-    fn socket(&self, number: SocketId) -> Answer<Socket> {
+    fn socket(&self, number: SocketId) -> SyscallResult<Socket> {
         Ok(self.numbers.get(number.0 as usize).copied().ok_or(Errno::BadDescriptor)?)
     }
 
-    fn end(&self, number: SocketId) -> Answer<End> {
+    fn end(&self, number: SocketId) -> SyscallResult<End> {
         match self.socket(number)? {
             Socket::Stream(end) => Ok(end),
             Socket::Listener(_) => Err(Errno::BadDescriptor.into()),
@@ -133,9 +133,9 @@ impl Released {
     }
 
     /// Applies the faults of the machine to an effect that follows. An `fsync` takes time.
-    fn before(&mut self, effect: Effect, clock: &mut Clock) -> Answer {
+    fn before(&mut self, effect: Effect, clock: &mut Clock) -> SyscallResult {
         match &mut self.crash_after {
-            Some(0) => return Err(Stop::Ended(Ending::Crash)),
+            Some(0) => return Err(SyscallError::Ended(Ending::Crash)),
             Some(left) => *left -= 1,
             None => {}
         }
@@ -158,14 +158,14 @@ fn is_own(ip: u32) -> bool {
 
 impl Machine for Released {
     /// Passes the packets and the output of the program to the cluster.
-    fn suspend(&mut self, now: u64, wakes_at: u64, printed: Vec<u8>) -> Answer {
+    fn suspend(&mut self, now: u64, wakes_at: u64, printed: Vec<u8>) -> SyscallResult {
         let sent = std::mem::take(&mut self.sockets.outbox);
         *self.exchange.lock() = Exchange { sent, printed, now, wakes_at, inputs: Vec::new() };
         Ok(())
     }
 
     /// Processes the inputs, and returns the current time.
-    fn resume(&mut self, clock: &mut Clock) -> Answer<u64> {
+    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<u64> {
         let (now, inputs) = {
             let mut exchange = self.exchange.lock();
             (exchange.now, std::mem::take(&mut exchange.inputs))
@@ -173,7 +173,7 @@ impl Machine for Released {
         for input in inputs {
             match input {
                 Input::Packet(packet) => self.sockets.receive(packet, now),
-                Input::Crash(None) => return Err(Stop::Ended(Ending::Crash)),
+                Input::Crash(None) => return Err(SyscallError::Ended(Ending::Crash)),
                 Input::Crash(effect) => self.crash_after = effect,
                 Input::Clock { jump, drift } => clock.skew.set(now, jump, drift),
                 Input::Disk(DiskFault::Sync) => self.sync_fails = true,
@@ -185,15 +185,20 @@ impl Machine for Released {
         Ok(now)
     }
 
-    fn write(&mut self, _: &mut Files, _: InodeId, _: u64, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
+    fn write(&mut self, _: &mut Files, _: InodeId, _: u64, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize> {
         self.before(Effect::Write, clock).map(|()| bytes.len())
     }
 
-    fn begin_rename(&mut self, clock: &mut Clock) -> Answer {
+    fn before_rename_or_unlink(&mut self, clock: &mut Clock) -> SyscallResult {
         self.before(Effect::Other, clock)
     }
 
-    fn sync(&mut self, files: &mut Files, Syncer { inode, .. }: Syncer, clock: &mut Clock) -> Answer<Option<u64>> {
+    fn sync(
+        &mut self,
+        files: &mut Files,
+        SyncRequest { inode, .. }: SyncRequest,
+        clock: &mut Clock,
+    ) -> SyscallResult<Option<u64>> {
         self.before(Effect::Sync, clock)?;
         files.sync(inode);
         Ok(None)
@@ -209,12 +214,12 @@ impl Machine for Released {
 }
 
 impl Network for Released {
-    fn listen(&mut self, at: Address) -> Answer<SocketId> {
+    fn listen(&mut self, at: Address) -> SyscallResult<SocketId> {
         let port = self.sockets.listen(at.port)?;
         self.number(Socket::Listener(port))
     }
 
-    fn dial(&mut self, _: Address, to: Address, now: u64) -> Answer<SocketId> {
+    fn dial(&mut self, _: Address, to: Address, now: u64) -> SyscallResult<SocketId> {
         let own = self.sockets.id();
         let id = if is_own(to.ip) { Some(own) } else { self.hosts.iter().position(|host| *host == to.ip) };
         let to = sockets::Address { machine: id.ok_or(Errno::Unreachable)?, port: to.port };
@@ -222,18 +227,18 @@ impl Network for Released {
         self.number(Socket::Stream(end))
     }
 
-    fn connected(&mut self, socket: SocketId) -> Answer {
+    fn connected(&mut self, socket: SocketId) -> SyscallResult {
         let end = self.end(socket)?;
         self.sockets.connected(end)
     }
 
-    fn accept(&mut self, listener: SocketId) -> Answer<SocketId> {
+    fn accept(&mut self, listener: SocketId) -> SyscallResult<SocketId> {
         let Socket::Listener(port) = self.socket(listener)? else { return Err(Errno::BadDescriptor.into()) };
         let end = self.sockets.accept(port)?;
         self.number(Socket::Stream(end))
     }
 
-    fn address(&mut self, socket: SocketId, is_remote: bool) -> Answer<Address> {
+    fn address(&mut self, socket: SocketId, is_remote: bool) -> SyscallResult<Address> {
         let address = match self.socket(socket)? {
             Socket::Stream(end) => self.sockets.addresses(end)?[usize::from(is_remote)],
             Socket::Listener(_) if is_remote => return Ok(Address::default()),
@@ -252,18 +257,18 @@ impl Network for Released {
         }
     }
 
-    fn receive(&mut self, socket: SocketId, most: usize, _: u64) -> Answer<Vec<u8>> {
+    fn receive(&mut self, socket: SocketId, most: usize, _: u64) -> SyscallResult<Vec<u8>> {
         let end = self.end(socket)?;
         self.sockets.read(end, most)
     }
 
-    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> Answer<usize> {
+    fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize> {
         let end = self.end(socket)?;
         self.before(Effect::Other, clock)?;
         self.sockets.write(end, bytes, clock.now)
     }
 
-    fn shut_down(&mut self, socket: SocketId, _: bool, writes: bool, now: u64) -> Answer {
+    fn shut_down(&mut self, socket: SocketId, _: bool, writes: bool, now: u64) -> SyscallResult {
         let end = self.end(socket)?;
         if writes { self.sockets.finish(end, now) } else { Ok(()) }
     }

@@ -3,10 +3,10 @@
 use super::cluster::{Member, Run};
 use super::context::{Input, Released, SharedExchange};
 use super::sockets::{MachineId, Packet, Sockets};
-use crate::chance::{Chance, Purpose};
 use crate::clock::{Clock, Skew};
 use crate::files::Files;
 use crate::process::{Ended, Execution, Process, run_turn};
+use crate::random::{Purpose, RandomStream};
 use crate::{Ending, Failure};
 use std::task::Poll;
 
@@ -85,7 +85,7 @@ impl Machine {
     /// Starts the program. It finds the files of the previous run of the program.
     pub(super) fn start(&mut self, member: &Member, run: &Run<'_>, now: u64) -> Result<(), Failure> {
         let key = [self.id as u64, u64::from(self.boots), 0];
-        self.seed = Chance::keyed(run.seed, Purpose::Member, key).number();
+        self.seed = RandomStream::keyed(run.seed, Purpose::Member, key).number();
         let mut process = Process::new(&member.settings, self.seed, run.schedule)
             .map_err(|stop| Failure(format!("cannot provide the files of {}: {stop:?}", member.name)))?;
         process.kernel.clock = Clock::new(now, self.skew, self.seed);
@@ -163,7 +163,7 @@ impl Machine {
         self.skew = kernel.clock.skew;
         let mut sockets = kernel.take_machine::<Released>().sockets;
         if ending == Ending::Crash {
-            kernel.files.crash(&mut Chance::new(self.seed, Purpose::Disk));
+            kernel.files.crash(&mut RandomStream::new(self.seed, Purpose::Disk));
         } else {
             kernel.files.close_all();
             sockets.close_all(now);

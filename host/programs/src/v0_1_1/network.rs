@@ -4,7 +4,7 @@
 //! a connection keep their order. Packets on a cut link wait until it heals.
 
 use super::sockets::{End, MachineId, Packet};
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -63,17 +63,17 @@ impl<'a> Network<'a> {
         let Packet { from, to, end, .. } = *packet;
         let (last, number) = self.ends.get(&end).copied().unwrap_or_default();
         let key = [(from * self.count + to) as u64, end.number << 1 | u64::from(end.is_opener), number];
-        let mut chance = Chance::keyed(self.seed, Purpose::Network, key);
+        let mut rng = RandomStream::keyed(self.seed, Purpose::Network, key);
         let mut arrives = now;
         if from == to {
-            arrives += chance.within(LOOPBACK);
+            arrives += rng.within(LOOPBACK);
         } else {
-            arrives += chance.within(self.latencies.links[from * self.count + to]) + self.link(from, to).delay;
-            let mut happens = |(times, of): (u64, u64)| times > 0 && chance.below(of) < times;
+            arrives += rng.within(self.latencies.links[from * self.count + to]) + self.link(from, to).delay;
+            let mut happens = |(times, of): (u64, u64)| times > 0 && rng.below(of) < times;
             let losses = (0..LOSSES_MAX).take_while(|_| happens(self.latencies.loss)).count();
             let is_late = happens(self.latencies.spike);
             arrives += REPEAT * ((1 << losses) - 1);
-            arrives += if is_late { chance.within(self.latencies.spike_delay) } else { 0 };
+            arrives += if is_late { rng.within(self.latencies.spike_delay) } else { 0 };
         }
         let arrives = arrives.max(last + 1);
         self.ends.insert(end, (arrives, number + 1));

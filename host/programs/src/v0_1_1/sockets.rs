@@ -3,7 +3,7 @@
 //! A *stream* has two ends, in one program or in two. Each end sends packets to the other one, and the network of the
 //! cluster carries them in order. A packet to an end that no longer exists is answered with a reset, as in TCP.
 
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use std::collections::{BTreeMap, VecDeque};
 
 /// The number of a program in its cluster, from 0.
@@ -148,12 +148,12 @@ impl Sockets {
         self.outbox.push((now, Packet { from: self.id, to, end, segment }));
     }
 
-    fn stream(&mut self, end: End) -> Answer<&mut Stream> {
+    fn stream(&mut self, end: End) -> SyscallResult<&mut Stream> {
         Ok(self.streams.get_mut(&end).ok_or(Errno::BadDescriptor)?)
     }
 
     /// Listens at a port, or at a free one if it is 0. Returns the port.
-    pub(crate) fn listen(&mut self, port: u16) -> Answer<u16> {
+    pub(crate) fn listen(&mut self, port: u16) -> SyscallResult<u16> {
         let port = if port == 0 { self.free_port() } else { port };
         if self.listeners.contains_key(&port) {
             return Err(Errno::AddressInUse.into());
@@ -173,7 +173,7 @@ impl Sockets {
     }
 
     /// Accepts a connection.
-    pub(crate) fn accept(&mut self, port: u16) -> Answer<End> {
+    pub(crate) fn accept(&mut self, port: u16) -> SyscallResult<End> {
         let waiting = self.listeners.get_mut(&port).ok_or(Errno::BadDescriptor)?;
         Ok(waiting.pop_front().ok_or(Errno::Again)?)
     }
@@ -184,7 +184,7 @@ impl Sockets {
     }
 
     /// Returns the error of a new connection, if the other program has refused it.
-    pub(crate) fn connected(&mut self, end: End) -> Answer {
+    pub(crate) fn connected(&mut self, end: End) -> SyscallResult {
         let stream = self.stream(end)?;
         match stream.failure {
             Some(failure) => Err(failure.into()),
@@ -194,7 +194,7 @@ impl Sockets {
     }
 
     /// Returns the addresses of both ends: this one, and the other one.
-    pub(crate) fn addresses(&mut self, end: End) -> Answer<[Address; 2]> {
+    pub(crate) fn addresses(&mut self, end: End) -> SyscallResult<[Address; 2]> {
         self.stream(end).map(|stream| [stream.local, stream.remote])
     }
 
@@ -214,7 +214,7 @@ impl Sockets {
     }
 
     /// Takes up to `most` bytes that have arrived. None are left at the end of the stream.
-    pub(crate) fn read(&mut self, end: End, most: usize) -> Answer<Vec<u8>> {
+    pub(crate) fn read(&mut self, end: End, most: usize) -> SyscallResult<Vec<u8>> {
         let stream = self.stream(end)?;
         if stream.received.is_empty() {
             return match (stream.failure, stream.has_ended) {
@@ -228,7 +228,7 @@ impl Sockets {
     }
 
     /// Sends bytes. Returns how many of them fit.
-    pub(crate) fn write(&mut self, end: End, bytes: &[u8], now: u64) -> Answer<usize> {
+    pub(crate) fn write(&mut self, end: End, bytes: &[u8], now: u64) -> SyscallResult<usize> {
         let stream = self.stream(end)?;
         if stream.failure.is_some() || stream.has_finished {
             return Err(Errno::BrokenPipe.into());
@@ -247,7 +247,7 @@ impl Sockets {
     }
 
     /// Sends no more bytes.
-    pub(crate) fn finish(&mut self, end: End, now: u64) -> Answer {
+    pub(crate) fn finish(&mut self, end: End, now: u64) -> SyscallResult {
         let stream = self.stream(end)?;
         let to = stream.remote.machine;
         if !std::mem::replace(&mut stream.has_finished, true) && stream.failure.is_none() {
@@ -326,7 +326,7 @@ impl Sockets {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::errno::Stop;
+    use crate::errno::SyscallError;
 
     /// Carries all packets between two programs, until none are left.
     fn carry(programs: &mut [Sockets; 2]) {
@@ -351,7 +351,7 @@ mod tests {
     #[test]
     fn bytes_arrive_in_order_and_then_the_end() {
         let (mut programs, mine, theirs) = connected();
-        assert_eq!(programs[1].read(theirs, 9), Err(Stop::Failed(Errno::Again)));
+        assert_eq!(programs[1].read(theirs, 9), Err(SyscallError::Failed(Errno::Again)));
         programs[0].write(mine, b"abc", 2).unwrap();
         programs[0].write(mine, b"def", 3).unwrap();
         programs[0].finish(mine, 4).unwrap();
@@ -362,7 +362,7 @@ mod tests {
         programs[1].write(theirs, b"still open", 5).unwrap();
         carry(&mut programs);
         assert_eq!(programs[0].read(mine, 99).unwrap(), b"still open");
-        assert_eq!(programs[0].write(mine, b"x", 6), Err(Stop::Failed(Errno::BrokenPipe)));
+        assert_eq!(programs[0].write(mine, b"x", 6), Err(SyscallError::Failed(Errno::BrokenPipe)));
     }
 
     #[test]
@@ -370,11 +370,11 @@ mod tests {
         let (mut programs, mine, theirs) = connected();
         let refused = programs[0].dial(Address { machine: 1, port: 8 }, 1);
         carry(&mut programs);
-        assert_eq!(programs[0].connected(refused), Err(Stop::Failed(Errno::Refused)));
+        assert_eq!(programs[0].connected(refused), Err(SyscallError::Failed(Errno::Refused)));
         programs[1] = Sockets::new(1, 1);
         programs[0].write(mine, b"to the old one", 2).unwrap();
         carry(&mut programs);
-        assert_eq!(programs[0].read(mine, 9), Err(Stop::Failed(Errno::Reset)));
+        assert_eq!(programs[0].read(mine, 9), Err(SyscallError::Failed(Errno::Reset)));
         assert!(programs[1].is_readable(theirs), "an unknown end never waits");
     }
 
@@ -384,7 +384,7 @@ mod tests {
         let window = usize::try_from(WINDOW).unwrap();
         assert_eq!(programs[0].write(mine, &vec![7; window + 5], 2), Ok(window));
         assert!(!programs[0].is_writable(mine));
-        assert_eq!(programs[0].write(mine, b"x", 3), Err(Stop::Failed(Errno::Again)));
+        assert_eq!(programs[0].write(mine, b"x", 3), Err(SyscallError::Failed(Errno::Again)));
         carry(&mut programs);
         assert!(programs[0].is_writable(mine));
         assert_eq!(programs[1].read(theirs, 2 * window).unwrap().len(), window);
@@ -394,7 +394,7 @@ mod tests {
     fn a_port_is_taken_until_its_listener_closes() {
         let mut program = Sockets::new(0, 0);
         assert_eq!((program.listen(0), program.listen(7)), (Ok(FREE_PORTS), Ok(7)));
-        assert_eq!(program.listen(7), Err(Stop::Failed(Errno::AddressInUse)));
+        assert_eq!(program.listen(7), Err(SyscallError::Failed(Errno::AddressInUse)));
         program.close_listener(7, 1);
         assert_eq!(program.listen(7), Ok(7));
     }

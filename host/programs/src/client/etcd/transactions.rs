@@ -1,11 +1,11 @@
 //! Sends one transaction of etcd after the other. Each reads a pair of keys, and then sets both, deletes both, or leaves them.
 
 use super::record::{Change, Record, change, words};
-use crate::chance::Chance;
 use crate::client::rpc::Rpc;
 use crate::client::{Config, Plan};
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 use crate::process::Process;
+use crate::random::RandomStream;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::TRANSACTIONS;
@@ -68,21 +68,21 @@ impl Transactions {
         config: &Config,
         plan: &Plan,
         record: &mut Record,
-        chance: &mut Chance,
+        rng: &mut RandomStream,
         is_idle: bool,
-    ) -> Answer {
+    ) -> SyscallResult {
         let now = process.kernel.clock.now;
         if is_idle {
             self.due = u64::MAX;
         }
         if self.pending.is_none() && now >= self.due {
             self.sent += 1;
-            let new = match chance.below(4) {
+            let new = match rng.below(4) {
                 0 => None,
                 1 if !self.value.is_empty() => Some(String::new()),
                 _ => Some(self.sent.to_string()),
             };
-            let call = Rpc::start(process, config, plan.any_server(chance), &self.request(new.as_deref()))?;
+            let call = Rpc::start(process, config, plan.any_server(rng), &self.request(new.as_deref()))?;
             self.pending = Some(Pending { call, new, floor: record.revision });
         }
         let Some(Pending { call, .. }) = &mut self.pending else { return Ok(()) };
@@ -91,7 +91,7 @@ impl Transactions {
             self.take(call.server, floor, new, &serde_json::from_str(&text).unwrap_or_default(), record);
             call.close(process);
         }
-        self.due = now + chance.within(PAUSE);
+        self.due = now + rng.within(PAUSE);
         Ok(())
     }
 

@@ -5,12 +5,12 @@ mod model;
 
 use super::record::{Change, Record, change, number, words};
 use super::transactions;
-use crate::chance::Chance;
 use crate::client::protocol::excerpt;
 use crate::client::rpc::Rpc;
 use crate::client::{Config, Plan, http};
-use crate::errno::Answer;
+use crate::errno::SyscallResult;
 use crate::process::Process;
+use crate::random::RandomStream;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH, WATCH_REQUEST};
@@ -68,13 +68,13 @@ impl Watch {
         config: &Config,
         plan: &Plan,
         record: &mut Record,
-        chance: &mut Chance,
-    ) -> Answer {
+        rng: &mut RandomStream,
+    ) -> SyscallResult {
         let now = process.kernel.clock.now;
         if self.call.is_none() && now >= self.due {
-            let request = self.request(record.revision, chance);
-            let mut call = Rpc::start(process, config, plan.any_server(chance), &request)?;
-            call.until = now + chance.within(STAY);
+            let request = self.request(record.revision, rng);
+            let mut call = Rpc::start(process, config, plan.any_server(rng), &request)?;
+            call.until = now + rng.within(STAY);
             (self.call, self.due) = (Some((call, None)), now);
         }
         let Some((mut call, mut text)) = self.call.take() else { return Ok(()) };
@@ -100,14 +100,14 @@ impl Watch {
         Ok(())
     }
 
-    fn request(&mut self, newest: u64, chance: &mut Chance) -> String {
+    fn request(&mut self, newest: u64, rng: &mut RandomStream) -> String {
         if self.begins_anew {
-            self.next = (newest + chance.below(2 * NEAR)).saturating_sub(NEAR).max(1);
+            self.next = (newest + rng.below(2 * NEAR)).saturating_sub(NEAR).max(1);
         }
         self.start = self.next;
         let [key, end] = KEYS.map(|key| BASE64_STANDARD.encode(key));
         let create = json!({ "key": key, "range_end": end, "start_revision": self.start, "progress_notify": true });
-        let asks = self.begins_anew && chance.below(ASKS_EVERY) == 0;
+        let asks = self.begins_anew && rng.below(ASKS_EVERY) == 0;
         let question = if asks { r#"{"progress_request":{}}"# } else { "" };
         format!("{WATCH_REQUEST} {}{question}", json!({ "create_request": create }))
     }

@@ -2,7 +2,7 @@
 
 use super::options::{IPV6_ONLY, LISTENS, REUSES_ADDRESS, REUSES_PORT};
 use super::{Family, Kind, Name, Socket, State};
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::net::ip::{self, ALL_4, ALL_6, is_wildcard, localhost_of, overlap};
 use crate::net::tcp::{Address, BACKLOG, SocketId};
 use crate::net::{Network, Stack};
@@ -18,7 +18,7 @@ impl Socket {
     }
 
     /// Returns an address as a number. `otherwise` is the error if no machine has it.
-    fn address(&self, name: &Name, otherwise: Errno) -> Answer<Address> {
+    fn address(&self, name: &Name, otherwise: Errno) -> SyscallResult<Address> {
         match name {
             Name::Ip(at) if at.is_ipv6() == (self.family == Family::Ip6) => {
                 let ip = ip::number(at.ip()).filter(|ip| overlap(*ip, self.wildcard())).ok_or(otherwise)?;
@@ -41,7 +41,7 @@ impl Stack {
 
     /// Fails if another socket has an address, and the two may not share it. Fails with `NotSupported` if Linux would spread the
     /// connections or datagrams over both.
-    fn check_sharing(&self, socket: &Socket, at: Address) -> Answer {
+    fn check_sharing(&self, socket: &Socket, at: Address) -> SyscallResult {
         let has_it = |own: Address| own.port == at.port && overlap(own.ip, at.ip);
         let others = self.table.sockets.values().filter(|other| at.port != 0 && other.kind == socket.kind);
         for other in others.filter(|other| self.own_address(other).is_some_and(has_it)) {
@@ -58,7 +58,7 @@ impl Stack {
         Ok(())
     }
 
-    fn bind_ip(&mut self, id: SocketId, at: Address) -> Answer<State> {
+    fn bind_ip(&mut self, id: SocketId, at: Address) -> SyscallResult<State> {
         let socket = self.socket(id)?.clone();
         self.check_sharing(&socket, at)?;
         let state = match socket.kind {
@@ -70,7 +70,7 @@ impl Stack {
     }
 
     /// Whether a socket has an address.
-    pub(crate) fn is_bound(&mut self, id: SocketId) -> Answer<bool> {
+    pub(crate) fn is_bound(&mut self, id: SocketId) -> SyscallResult<bool> {
         Ok(match self.socket(id)?.state {
             State::Unix(unix) => !self.table.unix.end(unix).name.is_empty(),
             state => state != State::New,
@@ -78,7 +78,7 @@ impl Stack {
     }
 
     /// Gives an address to a socket that has none.
-    pub(crate) fn bind(&mut self, id: SocketId, name: Name) -> Answer {
+    pub(crate) fn bind(&mut self, id: SocketId, name: Name) -> SyscallResult {
         let socket = self.socket(id)?;
         match (socket.state, name) {
             (State::Unix(unix), Name::Unix(path)) => self.table.unix.bind(unix, path),
@@ -92,19 +92,19 @@ impl Stack {
     }
 
     /// Returns the state of a socket, after it has got a free port if it had none.
-    fn bound(&mut self, id: SocketId) -> Answer<State> {
+    fn bound(&mut self, id: SocketId) -> SyscallResult<State> {
         let socket = self.socket(id)?;
         let (state, ip) = (socket.state, socket.wildcard());
         if state == State::New { self.bind_ip(id, Address { ip, port: 0 }) } else { Ok(state) }
     }
 
-    pub(super) fn bound_udp(&mut self, id: SocketId) -> Answer<SocketId> {
+    pub(super) fn bound_udp(&mut self, id: SocketId) -> SyscallResult<SocketId> {
         let State::Udp(udp) = self.bound(id)? else { unreachable!("only a socket of UDP is asked") };
         Ok(udp)
     }
 
     /// Returns the address that a socket reaches with a name. A wildcard stands for the machine itself.
-    pub(super) fn destination(&mut self, id: SocketId, name: &Name) -> Answer<Address> {
+    pub(super) fn destination(&mut self, id: SocketId, name: &Name) -> SyscallResult<Address> {
         let to = self.socket(id)?.address(name, Errno::NetworkUnreachable)?;
         match self.own_address(&self.table.sockets[&id]) {
             Some(own) if own.ip != 0 && ip::wildcard_of(own.ip) != ip::wildcard_of(to.ip) => {
@@ -116,13 +116,13 @@ impl Stack {
     }
 
     /// Gives a socket the one of TCP that does its work from now on.
-    fn attach(&mut self, id: SocketId, state: State) -> Answer {
+    fn attach(&mut self, id: SocketId, state: State) -> SyscallResult {
         self.socket(id)?.state = state;
         self.table.owners.extend(state.tcp().map(|tcp| (tcp, id)));
         self.apply_options(id)
     }
 
-    pub(crate) fn begin_listening(&mut self, id: SocketId, backlog: usize) -> Answer {
+    pub(crate) fn begin_listening(&mut self, id: SocketId, backlog: usize) -> SyscallResult {
         if self.socket(id)?.kind == Kind::Datagram {
             return Err(Errno::WrongOperation.into());
         }
@@ -142,7 +142,7 @@ impl Stack {
     }
 
     /// Connects a socket. For TCP the first call fails with `InProgress`, and a later one has the result.
-    pub(crate) fn connect(&mut self, id: SocketId, name: &Name, now: u64) -> Answer {
+    pub(crate) fn connect(&mut self, id: SocketId, name: &Name, now: u64) -> SyscallResult {
         let Socket { state, kind, .. } = *self.socket(id)?;
         let tcp = match (state, name) {
             (State::Unix(unix), Name::Unix(path)) => return self.table.unix.connect(unix, path),
@@ -172,7 +172,7 @@ impl Stack {
     }
 
     /// Fails with the error that the program has not heard of. After a failed `connect`, the socket can try again.
-    pub(super) fn take_failure(&mut self, id: SocketId, now: u64) -> Answer {
+    pub(super) fn take_failure(&mut self, id: SocketId, now: u64) -> SyscallResult {
         match self.socket(id)?.state {
             State::New | State::Bound(_) | State::Listening(_) => Ok(()),
             State::Connected(tcp) => self.tcp.connected(tcp),

@@ -1,7 +1,7 @@
 //! The options of a socket, with the numbers and the bytes of Linux. A socket keeps each value, also if the option has no effect here.
 
 use super::{Family, Kind, Socket, State};
-use crate::errno::{Answer, Errno, Stop};
+use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::net::Stack;
 use crate::net::tcp::{SocketId, SocketOption};
 use crate::net::unix::BUFFER_BYTES;
@@ -122,7 +122,7 @@ fn size(key: Key) -> usize {
 }
 
 impl Stack {
-    fn apply_option(&mut self, id: SocketId, key: Key) -> Answer {
+    fn apply_option(&mut self, id: SocketId, key: Key) -> SyscallResult {
         let socket = self.socket(id)?;
         match (socket.state, socket.setting(key)) {
             (State::Unix(unix), Some(SocketOption::WriteBuffer(bytes))) => {
@@ -135,13 +135,13 @@ impl Stack {
     }
 
     /// Passes the options to a new socket of TCP, whose defaults are those of Go.
-    pub(super) fn apply_options(&mut self, id: SocketId) -> Answer {
+    pub(super) fn apply_options(&mut self, id: SocketId) -> SyscallResult {
         let keys = Vec::from_iter(self.socket(id)?.options.keys().copied().chain([NO_DELAY, IDLE, INTERVAL]));
         keys.into_iter().try_for_each(|key| self.apply_option(id, key))
     }
 
     /// Sets an option. Fails with `NotSupported` if it asks for something that the machine lacks.
-    pub(crate) fn set(&mut self, id: SocketId, key: Key, value: &[u8]) -> Answer {
+    pub(crate) fn set(&mut self, id: SocketId, key: Key, value: &[u8]) -> SyscallResult {
         let (socket, number) = (self.socket(id)?, word(value, 0));
         let value = match key {
             (level, _) if !socket.has_level(level) && socket.is_unix() => return Err(Errno::WrongOperation.into()),
@@ -163,12 +163,12 @@ impl Stack {
     }
 
     /// Returns the value of an option.
-    pub(crate) fn get(&mut self, id: SocketId, key: Key, now: u64) -> Answer<Vec<u8>> {
+    pub(crate) fn get(&mut self, id: SocketId, key: Key, now: u64) -> SyscallResult<Vec<u8>> {
         let socket = self.socket(id)?;
         match (key, socket.state) {
             ((level, _), _) if !socket.has_level(level) => Err(Errno::WrongOperation.into()),
             (ERROR, _) => match self.take_failure(id, now) {
-                Err(Stop::Failed(errno)) => Ok(words(&[errno.of_linux()])),
+                Err(SyscallError::Failed(errno)) => Ok(words(&[errno.linux_number()])),
                 other => other.map(|()| words(&[0])),
             },
             (PEER, State::Unix(unix)) => {

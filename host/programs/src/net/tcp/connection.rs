@@ -11,7 +11,7 @@ use super::outgoing::Outgoing;
 use super::segment::{ACK, END, PROBE, RESET, SYN, Segment};
 use super::timers::{ACKNOWLEDGE, MILLISECOND, Pace};
 use super::{News, Route};
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 
 /// How far a connection is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -142,7 +142,7 @@ impl Connection {
     }
 
     /// Returns the error of a new connection, or `Again` while it is not open.
-    pub(super) fn connected(&mut self) -> Answer {
+    pub(super) fn connected(&mut self) -> SyscallResult {
         let failure = if self.was_open { self.failure.take() } else { self.failure };
         match failure {
             Some(failure) => Err(failure.into()),
@@ -172,7 +172,7 @@ impl Connection {
         (!self.incoming.unread.is_empty()).then(|| self.incoming.unread.iter().take(most).copied().collect())
     }
 
-    pub(super) fn read(&mut self, most: usize, now: u64) -> Answer<Vec<u8>> {
+    pub(super) fn read(&mut self, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
         if !self.incoming.unread.is_empty() {
             let bytes = self.incoming.read(most, self.pace.round_trip(), now);
             self.must_answer |= self.stage == Stage::Open && self.incoming.has_reopened();
@@ -188,7 +188,7 @@ impl Connection {
         }
     }
 
-    pub(super) fn write(&mut self, bytes: &[u8]) -> Answer<usize> {
+    pub(super) fn write(&mut self, bytes: &[u8]) -> SyscallResult<usize> {
         if let Some(failure) = self.failure.take() {
             return Err(failure.into());
         }
@@ -206,7 +206,7 @@ impl Connection {
         }
     }
 
-    pub(super) fn shut_down(&mut self, reading: bool, writing: bool) -> Answer {
+    pub(super) fn shut_down(&mut self, reading: bool, writing: bool) -> SyscallResult {
         if self.stage != Stage::Open {
             return Err(Errno::NotConnected.into());
         }

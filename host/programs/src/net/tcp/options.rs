@@ -1,7 +1,7 @@
 //! The settings of a socket.
 
 use super::timers::{Keepalive, MILLISECOND};
-use crate::chance::unusual::SegmentSizes;
+use crate::random::unusual::SegmentSizes;
 
 /// A setting of a socket. A listener passes its settings on to the connections that it accepts. Times are in nanoseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

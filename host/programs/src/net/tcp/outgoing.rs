@@ -2,7 +2,7 @@
 //!
 //! Places are counted as in [`incoming`](super::incoming): the `SYN` has place 0, and the first byte has place 1.
 
-use crate::chance::unusual::SegmentSizes;
+use crate::random::unusual::SegmentSizes;
 use std::collections::VecDeque;
 
 /// The most bytes of a segment.

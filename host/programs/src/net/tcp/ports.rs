@@ -1,7 +1,7 @@
 //! Which addresses a machine has, and which of its ports are free.
 
 use super::{Address, Ip, LOCALHOST, Route, SocketId, Sockets};
-use crate::errno::{Answer, Errno};
+use crate::errno::{Errno, SyscallResult};
 use crate::net::ip::{is_loopback, is_wildcard, localhost_of, overlap};
 use std::ops::RangeInclusive;
 
@@ -73,7 +73,7 @@ impl Sockets {
     }
 
     /// Returns the address for a new socket, with its port. `reuses` tells whether it has `SO_REUSEADDR`.
-    pub(crate) fn free_address(&mut self, at: Address, reuses: bool) -> Answer<Address> {
+    pub(crate) fn free_address(&mut self, at: Address, reuses: bool) -> SyscallResult<Address> {
         if at.ip != 0 && !self.is_own(at.ip) {
             return Err(Errno::AddressNotAvailable.into());
         }
@@ -83,7 +83,7 @@ impl Sockets {
     }
 
     /// Returns both ends of a new connection, with an address in place of each wildcard.
-    pub(super) fn ends(&self, from: Address, to: Address) -> Answer<Route> {
+    pub(super) fn ends(&self, from: Address, to: Address) -> SyscallResult<Route> {
         if from.ip != 0 && !self.is_own(from.ip) {
             return Err(Errno::AddressNotAvailable.into());
         }
@@ -98,7 +98,7 @@ impl Sockets {
     }
 
     /// Returns the route of a new connection. `from` has the address and the port that the program wants, or 0.
-    pub(super) fn route(&mut self, from: Address, to: Address) -> Answer<Route> {
+    pub(super) fn route(&mut self, from: Address, to: Address) -> SyscallResult<Route> {
         let Route { own: Address { ip, .. }, other } = self.ends(from, to)?;
         if from.port != 0 && self.is_used(from, false) {
             return Err(Errno::AddressInUse.into());

@@ -8,7 +8,7 @@ mod losses;
 use super::ports::mix;
 use super::timers::{MILLISECOND, SECOND};
 use super::*;
-use crate::errno::Stop;
+use crate::errno::SyscallError;
 
 const MINUTE: u64 = 60 * SECOND;
 const SERVER: Ip = 0x0a00_0001;
@@ -18,8 +18,8 @@ fn at(ip: Ip, port: u16) -> Address {
     Address { port, ip }
 }
 
-fn failed<T>(errno: Errno) -> Answer<T> {
-    Err(Stop::Failed(errno))
+fn failed<T>(errno: Errno) -> SyscallResult<T> {
+    Err(SyscallError::Failed(errno))
 }
 
 /// Random numbers of a test.
@@ -121,13 +121,13 @@ impl Network {
         [self.machines[0].accept(listener).unwrap(), client, listener]
     }
 
-    fn write(&mut self, machine: usize, socket: SocketId, bytes: &[u8]) -> Answer<usize> {
+    fn write(&mut self, machine: usize, socket: SocketId, bytes: &[u8]) -> SyscallResult<usize> {
         let count = self.machines[machine].write(socket, bytes, self.now);
         self.run(5 * MILLISECOND);
         count
     }
 
-    fn read(&mut self, machine: usize, socket: SocketId) -> Answer<Vec<u8>> {
+    fn read(&mut self, machine: usize, socket: SocketId) -> SyscallResult<Vec<u8>> {
         self.machines[machine].read(socket, 1 << 30, self.now)
     }
 

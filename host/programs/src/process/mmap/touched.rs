@@ -39,9 +39,9 @@ mod tests {
 
     #[test]
     fn each_byte_that_is_not_zero_is_in_a_page() {
-        let (mut bytes, places) = (vec![0; 256 << 20], [0, 5 * PAGE - 1, 100 << 20, (256 << 20) - 8]);
-        places.iter().for_each(|place| bytes[place + 7] = 1);
+        let (mut bytes, call_sites) = (vec![0; 256 << 20], [0, 5 * PAGE - 1, 100 << 20, (256 << 20) - 8]);
+        call_sites.iter().for_each(|place| bytes[place + 7] = 1);
         let found = pages(&bytes[7..]);
-        assert!(places.iter().all(|place| found.iter().any(|page| page.contains(place))));
+        assert!(call_sites.iter().all(|place| found.iter().any(|page| page.contains(place))));
     }
 }

@@ -5,9 +5,9 @@
 //! code an instruction is, also after inlining.
 
 use super::Done;
+use crate::rewrite::call_sites::{CallSites, Site};
 use crate::rewrite::line_tables::LineTables;
 use crate::rewrite::origins::{self, Origin, Workspace};
-use crate::rewrite::places::{Places, Site};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 use wasm_encoder::reencode::Error;
@@ -124,7 +124,7 @@ fn count<T>(items: &[T]) -> u32 {
 }
 
 impl<'a> Survey<'a> {
-    pub(super) fn new(bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, Places)> {
+    pub(super) fn new(bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, CallSites)> {
         let (survey, places) = Self::default().of(bytes, workspace)?;
         if places.own_actions().any(|action| COUNTING.iter().any(|name| action.ends_with(name))) {
             return Self { sees_counts: true, ..Self::default() }.of(bytes, workspace);
@@ -132,7 +132,7 @@ impl<'a> Survey<'a> {
         Ok((survey, places))
     }
 
-    fn of(self, bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, Places)> {
+    fn of(self, bytes: &'a [u8], workspace: &Workspace) -> Done<(Self, CallSites)> {
         let (mut survey, mut bodies) = (self, Vec::new());
         for payload in Parser::new(0).parse_all(bytes) {
             match payload? {
@@ -232,8 +232,8 @@ impl<'a> Survey<'a> {
     }
 
     /// Marks the uses, and returns their sites.
-    fn places(&mut self) -> Places {
-        let (mut places, mut numbers, mut actions) = (Places::default(), BTreeMap::new(), BTreeMap::new());
+    fn places(&mut self) -> CallSites {
+        let (mut places, mut numbers, mut actions) = (CallSites::default(), BTreeMap::new(), BTreeMap::new());
         for uses in std::mem::take(&mut self.uses).chunk_by(|one, other| one.function == other.function) {
             let symbol = |function| self.symbols.get(&function).copied().unwrap_or_default();
             let (name, mut lines) = (origins::path_of(symbol(uses[0].function)), Vec::new());

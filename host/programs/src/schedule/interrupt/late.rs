@@ -1,8 +1,8 @@
 //! Makes goroutines *late*: delays them at a point for milliseconds, while timers, syncs and messages go on, as on a busy machine.
 
 use super::PointId;
-use crate::chance::{Chance, Purpose};
-use crate::clock::Share;
+use crate::clock::DelayBudget;
+use crate::random::{Purpose, RandomStream};
 use std::collections::BTreeMap;
 
 /// After a delay at a call site, that site has no other one until this many times the delay has passed.
@@ -19,7 +19,7 @@ pub(super) struct Late {
     sites: u64,
     /// The time until which each call site gets no new delay.
     cooldowns: BTreeMap<u64, u64>,
-    all_sites: Share,
+    all_sites: DelayBudget,
 }
 
 impl Late {
@@ -31,20 +31,20 @@ impl Late {
 
     pub(super) fn reseed(&mut self, seed: u64) {
         self.seed = seed;
-        self.sites = 2 << (2 * Chance::keyed(seed, Purpose::Late, [0; 3]).below(3));
+        self.sites = 2 << (2 * RandomStream::keyed(seed, Purpose::Late, [0; 3]).below(3));
     }
 
     /// Returns the delay that a point would have. Each seed has its own call sites: half of them, an eighth, or fewer.
     pub(super) fn draw(&self, (task, number): PointId, site: u64, now: u64) -> Option<u64> {
-        let chance = |key| Chance::keyed(self.seed, Purpose::Late, key);
+        let rng = |key| RandomStream::keyed(self.seed, Purpose::Late, key);
         if self.most == 0
             || self.all_sites.is_spent(now, self.most.saturating_mul(BURST))
-            || chance([0, site, 0]).below(self.sites) != 0
+            || rng([0, site, 0]).below(self.sites) != 0
             || self.cooldowns.get(&site).is_some_and(|until| now < *until)
         {
             return None;
         }
-        let mut own = chance([1, task, number]);
+        let mut own = rng([1, task, number]);
         let most = self.most >> own.below(4);
         (own.below(2) == 0).then(|| 1 + own.below(most.max(1)))
     }

@@ -48,13 +48,13 @@ impl Threads {
 
     /// Returns the threads that wait, if the program has threads.
     pub(crate) fn waiters(&self) -> Option<Vec<Waiter>> {
-        let places = self.places.as_ref()?;
+        let call_sites = self.call_sites.as_ref()?;
         let waiting =
             self.all.iter().filter(|(_, thread)| matches!(thread.state, State::Waiting { .. }) && !thread.is_paused);
         let waiters = waiting.filter_map(|(number, thread)| {
             let (since, stack) = thread.last_wait.as_ref()?;
-            let call = places.own_call(stack).map(|site| places.text(site.action).into());
-            Some(Waiter { wait: [(*number).into(), *since], call, frames: unwind::of_thread(places, stack) })
+            let call = call_sites.own_call(stack).map(|site| call_sites.text(site.action).into());
+            Some(Waiter { wait: [(*number).into(), *since], call, frames: unwind::of_thread(call_sites, stack) })
         });
         Some(waiters.collect())
     }
@@ -136,9 +136,9 @@ impl Threads {
     /// Adds the running thread to the report, if that wants it. The next one that it wants becomes the running one.
     /// Returns the report and the ending of the program after the last one.
     pub(crate) fn describe(&mut self, stack: &WasmBacktrace, memory: &Memory<'_>) -> Option<(String, Ending)> {
-        let places = self.places.clone().expect("a program with threads has places");
-        let own = places.own_call(stack);
-        let mut text = own.map_or("waits".into(), |site| format!("waits in {}", places.text(site.action)));
+        let call_sites = self.call_sites.clone().expect("a program with threads has places");
+        let own = call_sites.own_call(stack);
+        let mut text = own.map_or("waits".into(), |site| format!("waits in {}", call_sites.text(site.action)));
         for (place, (other, is_end)) in self.awaited(self.running, memory).into_iter().enumerate() {
             let and = if place == 0 { "" } else { " and" };
             let other = if other == self.running { "itself".into() } else { self.name(other) };
@@ -148,7 +148,7 @@ impl Threads {
                 write!(text, "{and} for a lock held by {other}")
             };
         }
-        let (stuck, lines) = (self.stuck.as_mut().expect("a report has begun"), places.lines(stack));
+        let (stuck, lines) = (self.stuck.as_mut().expect("a report has begun"), call_sites.lines(stack));
         if stuck.left.front() == Some(&self.running) {
             stuck.left.pop_front();
             match stuck.parts.iter_mut().find(|part| part.text == text && part.stack == lines) {

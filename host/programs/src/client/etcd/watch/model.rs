@@ -2,7 +2,7 @@
 
 use super::super::record::{Record, change, number, pair};
 use super::Watch;
-use crate::chance::{Chance, Purpose};
+use crate::random::{Purpose, RandomStream};
 use serde_json::{Value, json};
 
 /// The newest revision while the watch runs. Two more writes follow.
@@ -13,9 +13,9 @@ fn revision(event: &Value) -> u64 {
 }
 
 /// Draws the events of a revision: a put, or a transaction that sets or deletes two keys.
-fn draw(chance: &mut Chance, revision: u64) -> Vec<Value> {
+fn draw(rng: &mut RandomStream, revision: u64) -> Vec<Value> {
     let put = |key| json!({ "kv": pair(key, &format!("{revision}xx"), revision) });
-    match chance.below(4) {
+    match rng.below(4) {
         0 => ["kt1a", "kt1b"].map(put).into(),
         1 => ["kt1a", "kt1b"].map(|key| json!({ "type": "DELETE", "kv": pair(key, "", revision) })).into(),
         _ => vec![put("k0")],
@@ -49,17 +49,17 @@ fn is_accepted(log: &[Vec<Value>], start: u64, messages: &[Value], early: u64) -
     record.found.is_empty() && watch.next > NEWEST
 }
 
-fn correct_stream(chance: &mut Chance, log: &[Value], mut next: u64) -> Vec<Value> {
+fn correct_stream(rng: &mut RandomStream, log: &[Value], mut next: u64) -> Vec<Value> {
     let mut messages = vec![json!({ "created": true })];
-    if chance.below(3) == 0 {
+    if rng.below(3) == 0 {
         next += 1;
         messages.push(json!({ "canceled": true, "compact_revision": next }));
     }
     while next <= NEWEST {
-        let last = chance.within((next, NEWEST));
+        let last = rng.within((next, NEWEST));
         let events = Vec::from_iter(log.iter().filter(|event| (next..=last).contains(&revision(event))));
         messages.push(json!({ "events": events, "header": { "revision": NEWEST } }));
-        messages.extend((chance.below(3) == 0).then(|| json!({ "header": { "revision": last } })));
+        messages.extend((rng.below(3) == 0).then(|| json!({ "header": { "revision": last } })));
         next = last + 1;
     }
     messages
@@ -98,11 +98,11 @@ fn damages(events: &[Value], place: usize) -> Vec<(&'static str, Vec<Value>)> {
 #[test]
 fn the_checker_and_the_model_accept_correct_streams_and_refuse_each_damage() {
     for seed in 0..30 {
-        let mut chance = Chance::new(seed, Purpose::Etcd);
-        let log = Vec::from_iter((2..=NEWEST + 2).map(|revision| draw(&mut chance, revision)));
-        let (all, start, early) = (log.concat(), chance.within((2, 5)), chance.within((2, NEWEST)));
+        let mut rng = RandomStream::new(seed, Purpose::Etcd);
+        let log = Vec::from_iter((2..=NEWEST + 2).map(|revision| draw(&mut rng, revision)));
+        let (all, start, early) = (log.concat(), rng.within((2, 5)), rng.within((2, NEWEST)));
         let verdicts = |stream: &[Value]| [is_allowed(&all, start, stream), is_accepted(&log, start, stream, early)];
-        let stream = correct_stream(&mut chance, &all, start);
+        let stream = correct_stream(&mut rng, &all, start);
         assert_eq!(verdicts(&stream), [true; 2], "seed {seed}: {stream:?}");
         for (at, message) in stream.iter().enumerate() {
             let Some(events) = message["events"].as_array() else { continue };
@@ -114,7 +114,7 @@ fn the_checker_and_the_model_accept_correct_streams_and_refuse_each_damage() {
         // Some selections of the messages are correct, and others are not.
         for _ in 0..10 {
             let copies =
-                |message: &Value| vec![message.clone(); [0, 1, 1, 1, 2][usize::try_from(chance.below(5)).unwrap()]];
+                |message: &Value| vec![message.clone(); [0, 1, 1, 1, 2][usize::try_from(rng.below(5)).unwrap()]];
             let selection = Vec::from_iter(stream.iter().flat_map(copies));
             let [model, checker] = verdicts(&selection);
             assert_eq!(model, checker, "seed {seed}: {selection:?}");

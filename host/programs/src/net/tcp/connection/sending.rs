@@ -1,12 +1,12 @@
 //! Sends segments, and repeats lost ones.
 
 use super::{Connection, Stage, microseconds};
-use crate::chance::unusual::SegmentSizes;
 use crate::errno::Errno;
 use crate::net::tcp::outgoing::Chunk;
 use crate::net::tcp::remnant::Remnant;
 use crate::net::tcp::segment::{ACK, END, PROBE, RESET, SYN, Segment};
 use crate::net::tcp::timers::{ANSWER_TRIES, CLOSED_TRIES, DATA_TRIES, DIAL_TRIES, REMEMBER};
+use crate::random::unusual::SegmentSizes;
 
 impl Connection {
     /// Returns when [`Connection::tick`] must be called.

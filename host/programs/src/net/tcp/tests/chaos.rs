@@ -35,7 +35,7 @@ fn attack(seed: u64) {
         datagram.truncate(usize::try_from(random.below(50)).unwrap());
         machine.receive(CLIENT, &datagram, network.now);
         let answers = [machine.write(server, b"more", network.now).err(), machine.read(server, 9, network.now).err()];
-        assert!(!answers.contains(&Some(Stop::Failed(Errno::BadDescriptor))));
+        assert!(!answers.contains(&Some(SyscallError::Failed(Errno::BadDescriptor))));
         machine.tick(network.now);
         machine.take_datagrams(network.now);
     }

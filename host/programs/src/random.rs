@@ -47,9 +47,9 @@ pub(crate) enum Purpose {
 
 /// A stream of random numbers.
 #[derive(Clone, Debug)]
-pub(crate) struct Chance(Pcg64Mcg);
+pub(crate) struct RandomStream(Pcg64Mcg);
 
-impl Chance {
+impl RandomStream {
     /// Creates the stream of a seed for a purpose.
     pub(crate) fn new(seed: u64, purpose: Purpose) -> Self {
         let high = mix(seed ^ mix(purpose as u64));

@@ -1,6 +1,6 @@
 //! Collects the files that a program writes, so that the user can open them after a failure.
 
-use super::{Files, InodeId, Place};
+use super::{Files, InodeId, ResolvedPath};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A file that a program has written.
@@ -16,7 +16,7 @@ pub struct WrittenFile {
 
 /// The files so far.
 #[derive(Debug)]
-pub(crate) struct Kept {
+pub(crate) struct CapturedFiles {
     written: BTreeSet<InodeId>,
     /// The last removed file of each path.
     removed: BTreeMap<String, Vec<u8>>,
@@ -24,7 +24,7 @@ pub(crate) struct Kept {
     room: usize,
 }
 
-impl Kept {
+impl CapturedFiles {
     pub(crate) fn new(room: usize) -> Self {
         Self { written: BTreeSet::new(), removed: BTreeMap::new(), room }
     }
@@ -35,9 +35,9 @@ impl Kept {
     }
 
     /// The program is about to remove a name. A test removes its temporary folder also if it fails.
-    pub(crate) fn remove(&mut self, files: &mut Files, place: &Place) {
-        let Some(inode) = place.inode.filter(|inode| self.room > 0 && self.written.contains(inode)) else { return };
-        let path = files.path_of(place);
+    pub(crate) fn remove(&mut self, files: &mut Files, resolved: &ResolvedPath) {
+        let Some(inode) = resolved.inode.filter(|inode| self.room > 0 && self.written.contains(inode)) else { return };
+        let path = files.path_of(resolved);
         self.room += self.removed.remove(&path).map_or(0, |earlier| earlier.len());
         if let Some(bytes) = files.bytes(inode).ok().filter(|bytes| bytes.len() <= self.room) {
             self.room -= bytes.len();

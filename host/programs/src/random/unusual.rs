@@ -1,7 +1,7 @@
 //! Draws when the machine behaves in a legal but rare way, such as reusing a port that was just freed.
 //! Each [`Variation`] has its own random numbers, so turning one off does not change the others.
 
-use super::{Chance, Purpose};
+use super::{Purpose, RandomStream};
 use raftbox_scenario::schedule::{Variation, Variations};
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -26,7 +26,7 @@ impl Unusual {
         let count = &mut self.counts[kind as usize];
         *count += 1;
         self.allowed.has(kind)
-            && Chance::keyed(self.seed, Purpose::Unusual, [kind as u64, *count, 0]).below(ONE_IN) == 0
+            && RandomStream::keyed(self.seed, Purpose::Unusual, [kind as u64, *count, 0]).below(ONE_IN) == 0
     }
 
     pub(crate) fn segment_sizes(&self) -> SegmentSizes {
@@ -57,11 +57,12 @@ impl SegmentSizes {
     /// Returns the most bytes of the segment with a sequence number.
     pub(crate) fn limit(self, sequence: u64) -> u64 {
         if self.allowed.has(Variation::TinySegments) {
-            let mut chance = Chance::keyed(self.seed, Purpose::Unusual, [Variation::TinySegments as u64, sequence, 0]);
-            if chance.below(Self::TINY_ONE_IN) == 0 {
+            let mut rng =
+                RandomStream::keyed(self.seed, Purpose::Unusual, [Variation::TinySegments as u64, sequence, 0]);
+            if rng.below(Self::TINY_ONE_IN) == 0 {
                 // The scale is 2 to 256 bytes, so that cuts fall into a length prefix as well as into a body.
-                let scale = 2 << chance.below(8);
-                return 1 + chance.below(scale);
+                let scale = 2 << rng.below(8);
+                return 1 + rng.below(scale);
             }
         }
         if self.allowed.has(Variation::Segments) { Self::ETHERNET } else { u64::MAX }

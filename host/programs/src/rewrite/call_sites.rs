@@ -44,7 +44,7 @@ impl From<Site> for Fields {
 }
 
 #[derive(Debug, Default, Serialize, Deserialize)]
-pub(crate) struct Places {
+pub(crate) struct CallSites {
     texts: Vec<String>,
     #[serde(skip)]
     numbers: BTreeMap<String, usize>,
@@ -60,7 +60,7 @@ pub(crate) struct Places {
     pub(crate) checks_fuel_after_copies: bool,
 }
 
-impl Places {
+impl CallSites {
     /// Reads those of a module. Only a program with threads has some.
     pub(crate) fn of(module: &[u8]) -> Option<Self> {
         Parser::new(0).parse_all(module).flatten().find_map(|payload| match payload {
