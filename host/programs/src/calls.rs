@@ -38,7 +38,7 @@ pub(crate) mod steady;
 mod streams;
 mod system;
 mod taps;
-pub(crate) mod threads;
+mod threads;
 mod waiting;
 mod yielding;
 
@@ -159,6 +159,12 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
     sockets::define(linker)?;
     socket_calls::define(linker)?;
     define_for_go(linker)
+}
+
+/// Defines the functions of a program with threads. Some of them replace those of [`define()`].
+pub(crate) fn define_for_threads(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    threads::define(linker)?;
+    io_points::define(linker)
 }
 
 /// Defines `poll_oneoff` and `proc_exit`. They need the caller itself, for its fuel or its stack.

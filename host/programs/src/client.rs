@@ -8,6 +8,8 @@
 //! | `workload`, `registers`, `collections` | the choice of operations, and the meaning of their replies |
 //! | `worker`, `readers` | the connections that send them, and those that read at one server each |
 //! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
+//! | `operation` | operations and the meanings of replies, in any protocol |
+//! | `dialect` | the user's additions to a protocol |
 //! | `wording` | replies whose text contradicts their status |
 //! | `protocol`, `http` | requests and replies as bytes |
 //! | `errands`, `rpc` | administration, and the state of each server |
@@ -16,11 +18,13 @@
 //! | `v0_1_2` | the workload of runs that release 0.1.2 saved |
 
 mod collections;
+mod dialect;
 mod elements;
 mod errands;
 mod etcd;
 mod http;
 mod lock;
+mod operation;
 mod operator;
 mod protocol;
 mod readers;
@@ -40,7 +44,8 @@ use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::net::Host;
 use crate::process::{Ended, Execution, Process};
 use crate::random::RandomStream;
-pub use protocol::{Dialect, Protocol};
+pub use dialect::Dialect;
+pub use protocol::Protocol;
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::{Window, Workload};

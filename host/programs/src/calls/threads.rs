@@ -201,10 +201,9 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
 }
 
 /// Defines the functions. Some take the place of those for a program without threads.
-pub(crate) fn define(linker: &mut Linker<Process>) -> Result<()> {
+pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker.allow_shadowing(true);
     define_waiting(linker)?;
-    super::io_points::define(linker)?;
     linker.func_wrap("wasi", "thread-spawn", |mut caller: Caller<'_>, argument: u32| {
         let Process { threads, choices, .. } = caller.data_mut();
         threads.spawn(argument, choices)

@@ -4,9 +4,9 @@
 
 use super::elements::{Elements, FIRST, candidates};
 use super::lock::Lock;
-use super::protocol::{Action, Operation, Reply};
 use super::workload::{Generator, Outcome, PAUSE};
 use super::{Config, Plan, RANGE};
+use crate::client::operation::{Action, Operation, Reply};
 use crate::random::{Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};

@@ -1,8 +1,8 @@
 //! The built-in client's requests outside the history (*errands*): those of `admin`, and the polling of each server's state.
 
-use super::protocol::excerpt;
 use super::rpc::Rpc;
 use super::{Config, LOOK, Plan};
+use crate::client::operation::excerpt;
 use crate::clock::START;
 use crate::corrections::Addition;
 use crate::errno::SyscallResult;

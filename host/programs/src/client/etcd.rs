@@ -10,8 +10,8 @@ mod record;
 mod transactions;
 mod watch;
 
-use super::protocol::{Action, Operation};
 use super::{Config, Plan, http, report};
+use crate::client::operation::{Action, Operation};
 use crate::errno::SyscallResult;
 use crate::process::Process;
 use crate::random::{Purpose, RandomStream};

@@ -1,6 +1,6 @@
 //! Requests and responses of HTTP/1.1, as bytes.
 
-use super::protocol::Envelope;
+use crate::client::dialect::Envelope;
 use crate::corrections::Addition;
 use httparse::Status;
 

@@ -1,6 +1,6 @@
 //! Tracks who may hold a lock. At the end the client releases the lock for each possible owner, so the lock must then be free.
 
-use super::protocol::{Action, Reply};
+use crate::client::operation::{Action, Reply};
 use crate::random::RandomStream;
 
 /// The most rejections of the last releases. Some servers reject a release for an owner that does not hold the lock.

@@ -1,13 +1,14 @@
 //! The requests of the built-in client in each protocol, and the meaning of replies.
 
 use super::{http, wording};
+use crate::client::dialect::{Dialect, Envelope};
+use crate::client::operation::{Action, Operation, Reply, excerpt};
 use crate::corrections::{Addition, Version};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
-use raftbox_scenario::placeholder::{self, IDS};
+use raftbox_scenario::placeholder;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use std::collections::BTreeMap;
 
 /// The errors by which Redis servers reject a command. [`Dialect::reconsider`] has the exceptions.
 const REJECTIONS: [&str; 7] = ["MOVED", "ASK", "READONLY", "LOADING", "CLUSTERDOWN", "NOAUTH", "ERR unknown command"];
@@ -24,181 +25,6 @@ pub enum Protocol {
     Redis(String, String, Option<String>),
     /// HTTP/1.1. A request is a method, a path and a body.
     Http(String, String, Option<String>),
-}
-
-/// The ways in which servers differ from the usual form of their protocol.
-#[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Dialect {
-    /// Headers of each HTTP request.
-    pub headers: BTreeMap<String, String>,
-    /// The path of the value in the JSON that answers a read, with dots between its parts.
-    pub answer: Option<String>,
-    /// Statuses and texts that mean that a key has no value.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub missing: Vec<String>,
-    /// Statuses and texts that mean that a compare-and-set found another value.
-    pub mismatch: Vec<String>,
-    /// Statuses and texts that mean that an operation had no effect.
-    pub rejected: Vec<String>,
-    /// Statuses and texts that mean that an operation may have an effect.
-    pub unknown: Vec<String>,
-    /// The request to delete a key, if it is not the default one. With an empty one, the client never deletes.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub delete: Option<String>,
-    /// The version of the machine. The client of a saved run behaves as it did then.
-    #[serde(skip)]
-    pub version: Version,
-}
-
-/// The parts of a request that are not in its text.
-#[derive(Clone, Copy)]
-pub(super) struct Envelope<'a> {
-    pub(super) host: &'a str,
-    /// The values of [`IDS`]. Only the operations of the history have them.
-    pub(super) ids: Option<[u64; 2]>,
-    pub(super) dialect: &'a Dialect,
-}
-
-impl Envelope<'_> {
-    fn has_placeholders(self) -> bool {
-        self.dialect.version.has(Addition::MorePlaceholders)
-    }
-
-    fn fill(self, text: &str) -> String {
-        match self.ids {
-            _ if !self.has_placeholders() => text.to_owned(),
-            Some(ids) => placeholder::fill(text, IDS, ids),
-            None => placeholder::unescape(text),
-        }
-    }
-
-    /// Returns the user's headers, except those that need an id which this request lacks.
-    pub(super) fn headers(self) -> BTreeMap<String, String> {
-        let all = self.dialect.headers.iter().map(|(name, value)| (name.clone(), self.fill(value)));
-        all.filter(|(_, value)| !self.has_placeholders() || !IDS.iter().any(|id| value.contains(id))).collect()
-    }
-}
-
-impl Dialect {
-    pub(super) fn is_careful(&self) -> bool {
-        self.version.has(Addition::CarefulClient)
-    }
-
-    /// Returns the meaning that the user has given to a reply. In HTTP, a number is a status.
-    fn meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
-        let as_status =
-            |sign: &str| sign.parse::<u16>().ok().filter(|sign| status.is_some() && (100..600).contains(sign));
-        let fits = |sign: &&String| as_status(sign).map_or_else(|| text.contains(*sign), |sign| Some(sign) == status);
-        let meanings = [
-            (&self.unknown, Some(Reply::Unknown)),
-            (&self.rejected, Some(Reply::Rejected)),
-            (&self.mismatch, action.is_conditional().then_some(Reply::Mismatch)),
-            (&self.missing, (action == Action::Read).then_some(Reply::Value(None))),
-            (&self.missing, (action == Action::Delete).then_some(Reply::Rejected)),
-        ];
-        // A server can use one status for a missing key and for errors. So for a read, a text in `missing` wins over other matches.
-        if action == Action::Read && self.missing.iter().filter(fits).any(|sign| as_status(sign).is_none()) {
-            return Some(Reply::Value(None));
-        }
-        meanings.into_iter().find_map(|(signs, reply)| reply.filter(|_| signs.iter().any(|sign| fits(&sign))))
-    }
-
-    /// Returns the meaning of a reply with this text, if the protocol alone gives it the `usual` one.
-    fn reconsider(&self, action: Action, status: Option<u16>, text: &str, usual: Reply) -> Reply {
-        match usual {
-            _ if let Some(reply) = self.meaning(action, status, text) => reply,
-            _ if !self.is_careful() => usual,
-            // Servers with Raft also send CLUSTERDOWN if they lose the leadership after they have appended the command.
-            Reply::Rejected if text.starts_with("CLUSTERDOWN") || wording::is_interrupted(text) => Reply::Unknown,
-            Reply::Done | Reply::Value(_)
-                if !matches!(status, Some(404 | 410)) && wording::reports_failure(action, text) =>
-            {
-                Reply::Unclear
-            }
-            _ => usual,
-        }
-    }
-
-    /// Returns the value in the body that answers a read.
-    fn value(&self, key: &str, body: &str) -> Option<String> {
-        let text = match (&self.answer, serde_json::from_str::<Value>(body)) {
-            (Some(path), Ok(json)) => {
-                match json
-                    .pointer(&format!("/{}", placeholder::unescape(path).replace('.', "/").replace("{key}", key)))?
-                {
-                    Value::String(text) => text.clone(),
-                    other => other.to_string(),
-                }
-            }
-            _ => body.trim().trim_matches('"').to_owned(),
-        };
-        Some(text).filter(|text| !["", "null"].contains(&text.as_str()))
-    }
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Action {
-    Read,
-    Write(u64),
-    Delete,
-    /// Replaces the first value by the second one.
-    Cas(u64, u64),
-    /// Takes a lock for this owner. A compare-and-set releases it.
-    Acquire(u64),
-}
-
-impl Action {
-    /// Whether a server can answer it with no.
-    pub(super) fn is_conditional(self) -> bool {
-        matches!(self, Self::Cas(..) | Self::Acquire(_))
-    }
-}
-
-#[derive(Clone, Copy, Debug)]
-pub(super) struct Operation {
-    pub(super) key: u32,
-    pub(super) action: Action,
-}
-
-impl Operation {
-    pub(super) fn key(self) -> String {
-        format!("k{}", self.key)
-    }
-
-    /// Its name in a history.
-    pub(super) fn name(self) -> &'static str {
-        match self.action {
-            Action::Read => "read",
-            Action::Delete => "delete",
-            Action::Write(_) | Action::Acquire(_) => "write",
-            Action::Cas(..) => "cas",
-        }
-    }
-
-    /// Its argument in a history.
-    pub(super) fn value(self) -> Value {
-        match self.action {
-            Action::Read | Action::Delete => Value::Null,
-            Action::Write(new) | Action::Acquire(new) => json!(new),
-            Action::Cas(old, new) => json!([old, new]),
-        }
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Reply {
-    /// The result of a read.
-    Value(Option<String>),
-    /// The value was written.
-    Done,
-    /// A compare-and-set found another value.
-    Mismatch,
-    /// The operation had no effect.
-    Rejected,
-    /// The operation may have an effect, or none.
-    Unknown,
-    /// The status reports a success, and the text a failure. A workload gets `Unknown` instead.
-    Unclear,
 }
 
 impl Protocol {
@@ -352,11 +178,6 @@ fn words<'a>(mut command: &'a str, dialect: &Dialect) -> impl Iterator<Item = &'
 fn first_word(text: &str) -> (&str, &str) {
     let text = text.trim();
     text.split_once(char::is_whitespace).map_or((text, ""), |(word, rest)| (word, rest.trim()))
-}
-
-/// Returns the start of a server's text, for an error message.
-pub(super) fn excerpt(text: &str) -> String {
-    raftbox_event::excerpt(text, 100)
 }
 
 fn etcd_request(operation: Operation, text: &dyn Fn(u64) -> String) -> (&'static str, Value) {

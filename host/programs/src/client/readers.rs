@@ -4,8 +4,8 @@
 //! any server. Such a request even reaches a paused leader together with the news of its successor. While the cluster does not work, a
 //! refused reader asks again soon, to get the first answer of a new leader or a restarted server.
 
-use super::protocol::{Action, Operation};
 use super::workload::PAUSE;
+use crate::client::operation::{Action, Operation};
 use crate::random::{Purpose, RandomStream};
 
 /// After one of this many successful reads, the reader also reads a random key.

@@ -3,9 +3,9 @@
 //! A value is a number that no other write has, and often some padding. A reply that the client cannot understand must not become a
 //! violation, and an operation that never works must not pass. So both are mistakes in the cluster file.
 
-use super::protocol::{Action, Operation, Reply, excerpt};
 use super::workload::{Generator, Outcome, PAUSE};
 use super::{Config, wording};
+use crate::client::operation::{Action, Operation, Reply, excerpt};
 use crate::random::{Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

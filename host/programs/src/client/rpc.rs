@@ -1,7 +1,7 @@
 //! A request on a connection of its own, beside the operations of the history.
 
-use super::protocol::Envelope;
 use super::{Config, REPLY_BYTES_MAX, describe};
+use crate::client::dialect::Envelope;
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::net::Host;
 use crate::net::tcp::{Address, SocketId};

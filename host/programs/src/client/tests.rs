@@ -1,7 +1,7 @@
 //! Tests how the workloads end with servers that refuse, or whose replies are unclear.
 
-use super::protocol::{Action, Operation, Reply};
 use super::{Collections, Config, Generator, Plan, Registers};
+use crate::client::operation::{Action, Operation, Reply};
 use serde_json::json;
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
 //! The workload of release 0.1.2, for its saved runs: plain numbers in registers, without bursts. It must never change.
 
 use super::Config;
-use super::protocol::{Action, Operation, Reply};
 use super::workload::{Generator, Outcome, PAUSE};
+use crate::client::operation::{Action, Operation, Reply};
 use crate::random::{Purpose, RandomStream};
 use serde_json::{Value, json};
 

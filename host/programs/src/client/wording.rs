@@ -1,6 +1,6 @@
 //! Notices replies whose words contradict their status. The client does not guess their meaning: the cluster file must give it.
 
-use super::protocol::{Action, Reply, excerpt};
+use crate::client::operation::{Action, Reply, excerpt};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,8 +1,9 @@
 //! A worker of the built-in client: it connects, sends one operation at a time, and prints it.
 
-use super::protocol::{Action, Envelope, Operation, Reply};
 use super::readers::Contact;
 use super::{Client, Config, Etcd, REPLY_BYTES_MAX, describe, report};
+use crate::client::dialect::Envelope;
+use crate::client::operation::{Action, Operation, Reply};
 use crate::clock::START;
 use crate::corrections::Addition;
 use crate::errno::{Errno, SyscallError, SyscallResult};

@@ -1,6 +1,6 @@
 //! A workload chooses the operations of the built-in client, and decides what their replies show.
 
-use super::protocol::{Operation, Reply};
+use crate::client::operation::{Operation, Reply};
 use serde_json::Value;
 
 /// The pause between two operations of a worker, in nanoseconds.

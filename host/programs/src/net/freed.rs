@@ -1,8 +1,11 @@
 //! Reuses the last port that a test has freed, in some seeds. Linux chooses ports at random, so the next socket can get the same one.
 
-use super::tcp::FREE;
 use crate::random::unusual::Unusual;
 use raftbox_scenario::schedule::Variation;
+use std::ops::RangeInclusive;
+
+/// The ports for programs that do not name one (`ip_local_port_range`).
+pub(super) const EPHEMERAL_PORTS: RangeInclusive<u16> = 32_768..=60_999;
 
 #[derive(Debug, Default)]
 pub(crate) struct FreedPorts {
@@ -12,7 +15,7 @@ pub(crate) struct FreedPorts {
 
 impl FreedPorts {
     pub(super) fn add(&mut self, port: u16) {
-        if FREE.contains(&port) {
+        if EPHEMERAL_PORTS.contains(&port) {
             self.last = Some(port);
         }
     }

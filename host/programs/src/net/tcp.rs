@@ -39,7 +39,6 @@ mod timers;
 
 pub(crate) use super::ip::{Ip, LOCALHOST};
 pub(crate) use options::SocketOption;
-pub(crate) use ports::FREE;
 #[cfg(test)]
 use segment::describe;
 

@@ -9,8 +9,9 @@
 //! | 4 | a checksum |
 
 use crate::errno::{Errno, SyscallResult};
+use crate::net::freed::EPHEMERAL_PORTS;
 use crate::net::ip::{is_loopback, is_wildcard, localhost_of, overlap};
-use crate::net::tcp::{Address, FREE, Ip, LOCALHOST, SocketId};
+use crate::net::tcp::{Address, Ip, LOCALHOST, SocketId};
 use raftbox_event::datagram::wire::UDP as PROTOCOL;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -81,7 +82,7 @@ impl Udp {
         let is_free = |port: &u16| !self.sockets.values().any(|one| one.at.port == *port && overlap(one.at.ip, at.ip));
         let port = match at.port {
             0 => {
-                let next = FREE.skip(self.opened as usize % FREE.len()).chain(FREE);
+                let next = EPHEMERAL_PORTS.skip(self.opened as usize % EPHEMERAL_PORTS.len()).chain(EPHEMERAL_PORTS);
                 self.freed.take().into_iter().chain(next).find(is_free)
             }
             port => Some(port).filter(is_free),
@@ -232,7 +233,10 @@ mod tests {
         }
         assert_eq!(other.read(server, 9), Err(Errno::Again.into()));
         (0..1000).for_each(|_| other.receive(one.own, &datagram));
-        assert_eq!(other.read(server, 4), Ok((Address { ip: one.own, port: *FREE.start() }, b"hell".to_vec())));
+        assert_eq!(
+            other.read(server, 4),
+            Ok((Address { ip: one.own, port: *EPHEMERAL_PORTS.start() }, b"hell".to_vec()))
+        );
         assert_eq!(std::iter::from_fn(|| other.read(server, 9).ok()).count(), 275, "the buffer was full");
     }
 

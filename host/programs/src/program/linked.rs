@@ -21,7 +21,7 @@ impl Linked {
         let mut linker = Linker::new(main.engine());
         calls::define(&mut linker, in_cluster)?;
         if form == Form::Threads {
-            calls::threads::define(&mut linker)?;
+            calls::define_for_threads(&mut linker)?;
         }
         calls::rust::define(&mut linker, main)?;
         Ok(Self { main: linker.instantiate_pre(main)?, split, form, linker })

@@ -5,7 +5,7 @@ mod model;
 
 use super::record::{Change, Record, change, number, words};
 use super::transactions;
-use crate::client::protocol::excerpt;
+use crate::client::operation::excerpt;
 use crate::client::rpc::Rpc;
 use crate::client::{Config, Plan, http};
 use crate::errno::SyscallResult;

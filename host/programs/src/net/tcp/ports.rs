@@ -2,11 +2,8 @@
 
 use super::{Address, Ip, LOCALHOST, Route, SocketId, Sockets};
 use crate::errno::{Errno, SyscallResult};
+use crate::net::freed::EPHEMERAL_PORTS;
 use crate::net::ip::{is_loopback, is_wildcard, localhost_of, overlap};
-use std::ops::RangeInclusive;
-
-/// The ports for programs that do not name one (`ip_local_port_range`).
-pub(crate) const FREE: RangeInclusive<u16> = 32_768..=60_999;
 
 /// Spreads the bits of a number (the finaliser of SplitMix64).
 pub(super) fn mix(value: u64) -> u64 {
@@ -39,14 +36,14 @@ impl Sockets {
 
     /// Each boot begins with another port. Otherwise a new connection could meet one that the other machine still has.
     pub(super) fn choose_first_port(&mut self) {
-        let step = mix(self.boot.into()) % FREE.len() as u64;
-        self.next_port = FREE.start() + u16::try_from(step).unwrap_or_default();
+        let step = mix(self.boot.into()) % EPHEMERAL_PORTS.len() as u64;
+        self.next_port = EPHEMERAL_PORTS.start() + u16::try_from(step).unwrap_or_default();
     }
 
     fn free_port(&mut self) -> Option<u16> {
-        for _ in FREE {
+        for _ in EPHEMERAL_PORTS {
             let port = self.next_port;
-            self.next_port = if port == *FREE.end() { *FREE.start() } else { port + 1 };
+            self.next_port = if port == *EPHEMERAL_PORTS.end() { *EPHEMERAL_PORTS.start() } else { port + 1 };
             if !self.is_used(Address { port, ip: 0 }, false) {
                 return Some(port);
             }
