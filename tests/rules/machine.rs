@@ -30,6 +30,7 @@ fn a_module_of_the_machine_uses_only_those_before_it() {
 #[test]
 fn the_machine_and_the_runner_of_go_tests_know_no_course() {
     absent("host/programs", &["raftbox_course"], &[], "reports are bytes to the machine");
+    absent("host/client", &["raftbox_course"], &[], "the client knows only its machine");
     let knowing = ["host/src/test/lab.rs", "host/src/test/course.rs", "host/src/test/runner.rs"];
     absent("host/src/test", &["course::", "lab::"], &knowing, "a lab is one judge of tests among others");
 }

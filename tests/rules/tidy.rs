@@ -148,8 +148,20 @@ fn the_page_stands_on_the_host_and_nothing_stands_on_the_page() {
         let mut host = manifest.lines().filter(|line| line.starts_with("raftbox"));
         assert!(!host.any(|line| line.contains("features")), "{package} takes more of the host than it needs");
     }
-    let layers = ["event", "observe", "check", "scenarios", "gate", "sim", "programs", "toolchain", "explain", "tools"]
-        .map(|layer| format!("host/{layer}"));
+    let layers = [
+        "event",
+        "observe",
+        "check",
+        "scenarios",
+        "gate",
+        "sim",
+        "programs",
+        "client",
+        "toolchain",
+        "explain",
+        "tools",
+    ]
+    .map(|layer| format!("host/{layer}"));
     for below in layers.iter().map(String::as_str).chain(["host", "node-guest", "node-guest/abi", "node-guest/bytes"]) {
         assert!(
             !below.starts_with("host/") || !manifest(&format!("{below}/Cargo.toml")).contains("\ndefault ="),
@@ -182,7 +194,9 @@ fn nothing_that_makes_a_run_reads_the_machine() {
 #[test]
 fn the_world_and_the_scheduler_never_decode_raft() {
     let words = ["Note::", "note::Body", "raftbox_abi::Note"];
-    for folder in ["host/sim/src/world", "host/sim/src/scheduler", "host/sim/src/engine", "host/programs"] {
+    for folder in
+        ["host/sim/src/world", "host/sim/src/scheduler", "host/sim/src/engine", "host/programs", "host/client"]
+    {
         absent(folder, &words, &[], "notes are for checkers, text and view");
     }
 }

@@ -4,7 +4,7 @@
 use crate::random::{Purpose, RandomStream};
 
 /// The time at which every run starts: 2026-01-01, 00:00 UTC, in nanoseconds.
-pub(crate) const START: u64 = 1_767_225_600_000_000_000;
+pub const START: u64 = 1_767_225_600_000_000_000;
 /// The number of the clock that tells the date. The other clocks only measure time.
 pub(crate) const WALL: u32 = 0;
 /// The number of the monotonic clock.

@@ -52,13 +52,6 @@ pub(crate) enum Addition {
     FreeDate,
     /// An assertion or an entry of the history needs no newline, and a panic begins a line.
     UnfinishedLines,
-    /// The built-in client sends bursts and wrong old values, watches etcd, and prints errors and counts.
-    HarderClient,
-    /// The built-in client recognises forms in HTTP, and quoted words in commands of Redis.
-    RequestSyntax,
-    /// The built-in client reports unclear replies, demands a free lock, checks each event of a watch, tells similar `admin`
-    /// requests apart, and notices a replica that has fallen back.
-    CarefulClient,
     /// `{node0}`, `{client}` and `{id}` have values, and a backslash keeps other braces.
     MorePlaceholders,
     /// A sync of a new file can leave its name unsynced, whatever its rights are.
@@ -67,8 +60,6 @@ pub(crate) enum Addition {
     /// one, a sync of a range leaves the rest unsynced, `pwrite` obeys `O_APPEND`, and `flock` gives up its old lock. Files have times of access,
     /// paths a limit, and the machine more folders. Saved runs keep the wrong results, so that they repeat.
     LinuxFiles,
-    /// The built-in client sends the requests of `admin` only during the random faults.
-    AdminWindow,
     /// An old unsynced write that later ones have overwritten survives no crash.
     ForgottenVersions,
     /// A thread that never waits gets growing pauses. Go programs that were built earlier never ask for them.
@@ -79,20 +70,12 @@ pub(crate) enum Addition {
     SyncsWithoutInput,
     /// `statfs` shows that a fault has filled the disk, and a removed file then makes room.
     RoomOnFullDisk,
-    /// The built-in client has a reader at each of several servers, and sends them rushes of operations.
-    Readers,
-    /// It deletes keys of Redis and etcd without being asked to.
-    DefaultDeletes,
-    /// The operator says why it takes a reply with a good status for a refusal.
-    NamedRefusals,
     /// inotify reports opens, reads and an overflow, checks rights, and keeps watching a removed file while it is open.
     LinuxWatches,
     /// Notes say when a program reads damaged data, or gets the error of an earlier sync.
     DiskNotes,
     /// Bytes that were rewritten and synced no longer count as damaged.
     RepairedBytes,
-    /// The built-in client takes the status 410 for a missing key.
-    GoneKeys,
     /// A fact can have colours, stand in JSON or logfmt, and lack its newline at an exit.
     WrappedFacts,
 }
@@ -101,30 +84,19 @@ impl Addition {
     /// The first version that has it.
     const fn since(self) -> Version {
         match self {
-            Self::PathNotes
-            | Self::UnsyncedNames
-            | Self::DiskSpace
-            | Self::OptionalKeepalive
-            | Self::FreeDate
-            | Self::HarderClient
-            | Self::RequestSyntax => Version::V0_1_3,
+            Self::PathNotes | Self::UnsyncedNames | Self::DiskSpace | Self::OptionalKeepalive | Self::FreeDate => {
+                Version::V0_1_3
+            }
             Self::UnfinishedLines
-            | Self::CarefulClient
             | Self::MorePlaceholders
             | Self::UnsyncedRights
             | Self::LinuxFiles
-            | Self::AdminWindow
             | Self::ForgottenVersions
             | Self::LoopPauses => Version::V0_1_4,
-            Self::Facts
-            | Self::SyncsWithoutInput
-            | Self::RoomOnFullDisk
-            | Self::Readers
-            | Self::DefaultDeletes
-            | Self::NamedRefusals
-            | Self::LinuxWatches
-            | Self::DiskNotes => Version::V0_1_5,
-            Self::RepairedBytes | Self::GoneKeys | Self::WrappedFacts => Version::V0_1_6,
+            Self::Facts | Self::SyncsWithoutInput | Self::RoomOnFullDisk | Self::LinuxWatches | Self::DiskNotes => {
+                Version::V0_1_5
+            }
+            Self::RepairedBytes | Self::WrappedFacts => Version::V0_1_6,
         }
     }
 }

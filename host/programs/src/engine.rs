@@ -10,10 +10,10 @@ mod simulated;
 mod storage;
 mod sync_errors;
 
-use crate::client;
 use crate::clock::Clock;
 use crate::corrections::Version;
 use crate::ending::Ending;
+use crate::native::NativeBoot;
 use crate::process::{self, Execution, Process, run_turn};
 use crate::program::Program;
 use crate::schedule::Schedule;
@@ -21,7 +21,7 @@ use crate::settings::Settings;
 use addresses::Addresses;
 use raftbox_abi::Boot;
 use raftbox_abi::boundary::status;
-use raftbox_event::{Endpoint, NodeId, is_client, is_server};
+use raftbox_event::{Endpoint, NodeId};
 use raftbox_scenario::ProgramBoot;
 use raftbox_scenario::placeholder::FAULTS_LEFT;
 use raftbox_sim::engine::wasmtime::Witness;
@@ -135,18 +135,7 @@ impl ProgramNode {
         settings.args.extend(command.iter().flatten().cloned());
         let addresses = Addresses::new(node, &voters, boot.operated.clone(), roster);
         settings.hosts = addresses.names();
-        let plan = client::Plan {
-            client: arguments::number(node, &roster),
-            clients: voters.iter().filter(|other| is_client(**other) && Some(**other) != boot.operator).count() as u64,
-            servers: addresses.machines.iter().copied().filter(|host| is_server(host.node)).collect(),
-            healed: boot.healed.saturating_mul(1_000),
-            settle: boot.settle.saturating_mul(1_000),
-            window: boot.window,
-            admin: Some(boot.admin),
-            has_operator: boot.operator.is_some(),
-            roster,
-            command,
-        };
+        let hosts = addresses.machines.clone();
         let mut process = Process::new(&settings, seed, Schedule::of_cluster(boot.seed).with(&boot.schedule))
             .map_err(|stop| Abort(format!("cannot provide the files: {stop:?}")))?;
         let turn = exchange.turn.take().expect("the turn has begun");
@@ -155,7 +144,16 @@ impl ProgramNode {
         process.kernel.machine = Some(Box::new(machine));
         process.kernel.interrupter.covers = false;
         process.witness.clone_from(&self.witness);
-        self.state = State::Runs(program.start_in_cluster(process, &plan));
+        let native_boot = NativeBoot {
+            version: settings.version,
+            scenario: boot,
+            number: arguments::number(node, &roster),
+            nodes: voters,
+            hosts,
+            roster,
+            command,
+        };
+        self.state = State::Runs(program.start_in_cluster(process, native_boot));
         Ok(())
     }
 

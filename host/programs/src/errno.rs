@@ -6,8 +6,11 @@ macro_rules! errors {
         /// An error code of WASI preview 1.
         #[derive(Clone, Copy, Debug, PartialEq, Eq)]
         #[repr(u32)]
-        pub(crate) enum Errno {
-            $($name = $wasi,)*
+        pub enum Errno {
+            $(
+                #[doc = concat!("The error with the number ", $linux, " on Linux.")]
+                $name = $wasi,
+            )*
         }
 
         impl Errno {
@@ -70,7 +73,7 @@ errors! {
 
 /// The reason why a call does not return normally.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum SyscallError {
+pub enum SyscallError {
     /// The call returns this error code.
     Failed(Errno),
     /// The program ends with this exit code.
@@ -86,4 +89,4 @@ impl From<Errno> for SyscallError {
 }
 
 /// The result of a call.
-pub(crate) type SyscallResult<T = ()> = Result<T, SyscallError>;
+pub type SyscallResult<T = ()> = Result<T, SyscallError>;

@@ -19,13 +19,12 @@
 //! | `kernel` | all that the processes of a machine share: clock, files, sockets, output |
 //! | `process` | one running program: its descriptors, signals, mappings and threads |
 //! | `calls` | the system calls: WASI, and those that raftbox adds |
-//! | [`client`] | built-in clients for etcd, Redis and HTTP |
+//! | [`native`] | the same for programs that are Rust code of the host, such as the built-in client |
 //! | `program` | compiles a program, and runs it without a cluster |
 //! | [`engine`] | runs a program as a node of a simulated cluster |
 //! | [`v0_1_1`] | the clusters of release 0.1.1 |
 
 mod calls;
-pub mod client;
 mod clock;
 pub mod corrections;
 mod ending;
@@ -34,6 +33,7 @@ mod errno;
 mod files;
 mod kernel;
 mod memory;
+pub mod native;
 mod net;
 mod process;
 mod program;

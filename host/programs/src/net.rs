@@ -18,9 +18,11 @@ use udp::Udp;
 
 /// A machine of a cluster.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Host {
-    pub(crate) node: NodeId,
-    pub(crate) ip: Ip,
+pub struct Host {
+    /// Its id in the events of the run.
+    pub node: NodeId,
+    /// Its IPv4 address.
+    pub ip: Ip,
 }
 
 /// The sockets of a machine.

@@ -8,7 +8,7 @@ use rand_pcg::Pcg64Mcg;
 
 /// The purpose of a stream. The numbers are part of the meaning of a seed.
 #[derive(Clone, Copy, Debug)]
-pub(crate) enum Purpose {
+pub enum Purpose {
     /// The random numbers that the program asks for.
     Program = 1,
     /// The steps of the clock.
@@ -47,17 +47,17 @@ pub(crate) enum Purpose {
 
 /// A stream of random numbers.
 #[derive(Clone, Debug)]
-pub(crate) struct RandomStream(Pcg64Mcg);
+pub struct RandomStream(Pcg64Mcg);
 
 impl RandomStream {
     /// Creates the stream of a seed for a purpose.
-    pub(crate) fn new(seed: u64, purpose: Purpose) -> Self {
+    pub fn new(seed: u64, purpose: Purpose) -> Self {
         let high = mix(seed ^ mix(purpose as u64));
         Self(Pcg64Mcg::new(u128::from(high) << 64 | u128::from(mix(high))))
     }
 
     /// Creates a stream for one thing among others, such as one packet. Its numbers depend on nothing else.
-    pub(crate) fn keyed(seed: u64, purpose: Purpose, key: [u64; 3]) -> Self {
+    pub fn keyed(seed: u64, purpose: Purpose, key: [u64; 3]) -> Self {
         Self::new(key.into_iter().fold(seed, |sum, part| mix(sum ^ mix(part))), purpose)
     }
 
@@ -66,12 +66,12 @@ impl RandomStream {
     }
 
     /// Returns a number from `low` to `high`.
-    pub(crate) fn within(&mut self, (low, high): (u64, u64)) -> u64 {
+    pub fn within(&mut self, (low, high): (u64, u64)) -> u64 {
         low + self.below(high.saturating_sub(low).saturating_add(1))
     }
 
     /// Returns a number below `end`, or 0 if `end` is 0.
-    pub(crate) fn below(&mut self, end: u64) -> u64 {
+    pub fn below(&mut self, end: u64) -> u64 {
         let product = u128::from(self.0.next_u64()) * u128::from(end);
         u64::try_from(product >> 64).expect("the upper half has 64 bits")
     }

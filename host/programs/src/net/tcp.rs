@@ -63,7 +63,7 @@ pub(crate) struct Address {
 
 /// A listener or a connection of a machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) struct SocketId(pub(crate) u32);
+pub struct SocketId(pub(crate) u32);
 
 /// A change of a connection with another machine.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

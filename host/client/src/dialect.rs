@@ -1,8 +1,8 @@
 //! The user's additions to a protocol: the headers and ids of requests, and the statuses and texts that replies can have.
 
-use super::wording;
-use crate::client::operation::{Action, Reply};
-use crate::corrections::{Addition, Version};
+use crate::compat::Quirks;
+use crate::operation::{Action, Reply};
+use crate::wording;
 use raftbox_scenario::placeholder::{self, IDS};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -27,26 +27,26 @@ pub struct Dialect {
     /// The request to delete a key, if it is not the default one. With an empty one, the client never deletes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,
-    /// The version of the machine. The client of a saved run behaves as it did then.
+    /// The old behaviours that a saved run needs. The client sets them when it starts.
     #[serde(skip)]
-    pub version: Version,
+    pub quirks: Quirks,
 }
 
 /// The parts of a request that are not in its text.
 #[derive(Clone, Copy)]
-pub(super) struct Envelope<'a> {
-    pub(super) host: &'a str,
+pub(crate) struct Envelope<'a> {
+    pub(crate) host: &'a str,
     /// The values of [`IDS`]. Only the operations of the history have them.
-    pub(super) ids: Option<[u64; 2]>,
-    pub(super) dialect: &'a Dialect,
+    pub(crate) ids: Option<[u64; 2]>,
+    pub(crate) dialect: &'a Dialect,
 }
 
 impl Envelope<'_> {
-    pub(super) fn has_placeholders(self) -> bool {
-        self.dialect.version.has(Addition::MorePlaceholders)
+    pub(crate) fn has_placeholders(self) -> bool {
+        !self.dialect.quirks.basic_placeholders
     }
 
-    pub(super) fn fill(self, text: &str) -> String {
+    pub(crate) fn fill(self, text: &str) -> String {
         match self.ids {
             _ if !self.has_placeholders() => text.to_owned(),
             Some(ids) => placeholder::fill(text, IDS, ids),
@@ -55,19 +55,19 @@ impl Envelope<'_> {
     }
 
     /// Returns the user's headers, except those that need an id which this request lacks.
-    pub(super) fn headers(self) -> BTreeMap<String, String> {
+    pub(crate) fn headers(self) -> BTreeMap<String, String> {
         let all = self.dialect.headers.iter().map(|(name, value)| (name.clone(), self.fill(value)));
         all.filter(|(_, value)| !self.has_placeholders() || !IDS.iter().any(|id| value.contains(id))).collect()
     }
 }
 
 impl Dialect {
-    pub(super) fn is_careful(&self) -> bool {
-        self.version.has(Addition::CarefulClient)
+    pub(crate) fn is_careful(&self) -> bool {
+        !self.quirks.lax_reply_checks
     }
 
     /// Returns the meaning that the user has given to a reply. In HTTP, a number is a status.
-    pub(super) fn meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
+    pub(crate) fn meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
         let as_status =
             |sign: &str| sign.parse::<u16>().ok().filter(|sign| status.is_some() && (100..600).contains(sign));
         let fits = |sign: &&String| as_status(sign).map_or_else(|| text.contains(*sign), |sign| Some(sign) == status);
@@ -86,7 +86,7 @@ impl Dialect {
     }
 
     /// Returns the meaning of a reply with this text, if the protocol alone gives it the `usual` one.
-    pub(super) fn reconsider(&self, action: Action, status: Option<u16>, text: &str, usual: Reply) -> Reply {
+    pub(crate) fn reconsider(&self, action: Action, status: Option<u16>, text: &str, usual: Reply) -> Reply {
         match usual {
             _ if let Some(reply) = self.meaning(action, status, text) => reply,
             _ if !self.is_careful() => usual,
@@ -102,7 +102,7 @@ impl Dialect {
     }
 
     /// Returns the value in the body that answers a read.
-    pub(super) fn value(&self, key: &str, body: &str) -> Option<String> {
+    pub(crate) fn value(&self, key: &str, body: &str) -> Option<String> {
         let text = match (&self.answer, serde_json::from_str::<Value>(body)) {
             (Some(path), Ok(json)) => {
                 match json

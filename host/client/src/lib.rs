@@ -15,9 +15,10 @@
 //! | `errands`, `rpc` | administration, and the state of each server |
 //! | `operator` | one request of the operator or of `[setup]`, instead of a workload |
 //! | `etcd` | revisions, watches and transactions |
-//! | `v0_1_2` | the workload of runs that release 0.1.2 saved |
+//! | `compat` | all that only the saved runs of earlier releases need |
 
 mod collections;
+mod compat;
 mod dialect;
 mod elements;
 mod errands;
@@ -32,34 +33,34 @@ mod registers;
 mod rpc;
 #[cfg(test)]
 mod tests;
-mod v0_1_2;
 mod wording;
 mod worker;
 mod workload;
 
-use crate::clock::START;
-use crate::corrections::Addition;
-use crate::ending::Ending;
-use crate::errno::{Errno, SyscallError, SyscallResult};
-use crate::net::Host;
-use crate::process::{Ended, Execution, Process};
-use crate::random::RandomStream;
+pub use compat::Quirks;
+use compat::v0_1_2::PlainRegisters;
 pub use dialect::Dialect;
 pub use protocol::Protocol;
+use raftbox_event::{is_client, is_server};
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_observe::roster::Roster;
+use raftbox_programs::native::{
+    Errno, Host, NativeBoot, NativeExecution, NativeProcess, NativeProgram, RandomStream, START, SyscallError,
+    SyscallResult,
+};
+use raftbox_programs::{Ending, Program};
 use raftbox_scenario::{Window, Workload};
 use readers::{Contact, Readers};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
-use v0_1_2::PlainRegisters;
+use std::sync::Arc;
 use wording::Successes;
 use worker::{Task, Worker};
 use workload::Generator;
 use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
 
-/// The start of an encoded client. Run files contain it. A new behaviour needs an [`Addition`].
+/// The start of an encoded client. Run files contain it. A new behaviour needs a field in [`Quirks`].
 const MARK: &[u8] = b"raftbox client 1\n";
 /// The size above which a reply is not read.
 const REPLY_BYTES_MAX: usize = 1 << 20;
@@ -131,17 +132,17 @@ impl Config {
             Protocol::Redis(read, write, _) => [read, write] == Protocol::REDIS,
             protocol => matches!(protocol, Protocol::Etcd),
         };
-        let Dialect { delete, version, .. } = &self.dialect;
-        has_default && delete.is_none() && self.kind == Workload::Register && version.has(Addition::DefaultDeletes)
+        let Dialect { delete, quirks, .. } = &self.dialect;
+        has_default && delete.is_none() && self.kind == Workload::Register && !quirks.no_default_deletes
     }
 
     /// Whether each of these servers gets a reader. A client with one worker never has two operations at a time.
     fn has_readers(&self, servers: usize) -> bool {
         let has_reads = matches!(self.kind, Workload::Register | Workload::Set | Workload::Log);
-        has_reads && servers > 1 && self.workers > 1 && self.dialect.version.has(Addition::Readers)
+        has_reads && servers > 1 && self.workers > 1 && !self.dialect.quirks.no_readers
     }
 
-    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+    fn decode(bytes: &[u8]) -> Option<Self> {
         serde_json::from_slice(bytes.strip_prefix(MARK)?)
             .ok()
             .filter(|config: &Self| config.keys > 0 && config.padding <= REPLY_BYTES_MAX as u64)
@@ -150,28 +151,45 @@ impl Config {
 
 /// The part of a run that a client knows. Times are in nanoseconds.
 #[derive(Clone, Debug, Default)]
-pub struct Plan {
+struct Plan {
     /// The number of the client, from 1.
-    pub client: u32,
+    client: u32,
     /// The number of clients.
-    pub(crate) clients: u64,
-    pub(crate) servers: Vec<Host>,
+    clients: u64,
+    servers: Vec<Host>,
     /// The time at which the faults end.
-    pub healed: u64,
+    healed: u64,
     /// The time from then until the end of the run.
-    pub settle: u64,
+    settle: u64,
     /// The time of the random faults, in microseconds.
-    pub(crate) window: Window,
+    window: Window,
     /// The requests of `admin` that the run has.
-    pub(crate) admin: Option<Vec<String>>,
-    pub(crate) roster: Roster,
+    admin: Option<Vec<String>>,
+    roster: Roster,
     /// Whether the cluster has an operator, which could send these requests instead.
-    pub(crate) has_operator: bool,
+    has_operator: bool,
     /// The arguments of the operator, if this is its machine.
-    pub(crate) command: Option<Vec<String>>,
+    command: Option<Vec<String>>,
 }
 
 impl Plan {
+    fn new(boot: NativeBoot) -> Self {
+        let scenario = boot.scenario;
+        let clients = boot.nodes.iter().filter(|node| is_client(**node) && Some(**node) != scenario.operator);
+        Self {
+            client: boot.number,
+            clients: clients.count() as u64,
+            servers: boot.hosts.into_iter().filter(|host| is_server(host.node)).collect(),
+            healed: scenario.healed.saturating_mul(1_000),
+            settle: scenario.settle.saturating_mul(1_000),
+            window: scenario.window,
+            admin: Some(scenario.admin),
+            has_operator: scenario.operator.is_some(),
+            roster: boot.roster,
+            command: boot.command,
+        }
+    }
+
     /// The number after which the values of the client begin, and that of its first process.
     fn first_number(&self) -> u64 {
         u64::from(self.client.saturating_sub(1)) * RANGE
@@ -209,7 +227,7 @@ impl Plan {
 struct Client<'a> {
     config: Config,
     plan: Plan,
-    process: &'a mut Process,
+    process: &'a mut NativeProcess,
     workload: Box<dyn Generator>,
     readers: Readers,
     /// The number of workers and readers.
@@ -231,52 +249,62 @@ struct Client<'a> {
     errors: BTreeMap<u32, String>,
 }
 
-/// Starts a client.
-pub(crate) fn start(mut config: Config, mut plan: Plan, mut process: Process) -> Execution {
-    Box::pin(async move {
-        let mut seed = [0; 8];
-        process.choices.fill(&mut seed);
-        let seed = u64::from_le_bytes(seed);
-        config.dialect.version = process.kernel.version;
-        if let Some(words) = &plan.command {
-            let result = operator::send(&mut process, config, &plan, words).await;
-            return Ok(Ended::new(ending(result), process.kernel));
-        }
-        plan.servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
-        if let Some(request) = &config.setup {
-            let result = operator::set_up(&mut process, &config, &plan, request).await;
-            return Ok(Ended::new(ending(result), process.kernel));
-        }
-        config.admin.retain(|(request, _)| plan.admin.as_ref().is_none_or(|kept| kept.contains(request)));
-        let is_plain = !process.kernel.version.has(Addition::HarderClient);
-        let (audited, places) = (if config.stale_reads { config.keys } else { 0 }, plan.servers.len());
-        let mut client = Client {
-            audits: (0..audited).rev().flat_map(|key| (0..places).map(move |place| (key, place))).collect(),
-            workload: match config.kind {
-                _ if is_plain => Box::new(PlainRegisters::new(&config, seed, plan.first_number())),
-                Workload::Register | Workload::None => {
-                    Box::new(Registers::new(&config, seed, plan.first_number()).with_rushes(config.has_readers(places)))
-                }
-                _ => Box::new(Collections::new(&config, &plan, seed)),
-            },
-            readers: Readers::new(seed, if config.kind == Workload::Register { config.keys } else { 1 }),
-            processes: 0,
-            delete_trials: if config.tries_to_delete() { DELETE_TRIALS } else { 0 },
-            errands: Errands::new(&config, &plan, seed, process.kernel.clock.now),
-            etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None && !is_plain)
-                .then(|| Etcd::new(&config, &plan, seed)),
-            id: plan.first_number(),
-            successes: Successes::default(),
-            unclear: None,
-            error: "no server answered".into(),
-            errors: BTreeMap::new(),
-            process: &mut process,
-            config,
-            plan,
-        };
-        let result = client.run().await;
-        Ok(Ended::new(ending(result), process.kernel))
-    })
+/// Returns the client as a program, if the bytes are an [encoded configuration](Config::encode) and not a module.
+#[must_use]
+pub fn load(bytes: &[u8]) -> Option<Program> {
+    let config = Config::decode(bytes)?;
+    Some(Program::native(Arc::new(config)))
+}
+
+impl NativeProgram for Config {
+    fn run<'a>(&'a self, process: &'a mut NativeProcess, boot: NativeBoot) -> NativeExecution<'a> {
+        let mut config = self.clone();
+        config.dialect.quirks = Quirks::new(boot.version);
+        let plan = Plan::new(boot);
+        Box::pin(async move { ending(run_client(config, plan, process).await) })
+    }
+}
+
+/// Runs a client to its end: the operator's request, the request of `[setup]`, or a workload.
+async fn run_client(mut config: Config, mut plan: Plan, process: &mut NativeProcess) -> SyscallResult {
+    let mut seed = [0; 8];
+    process.fill_random(&mut seed);
+    let seed = u64::from_le_bytes(seed);
+    if let Some(words) = &plan.command {
+        return operator::send(process, config, &plan, words).await;
+    }
+    plan.servers.retain(|server| config.servers.is_empty() || config.servers.contains(&server.node));
+    if let Some(request) = &config.setup {
+        return operator::set_up(process, &config, &plan, request).await;
+    }
+    config.admin.retain(|(request, _)| plan.admin.as_ref().is_none_or(|kept| kept.contains(request)));
+    let is_plain = config.dialect.quirks.plain_workload;
+    let (audited, places) = (if config.stale_reads { config.keys } else { 0 }, plan.servers.len());
+    let mut client = Client {
+        audits: (0..audited).rev().flat_map(|key| (0..places).map(move |place| (key, place))).collect(),
+        workload: match config.kind {
+            _ if is_plain => Box::new(PlainRegisters::new(&config, seed, plan.first_number())),
+            Workload::Register | Workload::None => {
+                Box::new(Registers::new(&config, seed, plan.first_number()).with_rushes(config.has_readers(places)))
+            }
+            _ => Box::new(Collections::new(&config, &plan, seed)),
+        },
+        readers: Readers::new(seed, if config.kind == Workload::Register { config.keys } else { 1 }),
+        processes: 0,
+        delete_trials: if config.tries_to_delete() { DELETE_TRIALS } else { 0 },
+        errands: Errands::new(&config, &plan, seed, process.now()),
+        etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None && !is_plain)
+            .then(|| Etcd::new(&config, &plan, seed)),
+        id: plan.first_number(),
+        successes: Successes::default(),
+        unclear: None,
+        error: "no server answered".into(),
+        errors: BTreeMap::new(),
+        process,
+        config,
+        plan,
+    };
+    client.run().await
 }
 
 fn ending(result: SyscallResult) -> Ending {
@@ -288,7 +316,7 @@ fn ending(result: SyscallResult) -> Ending {
     }
 }
 
-fn report(process: &mut Process, line: &ClientLine) -> SyscallResult {
+fn report(process: &mut NativeProcess, line: &ClientLine) -> SyscallResult {
     process.print(format!("{line}\n").as_bytes())
 }
 
@@ -319,7 +347,7 @@ impl Client<'_> {
             for worker in &mut workers {
                 has_burst |= self.advance(worker)?;
             }
-            let now = self.process.kernel.clock.now;
+            let now = self.process.now();
             if has_burst {
                 workers.iter_mut().for_each(|worker| worker.hurry(now));
             }
@@ -344,17 +372,17 @@ impl Client<'_> {
             let look = self.plan.roster.is_busy.then_some(now + LOOK);
             let others = self.etcd.iter().map(Etcd::until).chain([self.errands.until()]).chain(healed).chain(look);
             let until = workers.iter().map(|worker| worker.until(now)).chain(others).fold(end, u64::min);
-            let seed = self.process.choices.seed();
+            let seed = self.process.seed();
             self.process.yield_to_cluster(until).await?;
-            if let Some(roster) = self.process.kernel.machine.as_ref().and_then(|machine| machine.roster()) {
+            if let Some(roster) = self.process.roster() {
                 self.errands.follow(&self.plan, roster);
                 self.plan.roster = *roster;
             }
-            if self.process.choices.seed() != seed {
-                self.workload.reseed(self.process.choices.seed());
-                self.readers.reseed(self.process.choices.seed());
-                self.errands.reseed(self.process.choices.seed());
-                self.etcd.iter_mut().for_each(|etcd| etcd.reseed(self.process.choices.seed()));
+            if self.process.seed() != seed {
+                self.workload.reseed(self.process.seed());
+                self.readers.reseed(self.process.seed());
+                self.errands.reseed(self.process.seed());
+                self.etcd.iter_mut().for_each(|etcd| etcd.reseed(self.process.seed()));
             }
         }
     }
@@ -387,15 +415,13 @@ impl Client<'_> {
         let others = self.errors.iter().filter(|(_, text)| !self.error.ends_with(*text));
         let errors = others.fold(self.error.clone(), |all, (server, text)| format!("{all}; s{server}: {text}"));
         self.process
-            .kernel
-            .console
-            .say(&format!("no {what} succeeds at the end, without any fault; last error: {errors}"));
+            .print_host_message(&format!("no {what} succeeds at the end, without any fault; last error: {errors}"));
         Err(SyscallError::Exit(1))
     }
 
     /// Whether the final operations can begin. They should follow the operator's last change.
     fn is_healed(&self) -> bool {
         let Plan { healed, settle, roster, .. } = &self.plan;
-        self.process.kernel.clock.now >= START + healed + if roster.is_busy { settle / 4 } else { 0 }
+        self.process.now() >= START + healed + if roster.is_busy { settle / 4 } else { 0 }
     }
 }

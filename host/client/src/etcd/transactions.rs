@@ -1,14 +1,12 @@
 //! Sends one transaction of etcd after the other. Each reads a pair of keys, and then sets both, deletes both, or leaves them.
 
 use super::record::{Change, Record, change, words};
-use crate::client::rpc::Rpc;
-use crate::client::{Config, Plan};
-use crate::errno::SyscallResult;
-use crate::process::Process;
-use crate::random::RandomStream;
+use crate::rpc::Rpc;
+use crate::{Config, Plan};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::TRANSACTIONS;
+use raftbox_programs::native::{NativeProcess, RandomStream, SyscallResult};
 use serde_json::{Value, json};
 
 /// The start of the keys of all pairs.
@@ -64,14 +62,14 @@ impl Transactions {
     /// Does all that it can do without waiting. No transaction begins once the client `is_idle`.
     pub(super) fn advance(
         &mut self,
-        process: &mut Process,
+        process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
         record: &mut Record,
         rng: &mut RandomStream,
         is_idle: bool,
     ) -> SyscallResult {
-        let now = process.kernel.clock.now;
+        let now = process.now();
         if is_idle {
             self.due = u64::MAX;
         }

@@ -1,6 +1,6 @@
 //! Notices replies whose words contradict their status. The client does not guess their meaning: the cluster file must give it.
 
-use crate::client::operation::{Action, Reply, excerpt};
+use crate::operation::{Action, Reply, excerpt};
 use serde_json::Value;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -30,7 +30,7 @@ fn has(text: &str, phrases: &[&str]) -> bool {
 }
 
 /// Returns the words of a reply without its data: numbers, keys, values and tokens.
-pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
+pub(crate) fn words(text: &str) -> impl Iterator<Item = &str> {
     let is_word = |word: &&str| word.len() > 1 && word.bytes().all(|byte| byte.is_ascii_alphabetic());
     text.split(|one: char| !one.is_alphanumeric())
         .filter(is_word)
@@ -38,12 +38,12 @@ pub(super) fn words(text: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Whether a rejection says that the operation was under way. It can still have an effect.
-pub(super) fn is_interrupted(text: &str) -> bool {
+pub(crate) fn is_interrupted(text: &str) -> bool {
     has(text, &INTERRUPTED)
 }
 
 /// Whether a body reports a failure.
-pub(super) fn reports_failure(action: Action, body: &str) -> bool {
+pub(crate) fn reports_failure(action: Action, body: &str) -> bool {
     let is_read = action == Action::Read;
     let is_absent = |text: &str| is_read && has(text, &ABSENT) && !has(text, &["leader"]);
     let is_failure = |text: &str| {
@@ -69,14 +69,14 @@ pub(super) fn reports_failure(action: Action, body: &str) -> bool {
 }
 
 /// Names the part of such a body that reports the failure.
-pub(super) fn sign(body: &str) -> String {
+pub(crate) fn sign(body: &str) -> String {
     let phrase = INTERRUPTED.iter().chain(&UNAVAILABLE).chain(&ERRORS).find(|phrase| has(body, &[phrase]));
     format!("{:?}", phrase.unwrap_or(&"false"))
 }
 
 /// Compares the replies that the client has counted as successes. If they have two forms, one of them may really be a refusal.
 #[derive(Default)]
-pub(super) struct Successes {
+pub(crate) struct Successes {
     /// An example of each form, by the name of the request.
     forms: BTreeMap<&'static str, BTreeMap<String, String>>,
     /// The requests for which the client has recognised a mismatch. Their forms are not compared.
@@ -84,7 +84,7 @@ pub(super) struct Successes {
 }
 
 impl Successes {
-    pub(super) fn take(&mut self, name: &'static str, action: Action, reply: &Reply, body: &str) {
+    pub(crate) fn take(&mut self, name: &'static str, action: Action, reply: &Reply, body: &str) {
         let form = match reply {
             Reply::Mismatch => return self.refused.extend([name]),
             Reply::Done if action.is_conditional() && body.trim() == "0" => "0".into(),
@@ -97,7 +97,7 @@ impl Successes {
     }
 
     /// Returns the mistake in the cluster file that the forms show.
-    pub(super) fn mistake(&self) -> Option<String> {
+    pub(crate) fn mistake(&self) -> Option<String> {
         self.forms.iter().filter(|(name, _)| !self.refused.contains(*name)).find_map(|(name, forms)| {
             let [one, other, ..] = Vec::from_iter(forms.values())[..] else { return None };
             let fix = "add the text that means no to `mismatch`, `rejected` or `unknown`";

@@ -1,6 +1,6 @@
 //! Records the change that each revision of etcd has made, and checks that all replies and all watches agree on it.
 
-use crate::corrections::{Addition, Version};
+use crate::compat::Quirks;
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{REVISIONS, WATCH};
@@ -28,7 +28,7 @@ impl Change {
 
 #[derive(Debug, Default)]
 pub(super) struct Record {
-    version: Version,
+    quirks: Quirks,
     /// The highest revision in a reply.
     pub(super) revision: u64,
     /// Whether a reply has lacked a revision.
@@ -64,12 +64,12 @@ pub(super) fn words(Change { key, value, .. }: &Change) -> String {
 }
 
 impl Record {
-    pub(super) fn new(version: Version) -> Self {
-        Self { version, ..Self::default() }
+    pub(super) fn new(quirks: Quirks) -> Self {
+        Self { quirks, ..Self::default() }
     }
 
     pub(super) fn is_careful(&self) -> bool {
-        self.version.has(Addition::CarefulClient)
+        !self.quirks.lax_etcd_checks
     }
 
     /// Returns the number of known changes.

@@ -1,11 +1,11 @@
 //! Tests how the workloads end with servers that refuse, or whose replies are unclear.
 
-use super::{Collections, Config, Generator, Plan, Registers};
-use crate::client::operation::{Action, Operation, Reply};
+use crate::operation::{Action, Operation, Reply};
+use crate::{Collections, Config, Generator, Plan, Registers};
 use serde_json::json;
 use std::collections::BTreeMap;
 
-pub(super) fn config(kind: &str) -> Config {
+pub(crate) fn config(kind: &str) -> Config {
     let config =
         json!({ "protocol": "Etcd", "port": 1, "servers": [], "workers": 1, "keys": 20, "timeout": 1, "kind": kind });
     serde_json::from_value(config).unwrap()

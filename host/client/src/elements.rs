@@ -3,14 +3,14 @@
 //! An element is a number of at least six digits. Each number has a *place*: the brackets and names before it, such as `{items[`.
 //! The elements are all numbers at the place where the clients' numbers are. So an element that nobody added is found too.
 
-use super::{RANGE, SERVED_MAX};
+use crate::{RANGE, SERVED_MAX};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A client's elements are above its `first_number` plus this, so they have at least six digits.
-pub(super) const FIRST: u64 = 100_000;
+pub(crate) const FIRST: u64 = 100_000;
 
 /// Returns all numbers in a text that have the size of an element.
-pub(super) fn candidates(text: &str) -> Vec<u64> {
+pub(crate) fn candidates(text: &str) -> Vec<u64> {
     let numbers = text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|digits| digits.parse::<u64>().ok());
     numbers.filter(|number| number / RANGE < SERVED_MAX && number % RANGE > FIRST).collect()
 }
@@ -56,14 +56,14 @@ fn by_place(reply: &str) -> BTreeMap<String, Vec<u64>> {
 }
 
 #[derive(Default)]
-pub(super) struct Elements {
+pub(crate) struct Elements {
     /// The place of the elements in the last reply that had some.
     place: Option<String>,
 }
 
 impl Elements {
     /// Returns the elements, or `None` if several places can have them. `is_sent` says whether a client may have sent a number.
-    pub(super) fn read(&mut self, reply: &str, is_sent: impl Fn(u64) -> bool) -> Option<Vec<u64>> {
+    pub(crate) fn read(&mut self, reply: &str, is_sent: impl Fn(u64) -> bool) -> Option<Vec<u64>> {
         // A plain list has nothing but elements.
         if let Ok(all) = serde_json::from_str(reply) {
             return Some(all);

@@ -1,16 +1,12 @@
 //! The built-in client's requests outside the history (*errands*): those of `admin`, and the polling of each server's state.
 
-use super::rpc::Rpc;
-use super::{Config, LOOK, Plan};
-use crate::client::operation::excerpt;
-use crate::clock::START;
-use crate::corrections::Addition;
-use crate::errno::SyscallResult;
-use crate::process::Process;
-use crate::random::{Purpose, RandomStream};
+use crate::operation::excerpt;
+use crate::rpc::Rpc;
+use crate::{Config, LOOK, Plan};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
+use raftbox_programs::native::{NativeProcess, Purpose, RandomStream, START, SyscallResult};
 use raftbox_scenario::Admin;
 use raftbox_scenario::placeholder::fill_node;
 use std::collections::BTreeSet;
@@ -40,7 +36,7 @@ struct Errand {
     is_fresh: bool,
 }
 
-pub(super) struct Errands {
+pub(crate) struct Errands {
     all: Vec<Errand>,
     rng: RandomStream,
     progress: Progress,
@@ -60,7 +56,7 @@ fn state(reply: &str) -> String {
 }
 
 impl Errands {
-    pub(super) fn new(config: &Config, plan: &Plan, seed: u64, now: u64) -> Self {
+    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64, now: u64) -> Self {
         let mut rng = RandomStream::new(seed, Purpose::Member);
         let admin = config
             .admin
@@ -83,12 +79,12 @@ impl Errands {
         Self { all, rng, progress, fresh: BTreeSet::new(), goal: None, error: String::new() }
     }
 
-    pub(super) fn reseed(&mut self, seed: u64) {
+    pub(crate) fn reseed(&mut self, seed: u64) {
         self.rng = RandomStream::new(seed, Purpose::Member);
     }
 
     /// Forgets the state of each server that the operator has replaced since the plan got its roster.
-    pub(super) fn follow(&mut self, plan: &Plan, roster: &Roster) {
+    pub(crate) fn follow(&mut self, plan: &Plan, roster: &Roster) {
         let is_replaced = |node| roster.server(node).installs != plan.roster.server(node).installs;
         for host in plan.servers.iter().filter(|host| is_replaced(host.node)) {
             self.progress.forget(host.node);
@@ -97,7 +93,7 @@ impl Errands {
     }
 
     /// Returns the next time at which it has something to do.
-    pub(super) fn until(&self) -> u64 {
+    pub(crate) fn until(&self) -> u64 {
         self.all
             .iter()
             .map(|errand| errand.call.as_ref().map_or(errand.next, |call| call.until))
@@ -105,9 +101,9 @@ impl Errands {
     }
 
     /// Does all that it can do without waiting. `is_idle` says whether the operations have ended, and `revision` is that of etcd.
-    pub(super) fn advance(
+    pub(crate) fn advance(
         &mut self,
-        process: &mut Process,
+        process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
         is_idle: bool,
@@ -115,7 +111,7 @@ impl Errands {
     ) -> SyscallResult {
         let mut all = std::mem::take(&mut self.all);
         for errand in &mut all {
-            if errand.call.is_none() && process.kernel.clock.now >= errand.next {
+            if errand.call.is_none() && process.now() >= errand.next {
                 errand.call = self.begin(errand, process, config, plan, is_idle, revision)?;
                 errand.is_fresh = is_idle;
             }
@@ -135,13 +131,13 @@ impl Errands {
     fn begin(
         &mut self,
         errand: &mut Errand,
-        process: &mut Process,
+        process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
         is_idle: bool,
         revision: u64,
     ) -> SyscallResult<Option<Rpc>> {
-        let now = process.kernel.clock.now;
+        let now = process.now();
         let window = window(config, plan);
         let request = match errand.job {
             Job::Admin(..) if now >= window.as_ref().map_or(START + plan.healed, |window| window.end) => {
@@ -159,7 +155,7 @@ impl Errands {
                 errand.server = if refusals == 0 { any() } else { plan.next_place(errand.server) };
                 let (request, node) =
                     (&config.admin[place].0, plan.roster.server(plan.servers[any()].node).number.into());
-                let request = match config.dialect.version.has(Addition::MorePlaceholders) {
+                let request = match !config.dialect.quirks.basic_placeholders {
                     true => fill_node(request, node),
                     false => request.replace("{node}", &node.to_string()),
                 };
@@ -185,13 +181,13 @@ impl Errands {
     fn end(
         &mut self,
         errand: &mut Errand,
-        process: &mut Process,
+        process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
         is_ok: bool,
         text: &str,
     ) -> SyscallResult {
-        let (now, server) = (process.kernel.clock.now, plan.servers[errand.server].node);
+        let (now, server) = (process.now(), plan.servers[errand.server].node);
         errand.next = now + ASK_EVERY;
         let line = match &mut errand.job {
             Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.places().len() => {
@@ -201,7 +197,7 @@ impl Errands {
             Job::Admin(place, refusals) => {
                 let (request, every) = &config.admin[*place];
                 (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.rng, *every)));
-                let others = config.admin.iter().filter(|_| config.dialect.version.has(Addition::CarefulClient));
+                let others = config.admin.iter().filter(|_| !config.dialect.quirks.ambiguous_admin_names);
                 let name = Admin::name(request, others.map(|(other, _)| other.as_str()));
                 ClientLine::Request { name, succeeds: is_ok, server, reply: excerpt(text) }
             }
@@ -212,7 +208,7 @@ impl Errands {
             Job::State if self.progress.states().get(&server) == Some(&state(text)) => return Ok(()),
             Job::State => {
                 // The client cannot see restarts, which can lower an index. So it treats each reply as the first after a restart.
-                if config.dialect.version.has(Addition::CarefulClient) {
+                if !config.dialect.quirks.ignores_index_regressions {
                     self.progress.restart(server);
                 }
                 self.progress.read_state(server, &state(text));
@@ -225,7 +221,7 @@ impl Errands {
     /// Whether all members have the same state, or have reached the same index, since the last operation.
     ///
     /// The checker fixes that index when the clients end, or in the middle of `settle`. Until then it follows each reply, and so must this.
-    pub(super) fn is_done(&mut self, config: &Config, plan: &Plan, now: u64) -> bool {
+    pub(crate) fn is_done(&mut self, config: &Config, plan: &Plan, now: u64) -> bool {
         let is_member = |node: &u32| plan.roster.server(*node).is_member();
         let members = || self.progress.members().iter().filter(|node| is_member(node));
         if config.state.is_none() || plan.roster.is_busy || members().any(|node| !self.fresh.contains(node)) {
@@ -241,7 +237,7 @@ impl Errands {
     }
 
     /// Returns the mistake in the cluster file that the replies show.
-    pub(super) fn mistake(&self, config: &Config) -> Option<String> {
+    pub(crate) fn mistake(&self, config: &Config) -> Option<String> {
         (config.state.is_some() && self.progress.states().is_empty() && !self.error.is_empty())
             .then(|| format!("no server has answered `state`; last error: {}", self.error))
     }
@@ -249,7 +245,7 @@ impl Errands {
 
 /// Returns the time for the requests of `admin`, once its start is known.
 fn window(config: &Config, Plan { window, roster, healed, .. }: &Plan) -> Option<Range<u64>> {
-    if !config.dialect.version.has(Addition::AdminWindow) {
+    if config.dialect.quirks.admin_ignores_fault_window {
         return Some(0..START + healed);
     }
     let start = if window.waits { roster.faults_began? } else { 0 };

@@ -1,13 +1,13 @@
 //! Tracks who may hold a lock. At the end the client releases the lock for each possible owner, so the lock must then be free.
 
-use crate::client::operation::{Action, Reply};
-use crate::random::RandomStream;
+use crate::operation::{Action, Reply};
+use raftbox_programs::native::RandomStream;
 
 /// The most rejections of the last releases. Some servers reject a release for an owner that does not hold the lock.
 const REJECTIONS_MAX: u32 = 40;
 
 #[derive(Default)]
-pub(super) struct Lock {
+pub(crate) struct Lock {
     /// The owners that may hold the lock, each with whether it has certainly acquired it.
     owners: Vec<(u64, bool)>,
     /// The number of acquisitions that wait for their replies.
@@ -19,7 +19,7 @@ pub(super) struct Lock {
 
 impl Lock {
     /// Returns the next action. `new` is an unused owner.
-    pub(super) fn next(&mut self, rng: &mut RandomStream, new: u64, is_final: bool) -> Action {
+    pub(crate) fn next(&mut self, rng: &mut RandomStream, new: u64, is_final: bool) -> Action {
         let count = self.owners.len() as u64;
         let owner = match self.last_owner {
             Some(owner) if count == 0 => owner,
@@ -40,7 +40,7 @@ impl Lock {
     }
 
     /// Takes a reply. An acquisition without a result can happen at any later time.
-    pub(super) fn follow(&mut self, action: Action, reply: &Reply, is_final: bool) {
+    pub(crate) fn follow(&mut self, action: Action, reply: &Reply, is_final: bool) {
         self.pending -= u32::from(matches!(action, Action::Acquire(_)));
         let was_free = self.was_free();
         match (action, reply) {
@@ -58,16 +58,16 @@ impl Lock {
     }
 
     /// Returns the factor by which the final operations hurry, to have time for each possible owner.
-    pub(super) fn haste(&self) -> u64 {
+    pub(crate) fn haste(&self) -> u64 {
         (self.owners.len() as u64).clamp(1, 20)
     }
 
     /// Whether an acquisition has succeeded after the faults.
-    pub(super) fn was_free(&self) -> bool {
+    pub(crate) fn was_free(&self) -> bool {
         self.last_owner.is_some()
     }
 
-    pub(super) fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         self.was_free() && self.pending == 0 && (self.owners.is_empty() || self.rejections >= REJECTIONS_MAX)
     }
 }
@@ -75,7 +75,7 @@ impl Lock {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::random::Purpose;
+    use raftbox_programs::native::Purpose;
 
     /// Runs two clients with three workers each, which lose replies at first. Returns whether both end.
     fn both_end(seed: u64, sticks: bool) -> bool {

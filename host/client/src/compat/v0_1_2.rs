@@ -1,12 +1,12 @@
 //! The workload of release 0.1.2, for its saved runs: plain numbers in registers, without bursts. It must never change.
 
-use super::Config;
-use super::workload::{Generator, Outcome, PAUSE};
-use crate::client::operation::{Action, Operation, Reply};
-use crate::random::{Purpose, RandomStream};
+use crate::Config;
+use crate::operation::{Action, Operation, Reply};
+use crate::workload::{Generator, Outcome, PAUSE};
+use raftbox_programs::native::{Purpose, RandomStream};
 use serde_json::{Value, json};
 
-pub(super) struct PlainRegisters {
+pub(crate) struct PlainRegisters {
     rng: RandomStream,
     keys: u32,
     has_cas: bool,
@@ -20,7 +20,7 @@ pub(super) struct PlainRegisters {
 
 impl PlainRegisters {
     /// Creates a workload whose values follow `value`.
-    pub(super) fn new(config: &Config, seed: u64, value: u64) -> Self {
+    pub(crate) fn new(config: &Config, seed: u64, value: u64) -> Self {
         let (rng, keys) = (RandomStream::new(seed, Purpose::Program), config.keys);
         Self { rng, keys, has_cas: config.protocol.has_cas(), value, seen: vec![None; keys as usize], finished: 0 }
     }

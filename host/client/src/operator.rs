@@ -1,14 +1,17 @@
 //! The built-in client on the machine of the operator or of `[setup]`: it sends one request, prints the reply, and exits with 0 if that is a success.
 
-use super::rpc::Rpc;
-use super::{Config, LOOK, Plan};
-use crate::errno::{Errno, SyscallError, SyscallResult};
-use crate::net::Host;
-use crate::process::Process;
+use crate::rpc::Rpc;
+use crate::{Config, LOOK, Plan};
+use raftbox_programs::native::{Errno, Host, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
 /// Sends the request in the arguments, which follows the name of its machine. The scheduler ends the process if it takes too long.
-pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan, words: &[String]) -> SyscallResult {
+pub(crate) async fn send(
+    process: &mut NativeProcess,
+    mut config: Config,
+    plan: &Plan,
+    words: &[String],
+) -> SyscallResult {
     let [server, request] = words else { return Err(SyscallError::Exit(2)) };
     let server = plan.servers.iter().find(|host| format!("S{}", host.node) == *server).ok_or(SyscallError::Exit(2))?;
     config.timeout = u64::MAX;
@@ -20,7 +23,7 @@ pub(super) async fn send(process: &mut Process, mut config: Config, plan: &Plan,
 
 /// Sends the request of `[setup]` to the first server, and retries while the connection is refused. Any other failure is final,
 /// because the request may not be safe to repeat.
-pub(super) async fn set_up(process: &mut Process, config: &Config, plan: &Plan, request: &str) -> SyscallResult {
+pub(crate) async fn set_up(process: &mut NativeProcess, config: &Config, plan: &Plan, request: &str) -> SyscallResult {
     let config = Config { timeout: u64::MAX, ..config.clone() };
     loop {
         match ask(process, &config, plan.servers[0], request, false).await? {
@@ -28,13 +31,13 @@ pub(super) async fn set_up(process: &mut Process, config: &Config, plan: &Plan, 
             (call, _) if call.end == Some(Errno::Refused) => call.close(process),
             _ => return Err(SyscallError::Exit(1)),
         }
-        process.yield_to_cluster(process.kernel.clock.now + LOOK).await?;
+        process.yield_to_cluster(process.now() + LOOK).await?;
     }
 }
 
 /// Prints the reply to a request, and returns whether it is a success.
 async fn ask(
-    process: &mut Process,
+    process: &mut NativeProcess,
     config: &Config,
     server: Host,
     request: &str,

@@ -2,12 +2,12 @@
 //!
 //! Each element and each owner is a number that occurs only once.
 
-use super::elements::{Elements, FIRST, candidates};
-use super::lock::Lock;
-use super::workload::{Generator, Outcome, PAUSE};
-use super::{Config, Plan, RANGE};
-use crate::client::operation::{Action, Operation, Reply};
-use crate::random::{Purpose, RandomStream};
+use crate::elements::{Elements, FIRST, candidates};
+use crate::lock::Lock;
+use crate::operation::{Action, Operation, Reply};
+use crate::workload::{Generator, Outcome, PAUSE};
+use crate::{Config, Plan, RANGE};
+use raftbox_programs::native::{Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
 
@@ -22,7 +22,7 @@ struct Tally {
     last_reply: String,
 }
 
-pub(super) struct Collections {
+pub(crate) struct Collections {
     kind: Workload,
     rng: RandomStream,
     /// The first and the last number that was used.
@@ -45,7 +45,7 @@ pub(super) struct Collections {
 }
 
 impl Collections {
-    pub(super) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
+    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
         let (rng, first) = (RandomStream::new(seed, Purpose::Program), plan.first_number() + FIRST);
         Self {
             kind: config.kind,

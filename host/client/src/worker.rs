@@ -1,15 +1,11 @@
 //! A worker of the built-in client: it connects, sends one operation at a time, and prints it.
 
-use super::readers::Contact;
-use super::{Client, Config, Etcd, REPLY_BYTES_MAX, describe, report};
-use crate::client::dialect::Envelope;
-use crate::client::operation::{Action, Operation, Reply};
-use crate::clock::START;
-use crate::corrections::Addition;
-use crate::errno::{Errno, SyscallError, SyscallResult};
-use crate::net::Host;
-use crate::net::tcp::{Address, SocketId};
+use crate::dialect::Envelope;
+use crate::operation::{Action, Operation, Reply};
+use crate::readers::Contact;
+use crate::{Client, Config, Etcd, REPLY_BYTES_MAX, describe, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
+use raftbox_programs::native::{Errno, Host, START, SocketId, SyscallError, SyscallResult};
 use serde_json::{Value, json};
 
 /// A request that waits for its reply.
@@ -31,7 +27,7 @@ enum Stage {
 
 /// The source of a worker's next operation.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Task {
+pub(crate) enum Task {
     Workload,
     /// It reads this key at its server.
     Audit(u32),
@@ -42,7 +38,7 @@ pub(super) enum Task {
 }
 
 /// A worker has one connection, and one operation at a time.
-pub(super) struct Worker {
+pub(crate) struct Worker {
     /// Its number in the history.
     process: u64,
     /// Its server, as an index into the plan's `servers`.
@@ -56,7 +52,7 @@ pub(super) struct Worker {
 }
 
 impl Worker {
-    pub(super) fn new(process: u64, (server, task): (usize, Task)) -> Self {
+    pub(crate) fn new(process: u64, (server, task): (usize, Task)) -> Self {
         Self { process, server, idle: None, stage: Stage::Pausing, until: 0, task }
     }
 
@@ -65,12 +61,12 @@ impl Worker {
     }
 
     /// Returns the next time at which it has work. A reader whose pause is over has no timer: other workers' results wake it.
-    pub(super) fn until(&self, now: u64) -> u64 {
+    pub(crate) fn until(&self, now: u64) -> u64 {
         if self.is_resting_reader() && self.until <= now { u64::MAX } else { self.until }
     }
 
     /// Ends its pause, because a burst begins.
-    pub(super) fn hurry(&mut self, now: u64) {
+    pub(crate) fn hurry(&mut self, now: u64) {
         if matches!(self.stage, Stage::Pausing) && !self.is_resting_reader() {
             self.until = now;
         }
@@ -79,8 +75,8 @@ impl Worker {
 
 impl Client<'_> {
     /// Does all that a worker can do without waiting. Returns whether a burst begins.
-    pub(super) fn advance(&mut self, worker: &mut Worker) -> SyscallResult<bool> {
-        let now = self.process.kernel.clock.now;
+    pub(crate) fn advance(&mut self, worker: &mut Worker) -> SyscallResult<bool> {
+        let now = self.process.now();
         if let (Task::Reader(last), Stage::Pausing) = (worker.task, &worker.stage) {
             let is_needed = || now < START + self.plan.healed && self.plan.places().contains(&worker.server);
             if !self.readers.is_due(worker.server, worker.until, last) || !is_needed() {
@@ -146,7 +142,7 @@ impl Client<'_> {
             self.successes.take(self.workload.entry(operation).0, operation.action, reply, &body);
         }
         if *reply == Reply::Done {
-            self.readers.written = Some((operation.key, self.process.kernel.clock.now));
+            self.readers.written = Some((operation.key, self.process.now()));
         }
         let outcome = self.workload.complete(operation, last, reply, text);
         self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(text))?;
@@ -157,11 +153,11 @@ impl Client<'_> {
 
     /// Chooses the server, the task and the time of a worker's next operation. Returns whether a burst begins.
     fn go_on(&mut self, worker: &mut Worker, reply: &Reply, text: String) -> bool {
-        let now = self.process.kernel.clock.now;
+        let now = self.process.now();
         if !matches!(reply, Reply::Value(_) | Reply::Done) && worker.task != Task::TryDelete {
             let server = self.plan.servers[worker.server].node;
             self.error = format!("s{server}:{}: {text}", self.config.port);
-            if self.is_healed() && self.process.kernel.version.has(Addition::HarderClient) {
+            if self.is_healed() && !self.config.dialect.quirks.reports_only_last_error {
                 self.errors.insert(server, text);
             }
         }
@@ -186,13 +182,12 @@ impl Client<'_> {
     }
 
     fn disconnect(&mut self, worker: &mut Worker) {
-        let (network, clock) = self.process.kernel.network();
-        worker.idle.take().into_iter().for_each(|socket| network.close(socket, clock.now));
+        worker.idle.take().into_iter().for_each(|socket| self.process.close(socket));
     }
 
     /// Lets stale servers catch up for half of `settle`, and then has a worker read the next key at the next server.
     fn audit(&mut self, worker: &mut Worker) {
-        let (now, members) = (self.process.kernel.clock.now, self.plan.places());
+        let (now, members) = (self.process.now(), self.plan.places());
         let next = std::iter::from_fn(|| self.audits.pop()).find(|(_, place)| members.contains(place));
         worker.until =
             if next.is_some() { now } else { worker.until }.max(START + self.plan.healed + self.plan.settle / 2);
@@ -207,22 +202,21 @@ impl Client<'_> {
     fn poll(&mut self, worker: &mut Worker) -> SyscallResult<(Reply, String)> {
         let Host { node: number, ip } = self.plan.servers[worker.server];
         loop {
-            let (network, clock) = self.process.kernel.network();
-            let (now, timeout) = (clock.now, self.config.timeout);
+            let (now, timeout) = (self.process.now(), self.config.timeout);
             match &mut worker.stage {
                 Stage::Pausing if now < worker.until => return Err(Errno::Again.into()),
                 Stage::Pausing => {
                     // An idle connection is readable if the server has closed it.
-                    if let Some(closed) = worker.idle.take_if(|socket| network.is_ready(*socket, false)) {
-                        network.close(closed, now);
+                    if let Some(closed) = worker.idle.take_if(|socket| self.process.is_readable(*socket)) {
+                        self.process.close(closed);
                     }
-                    let dial = || network.dial(Address::default(), Address { ip, port: self.config.port }, now);
+                    let dial = || self.process.connect(ip, self.config.port);
                     worker.stage = Stage::Connecting(worker.idle.take().map_or_else(dial, Ok)?);
                     let is_reader = matches!(worker.task, Task::Reader(_));
                     worker.until = now.saturating_add(if is_reader { self.readers.patience(timeout) } else { timeout });
                 }
                 &mut Stage::Connecting(socket) => {
-                    network.connected(socket)?;
+                    self.process.check_connected(socket)?;
                     let (operation, last) = match worker.task {
                         Task::Workload => self.workload.next(self.is_healed() && self.audits.is_empty()),
                         Task::Audit(key) => (Operation { key, action: Action::Read }, None),
@@ -243,11 +237,11 @@ impl Client<'_> {
                         Stage::Asking(socket, Request { operation, last, floor, unsent, received: Vec::new() });
                 }
                 Stage::Asking(socket, request) if !request.unsent.is_empty() => {
-                    let sent = network.send(*socket, &request.unsent, clock)?;
+                    let sent = self.process.send(*socket, &request.unsent)?;
                     request.unsent.drain(..sent);
                 }
                 Stage::Asking(socket, request) => {
-                    let bytes = network.receive(*socket, REPLY_BYTES_MAX, now)?;
+                    let bytes = self.process.receive(*socket, REPLY_BYTES_MAX)?;
                     request.received.extend(&bytes);
                     match self.config.protocol.reply(
                         request.operation,

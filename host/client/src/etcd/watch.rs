@@ -5,15 +5,13 @@ mod model;
 
 use super::record::{Change, Record, change, number, words};
 use super::transactions;
-use crate::client::operation::excerpt;
-use crate::client::rpc::Rpc;
-use crate::client::{Config, Plan, http};
-use crate::errno::SyscallResult;
-use crate::process::Process;
-use crate::random::RandomStream;
+use crate::operation::excerpt;
+use crate::rpc::Rpc;
+use crate::{Config, Plan, http};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH, WATCH_REQUEST};
+use raftbox_programs::native::{NativeProcess, RandomStream, SyscallResult};
 use serde_json::{Value, json};
 
 /// The time for which a watch stays at one member, and the pause after it, in nanoseconds.
@@ -64,13 +62,13 @@ impl Watch {
     /// Does all that it can do without waiting.
     pub(super) fn advance(
         &mut self,
-        process: &mut Process,
+        process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
         record: &mut Record,
         rng: &mut RandomStream,
     ) -> SyscallResult {
-        let now = process.kernel.clock.now;
+        let now = process.now();
         if self.call.is_none() && now >= self.due {
             let request = self.request(record.revision, rng);
             let mut call = Rpc::start(process, config, plan.any_server(rng), &request)?;

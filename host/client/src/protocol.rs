@@ -1,9 +1,8 @@
 //! The requests of the built-in client in each protocol, and the meaning of replies.
 
-use super::{http, wording};
-use crate::client::dialect::{Dialect, Envelope};
-use crate::client::operation::{Action, Operation, Reply, excerpt};
-use crate::corrections::{Addition, Version};
+use crate::dialect::{Dialect, Envelope};
+use crate::operation::{Action, Operation, Reply, excerpt};
+use crate::{http, wording};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_scenario::placeholder;
@@ -31,7 +30,7 @@ impl Protocol {
     /// The default requests to read and to write in Redis.
     pub const REDIS: [&str; 2] = ["GET {key}", "SET {key} {value}"];
 
-    pub(super) fn has_cas(&self) -> bool {
+    pub(crate) fn has_cas(&self) -> bool {
         matches!(self, Self::Etcd | Self::Redis(_, _, Some(_)) | Self::Http(_, _, Some(_)))
     }
 
@@ -54,7 +53,7 @@ impl Protocol {
     }
 
     /// Returns the request for an operation. `text` returns the text of a value.
-    pub(super) fn request(
+    pub(crate) fn request(
         &self,
         operation: Operation,
         text: &dyn Fn(u64) -> String,
@@ -80,7 +79,7 @@ impl Protocol {
     }
 
     /// Returns a request as the cluster file has it, without placeholders.
-    pub(super) fn encode(&self, request: &str, envelope: Envelope<'_>) -> Vec<u8> {
+    pub(crate) fn encode(&self, request: &str, envelope: Envelope<'_>) -> Vec<u8> {
         let request = &envelope.fill(request);
         if let Self::Redis(..) = self {
             let words: Vec<String> =
@@ -93,7 +92,7 @@ impl Protocol {
     }
 
     /// Returns whether the reply to such a request reports success, and its whole text. Returns `None` if it is incomplete.
-    pub(super) fn decode(&self, bytes: &[u8], is_closed: bool) -> Option<(bool, String)> {
+    pub(crate) fn decode(&self, bytes: &[u8], is_closed: bool) -> Option<(bool, String)> {
         if let Self::Redis(..) = self {
             return redis_reply(Action::Read, bytes).map(|(reply, text)| (matches!(reply, Reply::Value(_)), text));
         }
@@ -105,7 +104,7 @@ impl Protocol {
     }
 
     /// Decodes a complete reply to the operator. The text of a success must not report a failure either, unless it is the list of members.
-    pub(super) fn decode_strictly(&self, bytes: &[u8], dialect: &Dialect, is_list: bool) -> Option<(bool, String)> {
+    pub(crate) fn decode_strictly(&self, bytes: &[u8], dialect: &Dialect, is_list: bool) -> Option<(bool, String)> {
         let (succeeds, text) = self.decode(bytes, true)?;
         let status = http::response(bytes, true).ok().flatten().map(|(status, _)| status);
         Some(match status {
@@ -113,7 +112,7 @@ impl Protocol {
             Some(202) => (false, format!("status 202 {text}")),
             _ if !succeeds => (false, text),
             _ => match dialect.reconsider(Action::Write(0), status, &text, Reply::Done) {
-                Reply::Unclear if dialect.version.has(Addition::NamedRefusals) => {
+                Reply::Unclear if !dialect.quirks.unexplained_refusals => {
                     (false, format!("{} (raftbox reads {} as an error)", text.trim_end(), wording::sign(&text)))
                 }
                 reply => (reply == Reply::Done, text),
@@ -122,7 +121,7 @@ impl Protocol {
     }
 
     /// Returns the reply in the bytes so far with its text for people, or `None` if it is incomplete.
-    pub(super) fn reply(
+    pub(crate) fn reply(
         &self,
         operation: Operation,
         bytes: &[u8],
@@ -150,7 +149,7 @@ impl Protocol {
             (_, 202 | 408 | 499, _) => Reply::Unknown,
             (_, 200..300, Action::Read) => Reply::Value(dialect.value(&operation.key(), &body)),
             (_, 404, Action::Read) => Reply::Value(None),
-            (_, 410, Action::Read) if dialect.version.has(Addition::GoneKeys) => Reply::Value(None),
+            (_, 410, Action::Read) if !dialect.quirks.gone_is_rejection => Reply::Value(None),
             (_, 200..300, _) if action.is_conditional() && body.trim() == "false" => Reply::Mismatch,
             (_, 200..300, _) => Reply::Done,
             (_, 409 | 412, _) if action.is_conditional() => Reply::Mismatch,
@@ -169,8 +168,7 @@ fn words<'a>(mut command: &'a str, dialect: &Dialect) -> impl Iterator<Item = &'
         let quote = command.chars().next()?;
         let quoted = command.strip_prefix(['"', '\'']).and_then(|rest| rest.split_once(quote));
         let word;
-        (word, command) =
-            quoted.filter(|_| dialect.version.has(Addition::RequestSyntax)).unwrap_or_else(|| first_word(command));
+        (word, command) = quoted.filter(|_| !dialect.quirks.no_quoted_words).unwrap_or_else(|| first_word(command));
         Some(word)
     })
 }
@@ -258,6 +256,8 @@ fn redis_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, String)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::compat::Quirks;
+    use raftbox_programs::corrections::Version;
 
     const CAS: Action = Action::Cas(1, 2);
 
@@ -351,7 +351,8 @@ mod tests {
             (&http(""), "HTTP/1.0 400 X\r\n\r\nleadership lost", [Reply::Rejected, Reply::Unknown]),
             (&http(""), "HTTP/1.0 200 X\r\n\r\nnot leader", [Reply::Done, Reply::Unclear]),
         ] {
-            let dialects = [Version::V0_1_3, Version::CURRENT].map(|version| Dialect { version, ..Dialect::default() });
+            let dialects = [Version::V0_1_3, Version::CURRENT]
+                .map(|version| Dialect { quirks: Quirks::new(version), ..Dialect::default() });
             let operation = Operation { key: 0, action: CAS };
             assert_eq!(
                 dialects.map(|one| protocol.reply(operation, bytes.as_bytes(), true, &one).unwrap().0),

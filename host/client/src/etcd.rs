@@ -10,19 +10,17 @@ mod record;
 mod transactions;
 mod watch;
 
-use super::{Config, Plan, http, report};
-use crate::client::operation::{Action, Operation};
-use crate::errno::SyscallResult;
-use crate::process::Process;
-use crate::random::{Purpose, RandomStream};
+use crate::operation::{Action, Operation};
+use crate::{Config, Plan, http, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
+use raftbox_programs::native::{NativeProcess, Purpose, RandomStream, SyscallResult};
 use record::{Change, Record};
 use serde_json::Value;
 use transactions::Transactions;
 use watch::Watch;
 
-pub(super) struct Etcd {
+pub(crate) struct Etcd {
     record: Record,
     /// The first watch follows all changes. The second one restarts near the newest revision each time that it connects.
     watches: [Watch; 2],
@@ -33,9 +31,9 @@ pub(super) struct Etcd {
 }
 
 impl Etcd {
-    pub(super) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
+    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
         Self {
-            record: Record::new(config.dialect.version),
+            record: Record::new(config.dialect.quirks),
             watches: [false, true].map(Watch::new),
             transactions: Transactions::new(plan.client),
             rng: RandomStream::new(seed, Purpose::Etcd),
@@ -43,22 +41,22 @@ impl Etcd {
         }
     }
 
-    pub(super) fn reseed(&mut self, seed: u64) {
+    pub(crate) fn reseed(&mut self, seed: u64) {
         self.rng = RandomStream::new(seed, Purpose::Etcd);
     }
 
     /// Returns the highest revision in a reply.
-    pub(super) fn revision(&self) -> u64 {
+    pub(crate) fn revision(&self) -> u64 {
         self.record.revision
     }
 
     /// Returns the next time at which it has something to do.
-    pub(super) fn until(&self) -> u64 {
+    pub(crate) fn until(&self) -> u64 {
         self.watches.iter().map(Watch::until).fold(self.transactions.until(), u64::min)
     }
 
     /// Records the reply to an operation. `floor` is the highest revision that the client had seen when it sent the request.
-    pub(super) fn reply(
+    pub(crate) fn reply(
         &mut self,
         server: u32,
         operation: Operation,
@@ -79,9 +77,9 @@ impl Etcd {
     }
 
     /// Does all that it can do without waiting. `is_idle` says whether the operations have ended.
-    pub(super) fn advance(
+    pub(crate) fn advance(
         &mut self,
-        process: &mut Process,
+        process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
         is_idle: bool,
@@ -95,7 +93,7 @@ impl Etcd {
         Ok(())
     }
 
-    fn print(&mut self, process: &mut Process, property: &'static str, holds: bool, text: &str) -> SyscallResult {
+    fn print(&mut self, process: &mut NativeProcess, property: &'static str, holds: bool, text: &str) -> SyscallResult {
         if self.printed.contains(&property) {
             return Ok(());
         }
@@ -104,7 +102,7 @@ impl Etcd {
     }
 
     /// Whether the first watch has delivered all known changes. A server without watches need not.
-    pub(super) fn is_done(&self) -> bool {
+    pub(crate) fn is_done(&self) -> bool {
         let [watch, _] = &self.watches;
         let is_absent = !watch.has_worked && (watch.unsupported.is_some() || !self.record.is_careful());
         is_absent || !self.printed.is_empty() || self.record.last_change() < watch.next
@@ -136,7 +134,7 @@ impl Etcd {
     }
 
     /// Prints the checks that it could not make.
-    fn report_doubts(&mut self, process: &mut Process, config: &Config, has_waited: bool) -> SyscallResult {
+    fn report_doubts(&mut self, process: &mut NativeProcess, config: &Config, has_waited: bool) -> SyscallResult {
         if let [Watch { has_worked: false, unsupported: Some(server), .. }, _] = self.watches {
             let (name, reply) = (WATCH_REQUEST.into(), "the server has no watches".into());
             report(process, &ClientLine::Request { name, succeeds: false, server, reply })?;
@@ -159,9 +157,9 @@ impl Etcd {
     }
 
     /// Prints the results. `has_waited` says whether the watch has had time for the last change.
-    pub(super) fn finish(
+    pub(crate) fn finish(
         &mut self,
-        process: &mut Process,
+        process: &mut NativeProcess,
         config: &Config,
         has_waited: bool,
         has_failed: bool,
@@ -195,7 +193,7 @@ mod tests {
     #[test]
     fn watches_that_have_shown_too_little_are_no_pass() {
         let doubt = |admin: &str, change: fn(&mut Watch)| {
-            let config = Config { admin: vec![(admin.into(), 1)], ..crate::client::tests::config("register") };
+            let config = Config { admin: vec![(admin.into(), 1)], ..crate::tests::config("register") };
             let mut etcd = Etcd::new(&config, &Plan::default(), 0);
             etcd.record.write(&[2]);
             let [watch, _] = &mut etcd.watches;

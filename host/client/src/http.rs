@@ -1,16 +1,15 @@
 //! Requests and responses of HTTP/1.1, as bytes.
 
-use crate::client::dialect::Envelope;
-use crate::corrections::Addition;
+use crate::dialect::Envelope;
 use httparse::Status;
 
 /// The most headers of a response.
 const HEADERS_MAX: usize = 100;
 
 /// Returns a request. The headers of the dialect replace the usual ones.
-pub(super) fn request(method: &str, path: &str, body: &str, envelope: Envelope<'_>) -> Vec<u8> {
+pub(crate) fn request(method: &str, path: &str, body: &str, envelope: Envelope<'_>) -> Vec<u8> {
     let (host, own) = (envelope.host, envelope.headers());
-    let is_verbatim = !envelope.dialect.version.has(Addition::RequestSyntax);
+    let is_verbatim = envelope.dialect.quirks.no_form_content_type;
     let kind = match body {
         _ if body.starts_with(['{', '[', '"']) => "application/json",
         _ if body.contains('=') && !body.contains(' ') && !is_verbatim => "application/x-www-form-urlencoded",
@@ -26,10 +25,10 @@ pub(super) fn request(method: &str, path: &str, body: &str, envelope: Envelope<'
 
 /// The bytes are no response.
 #[derive(Debug, PartialEq, Eq)]
-pub(super) struct Invalid;
+pub(crate) struct Invalid;
 
 /// Returns the status and the body of a response, or `None` if it is incomplete.
-pub(super) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16, String)>, Invalid> {
+pub(crate) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16, String)>, Invalid> {
     loop {
         let mut headers = [httparse::EMPTY_HEADER; HEADERS_MAX];
         let mut head = httparse::Response::new(&mut headers);
@@ -52,7 +51,7 @@ pub(super) fn response(mut bytes: &[u8], is_closed: bool) -> Result<Option<(u16,
 }
 
 /// Removes the complete chunks at the start of a body that does not end, and returns their bytes. Returns `None` after its last one.
-pub(super) fn take_chunks(bytes: &mut Vec<u8>) -> Option<Vec<u8>> {
+pub(crate) fn take_chunks(bytes: &mut Vec<u8>) -> Option<Vec<u8>> {
     let mut body = Vec::new();
     while let Status::Complete((start, size)) = httparse::parse_chunk_size(bytes).ok()? {
         let end = usize::try_from(size).ok().filter(|size| *size > 0).and_then(|size| size.checked_add(start));

@@ -1,20 +1,20 @@
 //! A workload chooses the operations of the built-in client, and decides what their replies show.
 
-use crate::client::operation::{Operation, Reply};
+use crate::operation::{Operation, Reply};
 use serde_json::Value;
 
 /// The pause between two operations of a worker, in nanoseconds.
-pub(super) const PAUSE: (u64, u64) = (5_000_000, 200_000_000);
+pub(crate) const PAUSE: (u64, u64) = (5_000_000, 200_000_000);
 
 /// The entry of a reply in the history.
-pub(super) struct Outcome {
-    pub(super) kind: &'static str,
-    pub(super) value: Value,
+pub(crate) struct Outcome {
+    pub(crate) kind: &'static str,
+    pub(crate) value: Value,
     /// Whether the entry has the text of the reply.
-    pub(super) has_error: bool,
+    pub(crate) has_error: bool,
 }
 
-pub(super) trait Generator: Send {
+pub(crate) trait Generator: Send {
     /// Draws the remaining operations with another seed.
     fn reseed(&mut self, seed: u64);
 

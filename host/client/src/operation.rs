@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Action {
+pub(crate) enum Action {
     Read,
     Write(u64),
     Delete,
@@ -15,24 +15,24 @@ pub(super) enum Action {
 
 impl Action {
     /// Whether a server can answer it with no.
-    pub(super) fn is_conditional(self) -> bool {
+    pub(crate) fn is_conditional(self) -> bool {
         matches!(self, Self::Cas(..) | Self::Acquire(_))
     }
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Operation {
-    pub(super) key: u32,
-    pub(super) action: Action,
+pub(crate) struct Operation {
+    pub(crate) key: u32,
+    pub(crate) action: Action,
 }
 
 impl Operation {
-    pub(super) fn key(self) -> String {
+    pub(crate) fn key(self) -> String {
         format!("k{}", self.key)
     }
 
     /// Its name in a history.
-    pub(super) fn name(self) -> &'static str {
+    pub(crate) fn name(self) -> &'static str {
         match self.action {
             Action::Read => "read",
             Action::Delete => "delete",
@@ -42,7 +42,7 @@ impl Operation {
     }
 
     /// Its argument in a history.
-    pub(super) fn value(self) -> Value {
+    pub(crate) fn value(self) -> Value {
         match self.action {
             Action::Read | Action::Delete => Value::Null,
             Action::Write(new) | Action::Acquire(new) => json!(new),
@@ -52,7 +52,7 @@ impl Operation {
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Reply {
+pub(crate) enum Reply {
     /// The result of a read.
     Value(Option<String>),
     /// The value was written.
@@ -68,6 +68,6 @@ pub(super) enum Reply {
 }
 
 /// Returns the start of a server's text, for an error message.
-pub(super) fn excerpt(text: &str) -> String {
+pub(crate) fn excerpt(text: &str) -> String {
     raftbox_event::excerpt(text, 100)
 }

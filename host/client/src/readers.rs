@@ -4,9 +4,9 @@
 //! any server. Such a request even reaches a paused leader together with the news of its successor. While the cluster does not work, a
 //! refused reader asks again soon, to get the first answer of a new leader or a restarted server.
 
-use super::workload::PAUSE;
-use crate::client::operation::{Action, Operation};
-use crate::random::{Purpose, RandomStream};
+use crate::operation::{Action, Operation};
+use crate::workload::PAUSE;
+use raftbox_programs::native::{Purpose, RandomStream};
 
 /// After one of this many successful reads, the reader also reads a random key.
 const OTHER_KEY: u64 = 4;
@@ -15,28 +15,28 @@ const HASTE: u64 = 4;
 /// A reader's connect timeout is `timeout`, halved up to four times. TCP itself would retry only after a second.
 const HALVINGS: u64 = 5;
 
-pub(super) struct Readers {
+pub(crate) struct Readers {
     rng: RandomStream,
     keys: u32,
     /// The key of the last acknowledged write, and the time of that.
-    pub(super) written: Option<(u32, u64)>,
+    pub(crate) written: Option<(u32, u64)>,
     /// Whether the last operation of a worker has failed.
-    pub(super) is_troubled: bool,
+    pub(crate) is_troubled: bool,
     /// The last server at which a worker has failed before its timeout, and the time of that. So this server is not paused.
-    pub(super) refused: Option<(usize, u64)>,
+    pub(crate) refused: Option<(usize, u64)>,
 }
 
 impl Readers {
-    pub(super) fn new(seed: u64, keys: u32) -> Self {
+    pub(crate) fn new(seed: u64, keys: u32) -> Self {
         Self { rng: RandomStream::new(seed, Purpose::Readers), keys, written: None, is_troubled: false, refused: None }
     }
 
-    pub(super) fn reseed(&mut self, seed: u64) {
+    pub(crate) fn reseed(&mut self, seed: u64) {
         self.rng = RandomStream::new(seed, Purpose::Readers);
     }
 
     /// Whether the reader of a server asks now. Its pause has ended at the time `since`.
-    pub(super) fn is_due(&self, server: usize, since: u64, last: Contact) -> bool {
+    pub(crate) fn is_due(&self, server: usize, since: u64, last: Contact) -> bool {
         let has_changed = self.refused.is_some_and(|(other, at)| other == server && at >= since);
         self.written.is_some_and(|(_, at)| at >= since || has_changed || self.hurries(last))
     }
@@ -46,7 +46,7 @@ impl Readers {
     }
 
     /// Returns the state of a reader after an attempt, and its pause.
-    pub(super) fn pause(&mut self, last: Contact) -> (Contact, u64) {
+    pub(crate) fn pause(&mut self, last: Contact) -> (Contact, u64) {
         if last == Contact::Value && self.rng.below(OTHER_KEY) == 0 {
             return (Contact::Again, PAUSE.0);
         }
@@ -54,11 +54,11 @@ impl Readers {
     }
 
     /// Returns the time that it waits for a connection.
-    pub(super) fn patience(&mut self, timeout: u64) -> u64 {
+    pub(crate) fn patience(&mut self, timeout: u64) -> u64 {
         timeout >> self.rng.below(HALVINGS)
     }
 
-    pub(super) fn next(&mut self, last: Contact) -> Operation {
+    pub(crate) fn next(&mut self, last: Contact) -> Operation {
         let key = match self.written {
             Some((key, _)) if last != Contact::Again => key,
             _ => u32::try_from(self.rng.below(self.keys.into())).expect("it is below a number of 32 bits"),
@@ -69,7 +69,7 @@ impl Readers {
 
 /// The result of a reader's last attempt.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Contact {
+pub(crate) enum Contact {
     Value,
     /// It has got a value, and now reads any key.
     Again,

@@ -2,7 +2,7 @@
 
 use super::super::record::{Record, change, number, pair};
 use super::Watch;
-use crate::random::{Purpose, RandomStream};
+use raftbox_programs::native::{Purpose, RandomStream};
 use serde_json::{Value, json};
 
 /// The newest revision while the watch runs. Two more writes follow.

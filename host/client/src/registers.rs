@@ -3,10 +3,10 @@
 //! A value is a number that no other write has, and often some padding. A reply that the client cannot understand must not become a
 //! violation, and an operation that never works must not pass. So both are mistakes in the cluster file.
 
-use super::workload::{Generator, Outcome, PAUSE};
-use super::{Config, wording};
-use crate::client::operation::{Action, Operation, Reply, excerpt};
-use crate::random::{Purpose, RandomStream};
+use crate::operation::{Action, Operation, Reply, excerpt};
+use crate::workload::{Generator, Outcome, PAUSE};
+use crate::{Config, wording};
+use raftbox_programs::native::{Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
@@ -46,7 +46,7 @@ struct Tally {
     last: Option<String>,
 }
 
-pub(super) struct Registers {
+pub(crate) struct Registers {
     rng: RandomStream,
     keys: u32,
     workers: u32,
@@ -81,7 +81,7 @@ pub(super) struct Registers {
 
 impl Registers {
     /// Creates a workload whose values follow `value`.
-    pub(super) fn new(config: &Config, seed: u64, value: u64) -> Self {
+    pub(crate) fn new(config: &Config, seed: u64, value: u64) -> Self {
         Self {
             rng: RandomStream::new(seed, Purpose::Program),
             keys: config.keys,
@@ -106,7 +106,7 @@ impl Registers {
         }
     }
 
-    pub(super) fn with_rushes(self, has_rushes: bool) -> Self {
+    pub(crate) fn with_rushes(self, has_rushes: bool) -> Self {
         Self { rush_left: has_rushes.then_some(0), ..self }
     }
 

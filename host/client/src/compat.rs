@@ -1,0 +1,78 @@
+//! All that only the saved runs of earlier releases need.
+//!
+//! A run file has the client's configuration, but not its code. So the client must send and print exactly what it did
+//! in the release that saved the run. Each later change of its behaviour has a field in [`Quirks`], which turns it off.
+
+pub(crate) mod v0_1_2;
+
+use raftbox_programs::corrections::Version;
+
+/// The old behaviours of the client that a saved run needs. A new run has none, which is the default.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Quirks {
+    // Until release 0.1.2.
+    /// The workload is that of `v0_1_2`: no bursts, wrong old values, watches of etcd or counts.
+    pub(crate) plain_workload: bool,
+    /// A client that fails prints only its last error, not that of each server.
+    pub(crate) reports_only_last_error: bool,
+    /// An HTTP body such as `a=b` is sent as plain text, not as a form.
+    pub(crate) no_form_content_type: bool,
+    /// Quotation marks do not join words in a command of Redis.
+    pub(crate) no_quoted_words: bool,
+
+    // Until release 0.1.3.
+    /// The client does not report unclear replies, and does not demand a free lock at the end.
+    pub(crate) lax_reply_checks: bool,
+    /// The client does not check each event of a watch, and reports no doubts about etcd.
+    pub(crate) lax_etcd_checks: bool,
+    /// Similar `admin` requests get the same name.
+    pub(crate) ambiguous_admin_names: bool,
+    /// The client does not notice a replica whose index has fallen back.
+    pub(crate) ignores_index_regressions: bool,
+    /// `{node0}`, `{client}` and `{id}` have no values, and a backslash does not keep other braces.
+    pub(crate) basic_placeholders: bool,
+    /// The requests of `admin` are sent from the start until the cluster heals, not only during the random faults.
+    pub(crate) admin_ignores_fault_window: bool,
+
+    // Until release 0.1.4.
+    /// There is no reader at each server, and there are no rushes of operations.
+    pub(crate) no_readers: bool,
+    /// Keys of Redis and etcd are deleted only if the user asks for that.
+    pub(crate) no_default_deletes: bool,
+    /// The operator does not say why it takes a reply with a good status for a refusal.
+    pub(crate) unexplained_refusals: bool,
+
+    // Until release 0.1.5.
+    /// The HTTP status 410 of a read is a rejection, not a missing key.
+    pub(crate) gone_is_rejection: bool,
+}
+
+impl Quirks {
+    /// Returns the quirks of a stored version. No other code of the client compares versions.
+    pub(crate) fn new(version: Version) -> Self {
+        let before_0_1_3 = version < Version::V0_1_3;
+        let before_0_1_4 = version < Version::V0_1_4;
+        let before_0_1_5 = version < Version::V0_1_5;
+        let before_0_1_6 = version < Version::V0_1_6;
+
+        Self {
+            plain_workload: before_0_1_3,
+            reports_only_last_error: before_0_1_3,
+            no_form_content_type: before_0_1_3,
+            no_quoted_words: before_0_1_3,
+
+            lax_reply_checks: before_0_1_4,
+            lax_etcd_checks: before_0_1_4,
+            ambiguous_admin_names: before_0_1_4,
+            ignores_index_regressions: before_0_1_4,
+            basic_placeholders: before_0_1_4,
+            admin_ignores_fault_window: before_0_1_4,
+
+            no_readers: before_0_1_5,
+            no_default_deletes: before_0_1_5,
+            unexplained_refusals: before_0_1_5,
+
+            gone_is_rejection: before_0_1_6,
+        }
+    }
+}

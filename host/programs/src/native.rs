@@ -1,0 +1,132 @@
+//! The interface for *native programs*: Rust code of the host that runs on a machine of a cluster, in place of a module.
+//!
+//! The built-in client (`raftbox-client`) is one. It uses the clock and the TCP of its machine, so faults hit it as they
+//! hit any program. Its code takes no virtual time, and it runs until it calls [`NativeProcess::yield_to_cluster`].
+
+pub use crate::clock::START;
+pub use crate::errno::{Errno, SyscallError, SyscallResult};
+pub use crate::net::Host;
+pub use crate::net::tcp::SocketId;
+pub use crate::random::{Purpose, RandomStream};
+
+use crate::corrections::Version;
+use crate::ending::Ending;
+use crate::net::tcp::Address;
+use crate::process::{Ended, Execution, Process};
+use raftbox_event::NodeId;
+use raftbox_observe::roster::Roster;
+use raftbox_scenario::ProgramBoot;
+use std::pin::Pin;
+use std::sync::Arc;
+
+/// A program that is Rust code of the host. It must take all its time and randomness from its process.
+pub trait NativeProgram: Send + Sync {
+    /// Runs the program from a boot of its machine to its end. A crash drops the future.
+    fn run<'a>(&'a self, process: &'a mut NativeProcess, boot: NativeBoot) -> NativeExecution<'a>;
+}
+
+/// A running native program. The machine polls it once in each turn.
+pub type NativeExecution<'a> = Pin<Box<dyn Future<Output = Ending> + Send + 'a>>;
+
+/// The description of the run that a native program gets at a boot. A module gets arguments and files instead.
+pub struct NativeBoot {
+    /// The version of the machine. In a saved run, the program must behave as it did in that release.
+    pub version: Version,
+    /// The scenario's settings for all programs.
+    pub scenario: ProgramBoot,
+    /// The number of this machine among the servers or among the clients, from 1.
+    pub number: u32,
+    /// The servers and clients that the simulator names at the boot.
+    pub nodes: Vec<NodeId>,
+    /// The machines of the cluster, with their addresses.
+    pub hosts: Vec<Host>,
+    /// The membership of the servers at the boot.
+    pub roster: Roster,
+    /// The arguments of the operator, if this is its machine.
+    pub command: Option<Vec<String>>,
+}
+
+/// The system calls of a native program. No call on a socket blocks: it fails with [`Errno::Again`] instead.
+pub struct NativeProcess(Process);
+
+impl NativeProcess {
+    /// Returns the true time, and does not move the clock.
+    pub fn now(&self) -> u64 {
+        self.0.kernel.clock.now
+    }
+
+    /// Ends the turn. The program continues at the time `until`, or at the next input of its machine.
+    pub async fn yield_to_cluster(&mut self, until: u64) -> SyscallResult {
+        self.0.yield_to_cluster(until).await
+    }
+
+    /// Fills a buffer with random bytes.
+    pub fn fill_random(&mut self, buffer: &mut [u8]) {
+        self.0.choices.fill(buffer);
+    }
+
+    /// Returns the seed of the process. The cluster can replace it between two turns.
+    pub fn seed(&self) -> u64 {
+        self.0.choices.seed()
+    }
+
+    /// Returns the current membership of the servers.
+    pub fn roster(&self) -> Option<&Roster> {
+        self.0.kernel.machine.as_ref()?.roster()
+    }
+
+    /// Writes to the standard output.
+    pub fn print(&mut self, bytes: &[u8]) -> SyscallResult {
+        self.0.print(bytes)
+    }
+
+    /// Prints a line that is marked as a message of raftbox.
+    pub fn print_host_message(&mut self, message: &str) {
+        self.0.kernel.console.say(message);
+    }
+
+    /// Begins a TCP connection from a free port. [`Self::check_connected`] returns the result.
+    pub fn connect(&mut self, ip: u32, port: u16) -> SyscallResult<SocketId> {
+        let (network, clock) = self.0.kernel.network();
+        network.dial(Address::default(), Address { ip, port }, clock.now)
+    }
+
+    /// Succeeds once the handshake of a connection is complete.
+    pub fn check_connected(&mut self, socket: SocketId) -> SyscallResult {
+        let (network, _) = self.0.kernel.network();
+        network.connected(socket)
+    }
+
+    /// Whether [`Self::receive`] would return bytes, the end of the stream, or a failure of the connection.
+    pub fn is_readable(&mut self, socket: SocketId) -> bool {
+        let (network, _) = self.0.kernel.network();
+        network.is_ready(socket, false)
+    }
+
+    /// Sends as many bytes as the buffer of the socket takes, and returns their number.
+    pub fn send(&mut self, socket: SocketId, bytes: &[u8]) -> SyscallResult<usize> {
+        let (network, clock) = self.0.kernel.network();
+        network.send(socket, bytes, clock)
+    }
+
+    /// Takes up to `max_len` bytes that have arrived. An empty result is the end of the stream.
+    pub fn receive(&mut self, socket: SocketId, max_len: usize) -> SyscallResult<Vec<u8>> {
+        let (network, clock) = self.0.kernel.network();
+        network.receive(socket, max_len, clock.now)
+    }
+
+    /// Closes a connection.
+    pub fn close(&mut self, socket: SocketId) {
+        let (network, clock) = self.0.kernel.network();
+        network.close(socket, clock.now);
+    }
+}
+
+/// Starts a native program in a process.
+pub(crate) fn start(program: Arc<dyn NativeProgram>, process: Process, boot: NativeBoot) -> Execution {
+    Box::pin(async move {
+        let mut process = NativeProcess(process);
+        let ending = program.run(&mut process, boot).await;
+        Ok(Ended::new(ending, process.0.kernel))
+    })
+}
