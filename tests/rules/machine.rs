@@ -11,8 +11,10 @@ fn a_module_of_the_machine_uses_only_those_before_it() {
     let cells = root.lines().filter_map(|line| line.strip_prefix("//! | ")?.split(" | ").next());
     let layers: Vec<&str> = cells.flat_map(|cell| cell.split('`').skip(1).step_by(2)).collect();
     let layer = |path: &str| {
-        let module = path.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next();
-        layers.iter().position(|layer| Some(*layer) == module)
+        let path = path.replace('/', "::");
+        let continues_name = |letter: char| letter.is_alphanumeric() || letter == '_';
+        // A part of a module can have a later row of its own, as `compat::v0_1_1` has.
+        layers.iter().rposition(|layer| path.strip_prefix(*layer).is_some_and(|rest| !rest.starts_with(continues_name)))
     };
     for (path, text) in all.iter().filter(|(path, _)| !path.ends_with("/lib.rs")) {
         let own = layer(&path[FOLDER.len()..]).unwrap_or_else(|| panic!("{path} is not in the table of lib.rs"));

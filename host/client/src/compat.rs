@@ -5,7 +5,7 @@
 
 pub(crate) mod v0_1_2;
 
-use raftbox_programs::corrections::Version;
+use raftbox_programs::compat::Version;
 
 /// The old behaviours of the client that a saved run needs. A new run has none, which is the default.
 #[derive(Clone, Copy, Debug, Default)]

@@ -257,7 +257,7 @@ fn redis_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, String)> {
 mod tests {
     use super::*;
     use crate::compat::Quirks;
-    use raftbox_programs::corrections::Version;
+    use raftbox_programs::compat::Version;
 
     const CAS: Action = Action::Cas(1, 2);
 

@@ -7,7 +7,7 @@
 //! | `system` | arguments, environment, time, random numbers |
 //! | `linux` | what Linux has and WASI lacks |
 //! | `streams` | the same for descriptors: copies, pipes, blocking |
-//! | `points` | the points where a goroutine can be interrupted; also those of tokio's tasks, for saved runs that have no threads |
+//! | `points` | the points where a goroutine can be interrupted |
 //! | `threads`, `io_points` | the threads of Rust, and their interruptions at files and sockets |
 //! | `steady` | a clock and random numbers that a logger does not disturb |
 //! | `loops` | pauses for goroutines that never wait |
@@ -21,7 +21,7 @@
 //!
 //! All of them use `abi` for their arguments and results, and `yielding` to wait.
 
-mod abi;
+pub(crate) mod abi;
 mod children;
 mod files;
 mod io_points;
@@ -179,7 +179,7 @@ fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(WASI, "proc_exit", |mut caller: Caller<'_>, code: u32| {
         record_stack(&mut caller, CallKind::Exit);
         // As on Linux, only the last 8 bits of the code count.
-        let code = if caller.data().kernel.is_released_0_1_1 { code } else { code & 0xff };
+        let code = if caller.data().kernel.quirks.unmasked_exit_codes { code } else { code & 0xff };
         to_errno(Err(SyscallError::Exit(code)), caller.data_mut()).map(drop)
     })?;
     Ok(())

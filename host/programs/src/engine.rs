@@ -11,7 +11,6 @@ mod storage;
 mod sync_errors;
 
 use crate::clock::Clock;
-use crate::corrections::Version;
 use crate::ending::Ending;
 use crate::native::NativeBoot;
 use crate::process::{self, Execution, Process, run_turn};
@@ -88,7 +87,7 @@ impl Engine<Turn> for Programs {
     }
 
     fn is_as_0_1_3(&self) -> bool {
-        self.kinds.iter().any(|kind| kind.settings.version <= Version::V0_1_3)
+        self.kinds.iter().any(|kind| kind.settings.quirks().scheduler_of_0_1_3)
     }
 }
 

@@ -14,7 +14,6 @@ pub(crate) mod mappings;
 mod names;
 pub(crate) mod pipes;
 mod system;
-mod undo;
 mod watches;
 
 pub(crate) use captured::CapturedFiles;
@@ -26,11 +25,11 @@ pub(crate) use lookup::{LastComponent, PathLookup};
 pub(crate) use names::{DirectoryChange, Journal};
 pub(crate) use watches::event;
 
+use crate::compat::UnsyncedChange;
 use crate::errno::{Errno, SyscallResult};
 use mappings::Mappings;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
-use undo::Change;
 
 /// The place of an inode in [`Files`].
 pub(crate) type InodeId = usize;
@@ -91,9 +90,9 @@ pub(crate) struct Inode {
     /// The number of names.
     pub(crate) names: u64,
     /// The number of open descriptors.
-    open: u64,
+    pub(crate) open: u64,
     /// The changes that a crash can undo, in their order. Only saved runs of release 0.1.1 need them.
-    unsynced: Vec<Change>,
+    pub(crate) unsynced: Vec<UnsyncedChange>,
     /// The number of the content on the disk of the machine, once it is there.
     disk_file: Option<u32>,
 }
@@ -131,10 +130,10 @@ pub(crate) struct FreedFile {
 /// All files of a program.
 #[derive(Debug)]
 pub(crate) struct Files {
-    inodes: Vec<Inode>,
+    pub(crate) inodes: Vec<Inode>,
     disk: Disk,
     /// Whether a crash can lose what was not synced.
-    can_crash: bool,
+    pub(crate) can_crash: bool,
     /// The freed files that the disk of the machine still has.
     freed: Vec<FreedFile>,
     /// The number of the last [opening](Open::opening). Each call of `open` gets the next number.
@@ -356,7 +355,7 @@ impl Files {
     }
 
     /// Frees the bytes of a file that has neither names nor descriptors.
-    fn free(&mut self, inode: InodeId) {
+    pub(crate) fn free(&mut self, inode: InodeId) {
         let inode = &mut self.inodes[inode];
         if inode.names == 0
             && inode.open == 0
@@ -396,7 +395,7 @@ impl Files {
     /// Changes the size of a file. New bytes are 0.
     pub(crate) fn resize(&mut self, inode: InodeId, size: u64, now: u64) -> SyscallResult {
         let len = usize::try_from(size).ok().filter(|_| size <= FILE_BYTES_MAX).ok_or(Errno::Invalid)?;
-        self.remember(inode, len, usize::MAX)?;
+        self.remember_for_undo(inode, len, usize::MAX)?;
         let before = self.size(inode);
         self.mappings.changed(inode, size..before);
         self.report(inode, event::MODIFY);
@@ -419,7 +418,7 @@ impl Files {
             (Ok(start), Ok(end)) if is_allowed => (start, end),
             _ => return Err(Errno::Invalid.into()),
         };
-        self.remember(inode, start, end)?;
+        self.remember_for_undo(inode, start, end)?;
         let bytes = self.bytes(inode)?;
         if end > bytes.len() {
             bytes.resize(end, 0);

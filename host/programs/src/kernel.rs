@@ -24,7 +24,7 @@ pub use failpoints::has_failpoints;
 pub use monitor::Monitor;
 
 use crate::clock::{Clock, NEVER, START, Skew, WALL};
-use crate::corrections::{Addition, Version};
+use crate::compat::Quirks;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::files::{CapturedFiles, Descriptor, Descriptors, Files, Interest};
@@ -73,15 +73,15 @@ pub(crate) struct Kernel {
     deadline: u64,
     /// Whether the user ends the run.
     ends: Option<&'static AtomicBool>,
-    /// Whether programs see what release 0.1.1 showed them.
-    pub(crate) is_released_0_1_1: bool,
-    pub(crate) version: Version,
+    /// The old behaviours that a saved run needs.
+    pub(crate) quirks: Quirks,
 }
 
 impl Kernel {
     pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> SyscallResult<Self> {
-        let schedule = if settings.has_schedule_5 { schedule } else { schedule.before_5() };
-        let schedule = Schedule { vary: settings.supported(schedule.vary), ..schedule };
+        let quirks = settings.quirks();
+        let schedule = if quirks.guesses_waiting_loops { schedule.with_guessed_loops() } else { schedule };
+        let schedule = Schedule { vary: quirks.supported_variations(schedule.vary), ..schedule };
         let (unusual, mut loopback) = (Unusual::new(seed, schedule.vary), Stack::new(LOCALHOST, 1));
         (loopback.tcp.freed.unusual, loopback.udp.freed.unusual) = (unusual.clone(), unusual.clone());
         Ok(Self {
@@ -90,11 +90,11 @@ impl Kernel {
             unusual,
             interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, schedule.late, seed),
             cooldowns: BTreeMap::new(),
-            files: settings.files()?,
+            files: settings.files(&quirks)?,
             captured_files: settings.keeps_files.map(CapturedFiles::new),
             console: Console::new(settings.listener.clone()),
             loops: BTreeSet::new(),
-            facts: (settings.version.has(Addition::Facts) && !settings.ignores_facts).then(RaftFacts::default),
+            facts: (!quirks.no_facts && !settings.ignores_facts).then(RaftFacts::default),
             family: Family::new(),
             executables: executables::Executables::default(),
             machine: None,
@@ -103,8 +103,7 @@ impl Kernel {
             monitor: None,
             deadline: START.saturating_add(settings.timeout),
             ends: settings.ends,
-            is_released_0_1_1: settings.is_released_0_1_1,
-            version: settings.version,
+            quirks,
         })
     }
 
@@ -112,11 +111,6 @@ impl Kernel {
     pub(crate) fn take_machine<M: Machine>(&mut self) -> Box<M> {
         let machine: Box<dyn Any> = self.machine.take().expect("a program in a cluster keeps its machine");
         machine.downcast().expect("a cluster gets its own machine back")
-    }
-
-    /// Whether the version of the machine has a behaviour.
-    pub(crate) fn has(&self, addition: Addition) -> bool {
-        self.version.has(addition) && !self.is_released_0_1_1
     }
 
     /// Returns the microseconds since the start of a test.
@@ -149,7 +143,7 @@ impl Kernel {
 
     /// Returns the date that the clock of the program shows, and does not move the clock. Files have this time.
     pub(crate) fn date(&self) -> u64 {
-        if self.is_released_0_1_1 { self.clock.now } else { self.clock.skew.reading(WALL, self.clock.now) }
+        if self.quirks.file_times_ignore_skew { self.clock.now } else { self.clock.skew.reading(WALL, self.clock.now) }
     }
 
     pub(crate) fn schedule(&self) -> &Schedule {

@@ -8,7 +8,7 @@
 //! | module | contents |
 //! |---|---|
 //! | `random`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
-//! | [`corrections`] | the versions of the machine, and their differences |
+//! | [`compat`] | all that only saved runs of earlier releases need; two of its parts have later rows |
 //! | `rewrite` | rewrites modules before they are compiled |
 //! | `split` | splits a Go program, so that it can use the machine code of an earlier build |
 //! | `unwind` | turns the stack of a program or a guest into lines of its source |
@@ -20,13 +20,14 @@
 //! | `process` | one running program: its descriptors, signals, mappings and threads |
 //! | `calls` | the system calls: WASI, and those that raftbox adds |
 //! | [`native`] | the same for programs that are Rust code of the host, such as the built-in client |
+//! | `compat::calls` | the system calls that only old modules import |
 //! | `program` | compiles a program, and runs it without a cluster |
 //! | [`engine`] | runs a program as a node of a simulated cluster |
-//! | [`v0_1_1`] | the clusters of release 0.1.1 |
+//! | [`compat::v0_1_1`] | the clusters of release 0.1.1 |
 
 mod calls;
 mod clock;
-pub mod corrections;
+pub mod compat;
 mod ending;
 pub mod engine;
 mod errno;
@@ -44,9 +45,10 @@ mod settings;
 mod split;
 #[doc(hidden)]
 pub mod unwind;
-pub mod v0_1_1;
 
 pub use calls::monitor::has_reports;
+// FORWARD: `compat::Version`. Only `tests/released/clusters.rs` uses this path.
+pub use compat::corrections;
 pub use ending::{Ending, Failure};
 pub use files::{Disk, Questions, Recording, WrittenFile};
 pub use kernel::{Monitor, has_failpoints};

@@ -9,7 +9,7 @@ pub use crate::net::Host;
 pub use crate::net::tcp::SocketId;
 pub use crate::random::{Purpose, RandomStream};
 
-use crate::corrections::Version;
+use crate::compat::Version;
 use crate::ending::Ending;
 use crate::net::tcp::Address;
 use crate::process::{Ended, Execution, Process};

@@ -51,9 +51,9 @@ pub struct Schedule {
     /// With [`Variation::Clock`]: the nanoseconds from the start of the run to the next full hour.
     #[serde(skip)]
     pub until_full_hour: u64,
-    /// Whether the program was built for version 4 of the schedule, or an earlier one. It then keeps the old rules for loops and the clock.
+    /// Whether a loop is paused only if it seems to wait, as in `compat::v0_1_4`. Programs for schedule 4 need this.
     #[serde(skip)]
-    pub is_before_5: bool,
+    pub guesses_waiting_loops: bool,
     /// In version 4: the first instructions in loops that cost no time.
     #[serde(skip)]
     pub free_work: u64,
@@ -80,7 +80,7 @@ impl Schedule {
         head_start: HEAD_START,
         vary: Variations::NONE,
         until_full_hour: 1_000 * MICROSECOND,
-        is_before_5: false,
+        guesses_waiting_loops: false,
         free_work: 0,
     };
 
@@ -144,9 +144,9 @@ impl Schedule {
         if self.vary.has(Variation::Clock) { HOUR - self.until_full_hour.cast_signed() } else { 0 }
     }
 
-    /// Removes the parts that version 5 has added.
-    pub(crate) fn before_5(self) -> Self {
-        Self { busy_look: self.look, is_before_5: true, ..self }
+    /// Returns the schedule with the rules of version 4 for loops, also for those that read the clock.
+    pub(crate) fn with_guessed_loops(self) -> Self {
+        Self { busy_look: self.look, guesses_waiting_loops: true, ..self }
     }
 }
 

@@ -1,7 +1,7 @@
 //! The environment of a program when it starts.
 
 use crate::clock;
-use crate::corrections::{Addition, Version};
+use crate::compat::{Quirks, StoredVersions, Version};
 use crate::errno::SyscallResult;
 use crate::files::{Device, Disk, Files};
 use crate::schedule::interrupt;
@@ -96,11 +96,17 @@ impl Settings {
     /// Returns those of some variations that its version of the schedule has.
     #[must_use]
     pub fn supported(&self, vary: Variations) -> Variations {
-        match (self.has_schedule_5, self.has_schedule_6) {
-            (false, _) => Variations::NONE,
-            (true, false) => vary.before_6(),
-            (true, true) => vary,
-        }
+        self.quirks().supported_variations(vary)
+    }
+
+    /// Returns the old behaviours that the stored versions stand for.
+    pub(crate) fn quirks(&self) -> Quirks {
+        Quirks::new(StoredVersions {
+            version: self.version,
+            is_0_1_1: self.is_released_0_1_1,
+            has_schedule_5: self.has_schedule_5,
+            has_schedule_6: self.has_schedule_6,
+        })
     }
 
     /// The home folder of a program.
@@ -139,13 +145,12 @@ impl Settings {
     }
 
     /// Returns the files at the start of a run.
-    pub(crate) fn files(&self) -> SyscallResult<Files> {
+    pub(crate) fn files(&self, quirks: &Quirks) -> SyscallResult<Files> {
         /// The age of the files that are there before the run, in nanoseconds. Their real times would change a run.
         const AGE: u64 = 3_600_000_000_000;
-        let are_older = self.version.has(Addition::LinuxFiles) && !self.is_released_0_1_1;
-        let now = clock::START - if are_older { AGE } else { 0 };
+        let now = clock::START - if quirks.initial_files_are_new { 0 } else { AGE };
         let mut files = Files::new(self.disk.clone(), now);
-        files.watches.are_like_linux = self.version.has(Addition::LinuxWatches);
+        files.watches.are_like_linux = !quirks.basic_inotify;
         for (path, source) in &self.mounts {
             files.mount(path, source, now)?;
         }
@@ -153,7 +158,7 @@ impl Settings {
             files.folders(folder, now)?;
         }
         files.provide("/etc/hosts", format!("127.0.0.1 localhost\n{}", self.hosts).as_bytes(), now)?;
-        if !self.is_released_0_1_1 {
+        if !quirks.no_system_files {
             let texts = [
                 ("group", GROUPS.into()),
                 ("hostname", format!("{}\n", self.host_name)),
@@ -167,7 +172,7 @@ impl Settings {
             for (name, device) in DEVICES {
                 files.provide_device(name, device, now)?;
             }
-            if self.version.has(Addition::LinuxFiles) {
+            if !quirks.fewer_system_files {
                 files.provide("/etc/services", SERVICES.as_bytes(), now)?;
             }
         }

@@ -1,6 +1,5 @@
 //! The arguments and results of calls, as wasmtime passes them.
 
-use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::files::Descriptor;
@@ -10,12 +9,12 @@ use raftbox_sim::stacks::CallKind;
 use wasmtime::WasmBacktrace;
 
 /// The instance that makes a call.
-pub(super) type Caller<'a> = wasmtime::Caller<'a, Process>;
+pub(crate) type Caller<'a> = wasmtime::Caller<'a, Process>;
 
 /// The module name of WASI preview 1.
 pub(super) const WASI: &str = "wasi_snapshot_preview1";
 /// The module name of the functions that raftbox adds.
-pub(super) const RAFTBOX: &str = "raftbox";
+pub(crate) const RAFTBOX: &str = "raftbox";
 
 /// Records the stack of a call, if the explanation of a failure needs it. The process then has a `witness`, which records stacks.
 #[inline]
@@ -32,7 +31,7 @@ pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
 }
 
 /// Returns the memory and the process of a call.
-pub(super) fn memory_and_process<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Process) {
+pub(crate) fn memory_and_process<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>, &'a mut Process) {
     record_stack(caller, CallKind::Direct);
     match caller.data().memory {
         Some(memory) => {
@@ -73,7 +72,7 @@ pub(super) fn to_value_or_errno(result: SyscallResult<u32>, process: &mut Proces
 
 /// Returns a descriptor that is readable when the disk has answered a sync, or 0 if there is nothing to wait for.
 pub(super) fn to_sync_fd(number: SyscallResult<Option<u64>>, process: &mut Process) -> wasmtime::Result<i32> {
-    let lowest = u32::from(process.kernel.has(Addition::SyncsWithoutInput));
+    let lowest = u32::from(!process.kernel.quirks.sync_can_take_fd_0);
     let add = |number| process.descriptors.add_from(lowest, Descriptor::Sync(number));
     let fd = number.map(|number| number.map_or(0, add));
     to_value_or_errno(fd, process)

@@ -1,7 +1,6 @@
 //! Descriptors: reading, writing, and listing folders.
 
 use super::sockets;
-use crate::corrections::Addition;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::MappedRange;
 use crate::files::{Content, Descriptor, Device, InodeId, Open, SyncRequest};
@@ -43,12 +42,12 @@ fn type_of(process: &Process, inode: InodeId) -> u8 {
 /// Returns the type of a descriptor that is no file. As in `go test`, the outputs are pipes, for which WASI has no type. A
 /// terminal would be a device.
 fn type_of_stream(process: &mut Process, fd: u32) -> SyscallResult<u8> {
-    let is_old = process.kernel.is_released_0_1_1;
+    let streams_are_devices = process.kernel.quirks.streams_are_devices;
     Ok(match process.descriptors.get(fd)? {
         Descriptor::Input => file_type::DEVICE,
-        Descriptor::Output if is_old => file_type::DEVICE,
+        Descriptor::Output if streams_are_devices => file_type::DEVICE,
         Descriptor::Output | Descriptor::Pipe(_) => file_type::UNKNOWN,
-        Descriptor::Socket(_) | Descriptor::Sync(_) if is_old => file_type::DEVICE,
+        Descriptor::Socket(_) | Descriptor::Sync(_) if streams_are_devices => file_type::DEVICE,
         Descriptor::Socket(_) | Descriptor::Sync(_) => file_type::STREAM,
         Descriptor::Open(_) => file_type::FILE,
     })
@@ -71,11 +70,12 @@ pub(super) fn put_status(
             put(8, id as u64 + 1);
             put(16, u64::from(type_of(process, id)));
             put(24, inode.names);
-            let is_folder = matches!(inode.content, Content::Folder { .. }) && !process.kernel.is_released_0_1_1;
+            let is_folder =
+                matches!(inode.content, Content::Folder { .. }) && !process.kernel.quirks.folders_have_no_size;
             put(32, if is_folder { FOLDER_BYTES } else { process.kernel.files.size(id) });
             let times = [inode.accessed, inode.modified, inode.attributes_set.unwrap_or(inode.modified)];
             for (at, time) in [40, 48, 56].into_iter().zip(times) {
-                put(at, if process.kernel.has(Addition::LinuxFiles) { time } else { inode.modified });
+                put(at, if process.kernel.quirks.stat_has_only_mtime { inode.modified } else { time });
             }
         }
         Err(kind) => put(16, u64::from(kind)),
@@ -85,9 +85,9 @@ pub(super) fn put_status(
 
 /// Returns an open file that the program may write to.
 fn writable(process: &mut Process, fd: u32, otherwise: Errno) -> SyscallResult<InodeId> {
-    let is_old = process.kernel.is_released_0_1_1;
+    let ignores_access_mode = process.kernel.quirks.ignores_access_mode;
     let open = process.descriptors.open(fd)?;
-    if open.can_write || is_old { Ok(open.inode) } else { Err(otherwise.into()) }
+    if open.can_write || ignores_access_mode { Ok(open.inode) } else { Err(otherwise.into()) }
 }
 
 pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u64, _: u64, _: u32) -> SyscallResult {
@@ -312,11 +312,11 @@ pub(super) fn fd_read(
     count: u32,
     out: u32,
 ) -> SyscallResult {
-    let (buffers, is_old) = (memory.read_iovecs(at, count)?, process.kernel.is_released_0_1_1);
+    let (buffers, ignores_access_mode) = (memory.read_iovecs(at, count)?, process.kernel.quirks.ignores_access_mode);
     let (inode, at) = match process.descriptors.get(fd)? {
         Descriptor::Input => return memory.write_u32(out, 0),
         Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) if !open.can_read && !is_old => return Err(Errno::BadDescriptor.into()),
+        Descriptor::Open(open) if !open.can_read && !ignores_access_mode => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) => open.check_direct(open.offset(), &buffers).map(|()| (open.inode, open.offset()))?,
         Descriptor::Pipe(end) => {
             let bytes = process.kernel.files.watches.read(end, Buffer::total_len(&buffers))?;
@@ -343,9 +343,10 @@ pub(super) fn fd_pread(
     at: u64,
     out: u32,
 ) -> SyscallResult {
-    let (is_old, buffers) = (process.kernel.is_released_0_1_1, memory.read_iovecs(buffers, count)?);
+    let (ignores_access_mode, buffers) =
+        (process.kernel.quirks.ignores_access_mode, memory.read_iovecs(buffers, count)?);
     let open = process.descriptors.open(fd)?;
-    if !open.can_read && !is_old {
+    if !open.can_read && !ignores_access_mode {
         return Err(Errno::BadDescriptor.into());
     }
     open.check_direct(at, &buffers)?;
@@ -369,7 +370,7 @@ fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> SyscallResult<usi
     if let Content::Device(device) = process.kernel.files.inode(inode).content {
         return write_device(process, device, bytes).map(|()| bytes.len());
     }
-    if bytes.is_empty() && !process.kernel.is_released_0_1_1 {
+    if bytes.is_empty() && !process.kernel.quirks.empty_writes_reach_disk {
         return Ok(0);
     }
     let open = process.descriptors.open(fd)?;
@@ -417,13 +418,13 @@ pub(super) fn fd_pwrite(
     out: u32,
 ) -> SyscallResult {
     let bytes = gather(memory, buffers, count)?;
-    if !process.kernel.is_released_0_1_1 {
+    if !process.kernel.quirks.ignores_access_mode {
         writable(process, fd, Errno::BadDescriptor)?;
     }
     let open = process.descriptors.open(fd)?;
     open.check_direct(at, &memory.read_iovecs(buffers, count)?)?;
     // With `O_APPEND`, Linux ignores the offset of `pwrite`, although POSIX does not.
-    let (inode, appends) = (open.inode, open.appends() && process.kernel.has(Addition::LinuxFiles));
+    let (inode, appends) = (open.inode, open.appends() && !process.kernel.quirks.pwrite_ignores_append);
     let at = if appends { process.kernel.files.size(inode) } else { at };
     let count = match process.kernel.files.inode(inode).content {
         Content::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
@@ -441,7 +442,7 @@ pub(super) fn fd_seek(
     out: u32,
 ) -> SyscallResult {
     match process.descriptors.get(fd)? {
-        _ if process.kernel.is_released_0_1_1 => {}
+        _ if process.kernel.quirks.no_stream_seek_rules => {}
         Descriptor::Open(_) => {}
         Descriptor::Input => return memory.write_u64(out, 0),
         _ => return Err(Errno::IllegalSeek.into()),

@@ -4,10 +4,9 @@ use super::abi::{
     Caller, RAFTBOX, memory_and_process, running_test, to_errno, to_sync_fd, to_value_or_errno, with_memory,
     with_process,
 };
-use crate::corrections::Addition;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
-use crate::files::{Descriptor, InodeId, Interest, Lock, Owner, SOCKET, event};
+use crate::files::{Descriptor, InodeId, Lock, Owner, SOCKET, event};
 use crate::memory::{Buffer, Memory};
 use crate::process::{Disposition, MapOptions, Process};
 use std::sync::Arc;
@@ -38,7 +37,7 @@ fn set_mode(process: &mut Process, inode: u64, mode: u32) -> SyscallResult {
 fn add_watch(process: &mut Process, fd: u32, inode: u64, mask: u32) -> SyscallResult<u32> {
     const READ: u16 = 4;
     let (inode, end) = (find_inode(process, inode)?, watcher(process, fd)?);
-    if process.kernel.has(Addition::LinuxWatches) {
+    if !process.kernel.quirks.inotify_ignores_rights {
         process.kernel.files.check_access(inode, READ)?;
     }
     process.kernel.files.watches.add(&end, inode, mask)
@@ -64,7 +63,7 @@ fn lock(
     const READ: u8 = 0;
     const WRITE: u8 = 1;
     const NONE: u8 = 2;
-    let gives_up = process.kernel.has(Addition::LinuxFiles);
+    let gives_up = !process.kernel.quirks.failed_flock_keeps_lock;
     let (open, fields) = (process.descriptors.open(fd)?, memory.slice_mut(at, 28)?);
     let number = |at: usize| u64::try_from(i64::from_le_bytes(fields[at..at + 8].try_into().unwrap_or_default()));
     let (Ok(start), Ok(len), kind @ READ..=NONE) = (number(8), number(16), fields[0]) else {
@@ -113,7 +112,7 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory|
         to_errno as_linux() => {
             process.runtime.has_linux_errors = true;
-            let (now, has_more) = (process.kernel.date(), process.kernel.has(Addition::LinuxFiles));
+            let (now, has_more) = (process.kernel.date(), !process.kernel.quirks.fewer_system_files);
             process.kernel.files.provide_system(process.pid, &process.arguments.args, has_more, now)
         };
         to_value_or_errno access(fd: u32) => access(process, fd);
@@ -134,11 +133,6 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     );
     linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, is_free: u32| {
         caller.data_mut().kernel.disk_space().map_or(DISK, |room| room[usize::from(is_free != 0)])
-    })?;
-    // Programs that 0.1.3 has built call this one.
-    linker.func_wrap(RAFTBOX, "is_ready", |mut caller: Caller<'_>, fd: u32, writes: u32| {
-        let Process { kernel, descriptors, .. } = caller.data_mut();
-        u32::from(kernel.is_ready(descriptors, Interest { fd, writes: writes != 0 }))
     })?;
     linker.func_wrap(RAFTBOX, "unknown_call", |mut caller: Caller<'_>, at: u32, len: u32, number: u32| {
         let test = running_test(&caller);

@@ -1,7 +1,6 @@
 //! Names: opening, creating, renaming and removing files and folders.
 
 use super::files::{put_status, set_times};
-use crate::corrections::Addition;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{Content, Descriptor, Device, InodeId, LastComponent, PathLookup, ResolvedPath};
 use crate::memory::{Buffer, Memory};
@@ -41,14 +40,14 @@ fn look_up(
     if path.is_empty() {
         return Err(Errno::NoEntry.into());
     }
-    if process.kernel.is_released_0_1_1 {
+    if process.kernel.quirks.lax_path_lookup {
         let follows = matches!(last, LastComponent::Inode { follows: true } | LastComponent::File { follows: true });
         return Ok(PathLookup { resolved: process.kernel.files.find(base, path, follows)?, has_slash: false });
     }
     if path.contains('\0') {
         return Err(Errno::Invalid.into());
     }
-    if path.len() >= PATH_BYTES && process.kernel.has(Addition::LinuxFiles) {
+    if path.len() >= PATH_BYTES && !process.kernel.quirks.unlimited_path_length {
         return Err(Errno::NameTooLong.into());
     }
     process.kernel.files.look_up(base, path, last)
@@ -191,7 +190,9 @@ fn inode_to_open(
         Content::Device(Device::Terminal) => Err(Errno::NoAddress.into()),
         Content::File { .. } | Content::Device(Device::Pipe) if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
         Content::File { .. } if process.kernel.files.inode(inode).is_socket() => Err(Errno::NoAddress.into()),
-        Content::Folder { .. } if how & (how::CREATE | how::EMPTY) != 0 && !process.kernel.is_released_0_1_1 => {
+        Content::Folder { .. }
+            if how & (how::CREATE | how::EMPTY) != 0 && !process.kernel.quirks.folders_accept_create =>
+        {
             Err(Errno::IsFolder.into())
         }
         Content::Folder { .. } if writes && how & how::FOLDER == 0 => Err(Errno::IsFolder.into()),
@@ -221,7 +222,8 @@ pub(super) fn path_open(
     flags: u32,
     out: u32,
 ) -> SyscallResult {
-    let (follows, is_exclusive) = (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.kernel.is_released_0_1_1);
+    let (follows, is_exclusive) =
+        (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.kernel.quirks.exclusive_create_follows_links);
     let last = if how & how::CREATE == 0 {
         LastComponent::Inode { follows }
     } else {

@@ -1,23 +1,11 @@
-//! The functions that Go and tokio call at [points](crate::schedule::interrupt): places where a goroutine or task can be interrupted.
+//! The functions that Go calls at [points](crate::schedule::interrupt): places where a goroutine can be interrupted.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, record_stack};
 use crate::process::Process;
 use crate::rewrite::go_stacks::HOOK;
 use crate::schedule::interrupt::{Decision, Point};
 use raftbox_sim::stacks::CallKind;
-use wasmtime::{Linker, WasmBacktrace};
-
-/// Returns the innermost function of a Rust program that belongs neither to tokio nor to the standard library.
-fn function(caller: &Caller<'_>) -> String {
-    let stack = WasmBacktrace::force_capture(caller);
-    let names = stack.frames().iter().filter_map(wasmtime::FrameInfo::func_name);
-    let mut names = names.map(|name| format!("{:#}", rustc_demangle::demangle(name)));
-    let is_own = |name: &String| {
-        let name = name.trim_start_matches(['<', '&']).trim_start_matches("mut ");
-        !["tokio::", "core::", "std::", "F as"].iter().any(|library| name.starts_with(library))
-    };
-    names.find(is_own).unwrap_or_default().split("::{").next().unwrap_or_default().into()
-}
+use wasmtime::Linker;
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, HOOK, |mut caller: Caller<'_>| {
@@ -66,19 +54,5 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         process.kernel.interrupter.resumed(task);
     })?;
     linker.func_wrap(RAFTBOX, "delay", |caller: Caller<'_>| caller.data().kernel.interrupter.delay)?;
-    linker.func_wrap(
-        RAFTBOX,
-        "task_point",
-        |mut caller: Caller<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
-            let place =
-                if caller.data().kernel.interrupter.records_story() { function(&caller) } else { String::new() };
-            let (memory, process) = memory_and_process(&mut caller);
-            // Tokio knows neither the line nor the object, so the action stands for the call site.
-            let (action, site, is_contended) = (memory.read(at, len).unwrap_or_default(), at.into(), can_yield != 0);
-            let point =
-                Point { task, site, object: 0, action, others_are_ready: is_contended, is_contended, now: None };
-            process.kernel.interrupter.decide(point, place) as u32
-        },
-    )?;
     Ok(())
 }

@@ -4,7 +4,7 @@ use super::abi::{Caller, RAFTBOX, WASI, memory_and_process, record_stack, to_err
 use super::loops;
 use super::yielding::wait_until;
 use crate::clock::{MONOTONIC, NEVER};
-use crate::corrections::Addition;
+use crate::compat::v0_1_4;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::process::Process;
@@ -18,9 +18,8 @@ use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
 
 /// The nanoseconds that a thread pauses after a *slice* of time without a wait. A slice is a fixed number of atomic operations and
-/// polls. So time passes while a loop polls a value. Versions of the schedule before 5 use the longer pause.
+/// polls. So time passes while a loop polls a value.
 const SLICE: u64 = 200_000;
-const SLICE_BEFORE_5: u64 = 1_000_000;
 
 /// Chooses the next thread. If all wait, time passes, or other programs run.
 async fn choose(caller: &mut Caller<'_>) -> Result<SyscallResult> {
@@ -95,12 +94,12 @@ async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
 /// Ends a [round](crate::schedule::loops) of the running thread: a slice of time or a futex wait. Pauses the thread if it owes time.
 async fn end_round(caller: &mut Caller<'_>, is_slice: bool) -> Result<()> {
     let process = caller.data_mut();
-    let (alarm, is_before_5) = (process.threads.own_alarm(), process.kernel.schedule().is_before_5);
-    let slice = if is_before_5 { SLICE_BEFORE_5 } else { SLICE };
+    let (alarm, guesses_waiting_loops) = (process.threads.own_alarm(), process.kernel.schedule().guesses_waiting_loops);
+    let slice = if guesses_waiting_loops { v0_1_4::SLICE_PAUSE } else { SLICE };
     let mut time = if is_slice { slice } else { 0 };
     if process.threads.count_round()
-        && process.kernel.has(Addition::LoopPauses)
-        && (!is_before_5 || alarm != NEVER || process.kernel.machine.is_some())
+        && !process.kernel.quirks.no_thread_loop_pauses
+        && (!guesses_waiting_loops || alarm != NEVER || process.kernel.machine.is_some())
     {
         let until_event = alarm.saturating_sub(process.kernel.clock.now);
         let Pause { nanos, wants_place } = loops::pause(caller, Round { is_slice, until_event, reads_clock: false })?;

@@ -1,6 +1,5 @@
 //! Fills in the arguments, variables and files of a program for one start.
 
-use crate::corrections::Addition;
 use crate::settings::Settings;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::roster::{Roster, Server};
@@ -34,7 +33,7 @@ pub(super) fn fill(common: &Settings, node: NodeId, starts: u32, boot: &ProgramB
     let number = number(node, roster);
     let filled = |text: &String| {
         let settings_and_values = boot.placeholders.iter();
-        if common.version.has(Addition::MorePlaceholders) {
+        if !common.quirks().basic_placeholders {
             let text = settings_and_values.fold(text.clone(), |text, (name, value)| replace(&text, name, value));
             return fill_node(&text, number);
         }

@@ -2,7 +2,7 @@
 //!
 //! A program keeps its files in memory, so it can only meet the damage that was there at its start.
 
-use crate::corrections::{Addition, Version};
+use crate::compat::Quirks;
 use raftbox_event::DiskEncounter;
 use raftbox_sim::world::metadata::{About, ByteRanges, Metadata};
 use raftbox_sim::world::turn::Turn;
@@ -23,8 +23,8 @@ pub(super) struct Damage {
 
 impl Damage {
     /// Returns `None` if the disk had no fault.
-    pub(super) fn of(metadata: &Metadata, version: Version) -> Option<Self> {
-        let sees_repairs = version.has(Addition::RepairedBytes);
+    pub(super) fn of(metadata: &Metadata, quirks: Quirks) -> Option<Self> {
+        let sees_repairs = !quirks.repaired_bytes_stay_damaged;
         let is_doubtful = |about: &About| if sees_repairs { !about.doubtful.is_empty() } else { about.is_suspect };
         let has_wrong_names = metadata.files.values().any(is_doubtful);
         metadata.had_fault.then(|| Self { has_wrong_names, sees_repairs, ..Self::default() })

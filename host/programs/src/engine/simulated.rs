@@ -7,7 +7,6 @@ use super::addresses::Addresses;
 use super::lines::Lines;
 use super::storage::Storage;
 use crate::clock::{Clock, START, Skew};
-use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::mappings::Mapping;
@@ -109,11 +108,11 @@ impl Simulated {
         later: i64,
         kernel: &mut Kernel,
     ) -> Self {
-        let Kernel { files, clock, version, facts, schedule, unusual, .. } = kernel;
-        let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules, *version));
+        let Kernel { files, clock, quirks, facts, schedule, unusual, .. } = kernel;
+        let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules, *quirks));
         let mut stack = Stack::new(addresses.own(), boot);
         stack.tcp.cut_segments(unusual.segment_sizes());
-        if !version.has(Addition::OptionalKeepalive) {
+        if quirks.keepalive_by_default {
             stack.tcp.keep_alive_by_default();
         }
         let mut machine = Self {
@@ -128,9 +127,9 @@ impl Simulated {
             answers: BTreeMap::new(),
             alarm: None,
             began: 0,
-            lines: Lines::new(version.has(Addition::UnfinishedLines)),
+            lines: Lines::new(!quirks.lines_need_newline),
             reads_facts: facts.is_some(),
-            unwraps_facts: version.has(Addition::WrappedFacts),
+            unwraps_facts: !quirks.only_plain_facts,
         };
         clock.now = machine.begin(clock);
         machine

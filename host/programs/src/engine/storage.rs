@@ -10,7 +10,7 @@
 use super::damage::Damage;
 use super::sync_errors::SyncErrors;
 use crate::clock::START;
-use crate::corrections::{Addition, Version};
+use crate::compat::Quirks;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::{Mapping, saturating_usize};
 use crate::files::{Content, DirectoryChange, Files, FreedFile, InodeId, Journal, ROOT, SyncRequest};
@@ -25,7 +25,7 @@ use std::ops::Range;
 /// The disk of a machine. Changes have numbers, from 1.
 pub(crate) struct Storage {
     rules: DiskRules,
-    version: Version,
+    quirks: Quirks,
     journal: Journal,
     /// The number of the last change.
     changes: u64,
@@ -54,21 +54,21 @@ pub(crate) struct Storage {
 
 impl Storage {
     /// Reads the disk after a boot into the files of the program.
-    pub(crate) fn open(turn: &mut Turn, files: &mut Files, mut rules: DiskRules, version: Version) -> Self {
-        if !version.has(Addition::DiskSpace) {
+    pub(crate) fn open(turn: &mut Turn, files: &mut Files, mut rules: DiskRules, quirks: Quirks) -> Self {
+        if quirks.unlimited_disk {
             rules.size = u64::MAX;
         }
         if !rules.stale_cache {
             turn.retry_failed_writes(&|_, _| true);
         }
-        turn.save_whole_pages(version.has(Addition::LinuxFiles));
-        turn.forget_overwritten(version.has(Addition::ForgottenVersions));
+        turn.save_whole_pages(!quirks.saves_partial_pages);
+        turn.forget_overwritten(!quirks.overwritten_writes_survive);
         let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), &turn.metadata().rights, files, START);
         turn.metadata().rights.split_off(&journal.next_line());
         // An earlier program on this machine can have left changes that are not durable.
         let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());
         let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|freed| (freed.file, changes)).collect();
-        let mut damage = if version.has(Addition::DiskNotes) { Damage::of(turn.metadata(), version) } else { None };
+        let mut damage = if quirks.no_disk_notes { None } else { Damage::of(turn.metadata(), quirks) };
         // A file whose name was lost leaves its number to a new one.
         turn.free_files(&|file| file > last || (changes == 0 && removed.contains_key(&file)));
         let mut used = 0;
@@ -89,7 +89,7 @@ impl Storage {
             folder.into_iter().for_each(|folder| files.touch(folder, *time));
         }
         for (path, inode) in files.paths_below(ROOT, "") {
-            if let Some(file) = files.disk_file(inode).filter(|_| version.has(Addition::PathNotes)) {
+            if let Some(file) = files.disk_file(inode).filter(|_| !quirks.no_path_notes) {
                 turn.name_file(&FileName::Found { file, size: files.size(inode), path: &path });
             }
         }
@@ -98,7 +98,7 @@ impl Storage {
         }
         Self {
             rules,
-            version,
+            quirks,
             journal,
             changes,
             changed: BTreeMap::new(),
@@ -124,7 +124,7 @@ impl Storage {
     /// Notes a change of the names or the rights of a file or folder, if a sync of it must cover that.
     fn change_named(&mut self, turn: &mut Turn, inode: InodeId, change: &DirectoryChange) {
         if matches!(change, DirectoryChange::File(..) | DirectoryChange::Folder(_))
-            && self.version.has(Addition::UnsyncedRights)
+            && !self.quirks.new_rights_sync_names
         {
             self.created.insert(inode, (self.changes, vec![self.journal.next_line()]));
         }
@@ -151,7 +151,7 @@ impl Storage {
         if let Some(path) = files.path_to(inode) {
             // The program did not create this name and will not sync its folder. So a sync of the file alone must keep the new data.
             self.change(inode);
-            if self.version.has(Addition::PathNotes) {
+            if !self.quirks.no_path_notes {
                 turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
             }
             self.record(turn, &DirectoryChange::File(path, file))?;
@@ -167,7 +167,7 @@ impl Storage {
     /// Frees the space of the files that have lost their last name and descriptor.
     fn free(&mut self, turn: &mut Turn, files: &mut Files) {
         for FreedFile { file, size } in files.take_freed() {
-            if self.version.has(Addition::DiskSpace) {
+            if !self.quirks.removed_files_keep_unsynced_data {
                 turn.drop_unsynced(file);
             }
             self.removed.insert(file, self.changes);
@@ -181,7 +181,7 @@ impl Storage {
 
     /// Whether a fault has filled the disk.
     fn is_filled(&mut self, turn: &mut Turn) -> bool {
-        let is_filled = self.version.has(Addition::RoomOnFullDisk) && turn.finds_disk_full();
+        let is_filled = !self.quirks.full_disk_fault_is_hidden && turn.finds_disk_full();
         self.regained = if is_filled { self.regained } else { 0 };
         is_filled
     }
@@ -200,7 +200,7 @@ impl Storage {
 
     /// Returns the room that some bytes need in a file of a size.
     fn cost(&self, holes: &ByteRanges, size: u64, bytes: &Range<u64>) -> u64 {
-        let start = if self.version.has(Addition::LinuxFiles) { bytes.start.max(size) } else { size };
+        let start = if self.quirks.holes_take_space { size } else { bytes.start.max(size) };
         holes.within(bytes) + bytes.end.saturating_sub(start)
     }
 
@@ -208,7 +208,7 @@ impl Storage {
     fn take_room(&mut self, holes: &mut ByteRanges, size: u64, bytes: &Range<u64>) {
         self.used += self.cost(holes, size, bytes);
         holes.remove(bytes);
-        if self.version.has(Addition::LinuxFiles) && bytes.start > size {
+        if !self.quirks.holes_take_space && bytes.start > size {
             holes.push(size..bytes.start);
         }
     }
@@ -217,7 +217,7 @@ impl Storage {
     pub(crate) fn keep_time(&self, turn: &mut Turn, files: &Files, inode: InodeId) {
         let time = files.inode(inode).modified;
         match files.disk_file(inode) {
-            _ if !self.version.has(Addition::LinuxFiles) => {}
+            _ if self.quirks.restart_loses_file_times => {}
             Some(file) => {
                 let about = turn.metadata().files.entry(file).or_default();
                 (about.modified, about.size) = (Some(time), Some(files.size(inode)));
@@ -267,7 +267,7 @@ impl Storage {
                 count
             }
             // The write that fills a disk is short, and the next one fails.
-            Written::Full if !was_full && bytes.len() > 1 && self.version.has(Addition::DiskSpace) => {
+            Written::Full if !was_full && bytes.len() > 1 && !self.quirks.no_short_writes => {
                 turn.write_part(file, at, &bytes[..bytes.len() / 2])?;
                 bytes.len() / 2
             }
@@ -297,14 +297,14 @@ impl Storage {
 
     /// A store of an unchanged value also dirties a page, but the host cannot see it. So the next sync retries failed writes in this part.
     pub(crate) fn may_be_dirty(&self, turn: &mut Turn, files: &Files, part: &Mapping) {
-        if let Some(file) = files.disk_file(part.inode).filter(|_| self.version.has(Addition::LinuxFiles)) {
+        if let Some(file) = files.disk_file(part.inode).filter(|_| !self.quirks.no_retry_of_mapped_pages) {
             turn.retry_failed_writes(&|other, at| other == file && part.bytes().contains(&saturating_usize(at)));
         }
     }
 
     /// Returns the bytes of the disk, and those that are free.
     pub(crate) fn disk_space(&mut self, turn: &mut Turn, files: &mut Files) -> [u64; 2] {
-        if self.version.has(Addition::LinuxFiles) {
+        if !self.quirks.statfs_counts_removed_files {
             self.free(turn, files);
         }
         [self.rules.size, if self.is_filled(turn) { self.regained } else { self.free_room() }]
@@ -317,7 +317,7 @@ impl Storage {
     /// Sets the length of a file. New bytes are a hole.
     pub(crate) fn resize(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, len: u64) -> SyscallResult {
         let size = files.size(inode);
-        if len > size && !self.version.has(Addition::LinuxFiles) {
+        if len > size && self.quirks.holes_take_space {
             return self.reserve(turn, files, inode, &(size..len));
         }
         let file = self.prepare(turn, files, inode, len)?;
@@ -380,7 +380,7 @@ impl Storage {
             }
         }
         self.free(turn, files);
-        if self.version.has(Addition::PathNotes) {
+        if !self.quirks.no_path_notes {
             tell_names(turn, files, &change);
         }
         self.record(turn, &change)
@@ -389,7 +389,7 @@ impl Storage {
     /// Begins to make a file or a folder durable. Returns the number of the answer.
     pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: SyncRequest) -> SyscallResult<u64> {
         let number = self.sync_inode(turn, files, syncer)?;
-        if files.disk_file(syncer.inode).is_some() && self.version.has(Addition::LinuxFiles) {
+        if files.disk_file(syncer.inode).is_some() && !self.quirks.sync_errors_reach_only_caller {
             self.errors.begin(number, syncer, files.openings);
         }
         Ok(number)
@@ -406,7 +406,7 @@ impl Storage {
         let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
         let last = self.changed.get(&inode).map_or(self.anywhere, |last| self.anywhere.max(*last));
         assert!(last.max(self.durable) <= self.changes, "only recorded changes are synced");
-        if last <= self.durable && (is_posix || !is_folder) && self.version.has(Addition::UnsyncedNames) {
+        if last <= self.durable && (is_posix || !is_folder) && !self.quirks.every_sync_covers_names {
             return Ok(turn.sync_file(SyncScope::alone(file, is_posix), bytes)?);
         }
         let number = turn.sync_file(SyncScope::with_names(file), bytes)?;
@@ -419,7 +419,7 @@ impl Storage {
     pub(crate) fn synced(&mut self, turn: &mut Turn, number: u64, succeeds: bool) -> bool {
         self.settle_names(turn, number, succeeds);
         let call_succeeds = self.errors.end(number, succeeds);
-        if succeeds && !call_succeeds && self.version.has(Addition::DiskNotes) {
+        if succeeds && !call_succeeds && !self.quirks.no_disk_notes {
             turn.note_disk(DiskEncounter::EarlierError);
         }
         call_succeeds

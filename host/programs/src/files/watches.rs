@@ -69,7 +69,7 @@ pub(crate) struct Watches {
     watchers: Vec<Watcher>,
     /// The number of renames so far.
     moves: u32,
-    /// See [`Addition::LinuxWatches`](crate::corrections::Addition::LinuxWatches).
+    /// Whether watches behave as on Linux. The quirk `basic_inotify` turns this off.
     pub(crate) are_like_linux: bool,
 }
 

@@ -3,7 +3,7 @@
 //! | implementation | use |
 //! |---|---|
 //! | `engine::simulated` | all runs of clusters |
-//! | `v0_1_1::context` | saved runs of release 0.1.1 |
+//! | `compat::v0_1_1::context` | saved runs of release 0.1.1 |
 
 use crate::clock::Clock;
 use crate::errno::SyscallResult;

@@ -8,7 +8,6 @@
 mod touched;
 
 use super::Process;
-use crate::corrections::Addition;
 use crate::ending::Ending;
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::mappings::{MappedRange, Mapping, saturating_usize};
@@ -194,7 +193,7 @@ impl Process {
             end: all.end.max(one.end as u64),
         };
         let bytes = shared.iter().map(Mapping::bytes).fold(SyncedBytes { start: u64::MAX, end: 0 }, hull);
-        if self.kernel.has(Addition::LinuxFiles) {
+        if !self.kernel.quirks.range_sync_covers_file {
             self.sync(memory, SyncRequest { inode, opening, bytes })
         } else {
             self.kernel.sync(SyncRequest { inode, opening, bytes: SyncedBytes::ALL })
@@ -205,7 +204,7 @@ impl Process {
     pub(crate) fn sync(&mut self, memory: &mut Memory<'_>, syncer: SyncRequest) -> SyscallResult<Option<u64>> {
         let (SyncedBytes { start, end }, page) = (syncer.bytes, PAGE as u64);
         let bytes = match end.checked_next_multiple_of(page) {
-            Some(end) if self.kernel.has(Addition::LinuxFiles) => SyncedBytes { start: start / page * page, end },
+            Some(end) if !self.kernel.quirks.range_sync_covers_file => SyncedBytes { start: start / page * page, end },
             _ => SyncedBytes::ALL,
         };
         self.write_back(memory, MappedRange::File(syncer.inode, bytes.start, bytes.end))?;

@@ -20,6 +20,7 @@ impl Linked {
     pub(super) fn new(main: &Module, split: Option<SplitCode>, form: Form, in_cluster: bool) -> Result<Self> {
         let mut linker = Linker::new(main.engine());
         calls::define(&mut linker, in_cluster)?;
+        crate::compat::calls::define(&mut linker)?;
         if form == Form::Threads {
             calls::define_for_threads(&mut linker)?;
         }

@@ -4,9 +4,8 @@
 //! time and its futex waits. Each instruction in a round adds 1 ns to the process's *debt*, and passing time pays it off. If the debt
 //! exceeds the [head start](Schedule::head_start), the loop pauses for the excess, and other goroutines run meanwhile.
 
-mod v0_1_4;
-
 use super::Schedule;
+use crate::compat::v0_1_4;
 use crate::unwind::go::is_standard;
 
 /// The most nanoseconds that a round costs. A longer one is a calculation, such as a cipher, for which a real processor needs far fewer
@@ -77,8 +76,9 @@ pub(crate) struct Loops {
 impl Loops {
     /// Returns the pause after a round with `work` instructions.
     pub(crate) fn pause(&mut self, round: Round, work: u64, now: u64, schedule: &Schedule) -> Pause {
-        let cost = if schedule.is_before_5 {
-            self.guess.cost(round, work, schedule.free_work)
+        let cost = if schedule.guesses_waiting_loops {
+            let guessed = self.guess.cost(round.until_event, round.reads_clock, work, schedule.free_work);
+            guessed.map(|cost| Cost { nanos: cost.nanos, free: cost.free, is_reported: cost.waits })
         } else {
             let nanos = work.min(if round.is_slice { SLICE_MAX } else { ROUND_MAX });
             Some(Cost { nanos, free: schedule.head_start, is_reported: true })
@@ -171,8 +171,9 @@ mod tests {
 
     #[test]
     fn schedule_4_guesses_whether_a_loop_waits() {
-        let of =
-            |millions, work, timer, reads_clock| paused(Schedule::USUAL.before_5(), millions, work, timer, reads_clock);
+        let of = |millions, work, timer, reads_clock| {
+            paused(Schedule::USUAL.with_guessed_loops(), millions, work, timer, reads_clock)
+        };
         assert!(of(200, 10_000, 2, false).abs_diff(1_300) < 10);
         assert_eq!([of(30, 10_000, 0, true), of(1_000, 10_000, 61, false), of(300, 10_000, 3, true)], [0; 3]);
         assert_ne!(of(600, 10_000, 60, false), 0, "this loop probably waits");

@@ -126,7 +126,7 @@ impl<'a> Network<'a> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::v0_1_1::sockets::Segment;
+    use crate::compat::v0_1_1::sockets::Segment;
 
     const GOOD: (u64, u64) = (0, 1);
 

@@ -1,7 +1,5 @@
 //! The cost of a round in schedule 4, which guesses whether a loop waits for the time to pass.
 
-use super::{Cost, Round};
-
 /// The nanoseconds that [`PER`] instructions cost if the loop probably waits, and those for other loops.
 const COST: u64 = 32;
 const COST_OF_CALCULATION: u64 = 1;
@@ -19,21 +17,39 @@ const FREE: u64 = 300_000_000;
 /// The most instructions that count for one round.
 const ROUND_MAX: u64 = 4_000_000;
 
+/// The time that a round adds to the debt of its process.
+pub(crate) struct GuessedCost {
+    pub(crate) nanos: u64,
+    /// The debt up to which the loop is not paused.
+    pub(crate) free: u64,
+    /// Whether the loop probably waits.
+    pub(crate) waits: bool,
+}
+
+/// The nanoseconds that a thread pauses after a slice of time without a wait.
+pub(crate) const SLICE_PAUSE: u64 = 1_000_000;
+
 /// The instructions of all rounds so far.
 #[derive(Debug, Default)]
-pub(super) struct Guess(u64);
+pub(crate) struct Guess(u64);
 
 impl Guess {
     /// Returns `None` during the first `free_work` instructions.
-    pub(super) fn cost(&mut self, round: Round, work: u64, free_work: u64) -> Option<Cost> {
+    pub(crate) fn cost(
+        &mut self,
+        until_event: u64,
+        reads_clock: bool,
+        work: u64,
+        free_work: u64,
+    ) -> Option<GuessedCost> {
         self.0 += work;
         if self.0 < free_work {
             return None;
         }
         let is_long = self.0 > LONG && free_work == 0;
         let (soon, tight) = if is_long { (LATER, u64::MAX) } else { (SOON, TIGHT) };
-        let waits = round.until_event <= soon || round.reads_clock && work < tight;
+        let waits = until_event <= soon || reads_clock && work < tight;
         let nanos = work.min(ROUND_MAX) * if waits { COST } else { COST_OF_CALCULATION } / PER;
-        Some(Cost { nanos, free: FREE, is_reported: waits })
+        Some(GuessedCost { nanos, free: FREE, waits })
     }
 }

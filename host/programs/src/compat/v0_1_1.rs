@@ -21,6 +21,7 @@ mod log;
 mod machine;
 mod network;
 mod sockets;
+mod undo;
 
 use crate::{Disk, Ending, Failure, Outcome, Program, Recording, Schedule, Settings};
 use cluster::{Cluster, Member, Report, Step};

@@ -2,19 +2,10 @@
 //!
 //! Names are durable at once, in the order of their changes, as on a file system with a journal.
 
-use super::{Content, Files, InodeId};
+use crate::compat::UnsyncedChange;
 use crate::errno::SyscallResult;
+use crate::files::{Content, Files, InodeId};
 use crate::random::RandomStream;
-
-/// A change of a file that is not durable yet: what it replaced.
-#[derive(Debug)]
-pub(super) struct Change {
-    /// The place of the replaced bytes.
-    at: usize,
-    replaced: Vec<u8>,
-    /// The length of the file before the change.
-    len: usize,
-}
 
 impl Files {
     /// Remembers from now on what a crash has to undo.
@@ -23,7 +14,7 @@ impl Files {
     }
 
     /// Remembers the bytes from `start` to `end` before they change.
-    pub(crate) fn remember(&mut self, inode: InodeId, start: usize, end: usize) -> SyscallResult {
+    pub(crate) fn remember_for_undo(&mut self, inode: InodeId, start: usize, end: usize) -> SyscallResult {
         if !self.can_crash {
             return Ok(());
         }
@@ -31,7 +22,7 @@ impl Files {
         let len = bytes.len();
         let at = start.min(len);
         let replaced = bytes[at..end.clamp(at, len)].to_vec();
-        self.inodes[inode].unsynced.push(Change { at, replaced, len });
+        self.inodes[inode].unsynced.push(UnsyncedChange { at, replaced, len });
         Ok(())
     }
 
@@ -48,7 +39,7 @@ impl Files {
             let most = if rng.below(2) == 0 { 0 } else { unsynced.len() as u64 };
             let kept = usize::try_from(rng.below(most + 1)).unwrap_or_default();
             if let Content::File { bytes, .. } = &mut self.inodes[inode].content {
-                for Change { at, replaced, len } in unsynced.into_iter().skip(kept).rev() {
+                for UnsyncedChange { at, replaced, len } in unsynced.into_iter().skip(kept).rev() {
                     bytes.resize(len, 0);
                     bytes[at..at + replaced.len()].copy_from_slice(&replaced);
                 }

@@ -1,105 +1,14 @@
-//! The versions of the simulated machine, and the differences between them.
+//! Explains why the replay of an old run differs from its file.
 //!
-//! A saved cluster runs on the version that saved it, so it repeats: each later addition is off. Only a [`Correction`] applies to
-//! every version, because it replaces a result that no real machine gives. It can change a saved run, and [`explain`] then names it.
+//! A saved cluster runs with the quirks of the version that saved it, so it repeats. Only a [`Correction`] applies to
+//! every version, because it replaces a result that no real machine gives. It can change a saved run, and [`explain`]
+//! then names it.
+
+pub use super::version::Version;
 
 use raftbox_abi::boundary::status;
 use raftbox_event::{Cause, Decision, Effect, Endpoint, Event, NodeId};
-use serde::{Deserialize, Serialize};
 use std::fmt;
-
-/// A version of the machine. Run files and packs store its number.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct Version(u32);
-
-impl Version {
-    /// The machine of release 0.1.2, whose files have no number.
-    pub const V0_1_2: Self = Self(0);
-    /// The machine of release 0.1.3.
-    pub const V0_1_3: Self = Self(1);
-    /// The machine of release 0.1.4.
-    pub const V0_1_4: Self = Self(2);
-    /// The machine of release 0.1.5.
-    pub const V0_1_5: Self = Self(3);
-    /// The machine of release 0.1.6.
-    pub const V0_1_6: Self = Self(4);
-    /// The machine of new runs.
-    pub const CURRENT: Self = Self::V0_1_6;
-
-    pub(crate) fn has(self, addition: Addition) -> bool {
-        self >= addition.since()
-    }
-}
-
-impl Default for Version {
-    fn default() -> Self {
-        Self::CURRENT
-    }
-}
-
-/// A behaviour that earlier versions lack. It is off for runs that they saved, so that those runs repeat.
-#[derive(Clone, Copy, Debug)]
-pub(crate) enum Addition {
-    /// Notes give the paths of files.
-    PathNotes,
-    /// A sync of a file can leave names unsynced.
-    UnsyncedNames,
-    /// A disk has a size, the write that fills it is short, and a removed file frees its space and its unsynced data.
-    DiskSpace,
-    /// Keepalive is off until a program turns it on. Go programs that were built earlier never do that.
-    OptionalKeepalive,
-    /// A Rust program reads the date without moving its clock.
-    FreeDate,
-    /// An assertion or an entry of the history needs no newline, and a panic begins a line.
-    UnfinishedLines,
-    /// `{node0}`, `{client}` and `{id}` have values, and a backslash keeps other braces.
-    MorePlaceholders,
-    /// A sync of a new file can leave its name unsynced, whatever its rights are.
-    UnsyncedRights,
-    /// Files keep their times across a restart, holes take no room, each descriptor learns of a failed sync, a mapped page is saved after
-    /// one, a sync of a range leaves the rest unsynced, `pwrite` obeys `O_APPEND`, and `flock` gives up its old lock. Files have times of access,
-    /// paths a limit, and the machine more folders. Saved runs keep the wrong results, so that they repeat.
-    LinuxFiles,
-    /// An old unsynced write that later ones have overwritten survives no crash.
-    ForgottenVersions,
-    /// A thread that never waits gets growing pauses. Go programs that were built earlier never ask for them.
-    LoopPauses,
-    /// A line with `@raft` is a fact.
-    Facts,
-    /// A sync waits for the disk also if descriptor 0 is closed. Saved runs keep the wrong result, so that they repeat.
-    SyncsWithoutInput,
-    /// `statfs` shows that a fault has filled the disk, and a removed file then makes room.
-    RoomOnFullDisk,
-    /// inotify reports opens, reads and an overflow, checks rights, and keeps watching a removed file while it is open.
-    LinuxWatches,
-    /// Notes say when a program reads damaged data, or gets the error of an earlier sync.
-    DiskNotes,
-    /// Bytes that were rewritten and synced no longer count as damaged.
-    RepairedBytes,
-    /// A fact can have colours, stand in JSON or logfmt, and lack its newline at an exit.
-    WrappedFacts,
-}
-
-impl Addition {
-    /// The first version that has it.
-    const fn since(self) -> Version {
-        match self {
-            Self::PathNotes | Self::UnsyncedNames | Self::DiskSpace | Self::OptionalKeepalive | Self::FreeDate => {
-                Version::V0_1_3
-            }
-            Self::UnfinishedLines
-            | Self::MorePlaceholders
-            | Self::UnsyncedRights
-            | Self::LinuxFiles
-            | Self::ForgottenVersions
-            | Self::LoopPauses => Version::V0_1_4,
-            Self::Facts | Self::SyncsWithoutInput | Self::RoomOnFullDisk | Self::LinuxWatches | Self::DiskNotes => {
-                Version::V0_1_5
-            }
-            Self::RepairedBytes | Self::WrappedFacts => Version::V0_1_6,
-        }
-    }
-}
 
 /// The correction of a wrong result.
 #[derive(Clone, Copy, Debug)]
