@@ -44,6 +44,7 @@ mod yielding;
 
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::Descriptor;
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use abi::{
     Caller, RAFTBOX, WASI, memory_and_process, record_stack, running_test, to_errno, to_sync_fd, with_memory,
@@ -74,7 +75,8 @@ fn check_work(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
 /// Defines functions of WASI, each by the function of the same name.
 macro_rules! define {
     ($linker:expr, $file:ident: $($name:ident($($arg:ident: $kind:ty),*);)*) => {$(
-        $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
+        $linker.func_wrap(WASI, stringify!($name), |mut caller: Caller<'_>, $($arg: abi::Raw<$kind>),*| {
+            $(let $arg: $kind = abi::Argument::from_raw($arg);)*
             let (mut memory, process) = memory_and_process(&mut caller);
             let result = $file::$name(process, &mut memory, $($arg),*);
             process.refresh_mmaps(&mut memory);
@@ -97,44 +99,54 @@ macro_rules! refuse {
 /// Defines all functions. In a cluster, a program that works for long gives other programs their turn.
 pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::Result<()> {
     define!(linker, system:
-        args_get(list: u32, room: u32);
-        args_sizes_get(count: u32, size: u32);
-        environ_get(list: u32, room: u32);
-        environ_sizes_get(count: u32, size: u32);
-        clock_res_get(clock: u32, out: u32);
-        random_get(at: u32, len: u32);
+        args_get(argv_ptr: GuestPtr, argv_buf_ptr: GuestPtr);
+        args_sizes_get(count_ptr: GuestPtr, buf_size_ptr: GuestPtr);
+        environ_get(environ_ptr: GuestPtr, environ_buf_ptr: GuestPtr);
+        environ_sizes_get(count_ptr: GuestPtr, buf_size_ptr: GuestPtr);
+        clock_res_get(clock: u32, resolution_ptr: GuestPtr);
+        random_get(buf_ptr: GuestPtr, buf_len: u32);
         sched_yield();
     );
     define!(linker, files:
-        fd_advise(fd: u32, at: u64, len: u64, advice: u32);
-        fd_allocate(fd: u32, at: u64, len: u64);
+        fd_advise(fd: u32, offset: u64, len: u64, advice: u32);
+        fd_allocate(fd: u32, offset: u64, len: u64);
         fd_close(fd: u32);
-        fd_fdstat_get(fd: u32, out: u32);
+        fd_fdstat_get(fd: u32, stat_ptr: GuestPtr);
         fd_fdstat_set_flags(fd: u32, flags: u32);
         fd_fdstat_set_rights(fd: u32, base: u64, inheriting: u64);
-        fd_filestat_get(fd: u32, out: u32);
+        fd_filestat_get(fd: u32, stat_ptr: GuestPtr);
         fd_filestat_set_size(fd: u32, size: u64);
         fd_filestat_set_times(fd: u32, accessed: u64, modified: u64, flags: u32);
-        fd_pread(fd: u32, buffers: u32, count: u32, at: u64, out: u32);
-        fd_prestat_get(fd: u32, out: u32);
-        fd_prestat_dir_name(fd: u32, room: u32, len: u32);
-        fd_read(fd: u32, buffers: u32, count: u32, out: u32);
-        fd_readdir(fd: u32, room: u32, len: u32, cookie: u64, out: u32);
+        fd_pread(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, offset: u64, nread_ptr: GuestPtr);
+        fd_prestat_get(fd: u32, prestat_ptr: GuestPtr);
+        fd_prestat_dir_name(fd: u32, path_ptr: GuestPtr, path_len: u32);
+        fd_read(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, nread_ptr: GuestPtr);
+        fd_readdir(fd: u32, buf_ptr: GuestPtr, buf_len: u32, cookie: u64, bufused_ptr: GuestPtr);
         fd_renumber(from: u32, to: u32);
-        fd_seek(fd: u32, by: i64, whence: u32, out: u32);
-        fd_tell(fd: u32, out: u32);
+        fd_seek(fd: u32, delta: i64, whence: u32, offset_ptr: GuestPtr);
+        fd_tell(fd: u32, offset_ptr: GuestPtr);
     );
     define!(linker, paths:
-        path_create_directory(fd: u32, at: u32, len: u32);
-        path_filestat_get(fd: u32, lookup: u32, at: u32, len: u32, out: u32);
-        path_filestat_set_times(fd: u32, lookup: u32, at: u32, len: u32, accessed: u64, modified: u64, flags: u32);
-        path_link(fd: u32, lookup: u32, at: u32, len: u32, new_fd: u32, new_at: u32, new_len: u32);
-        path_open(fd: u32, lookup: u32, at: u32, len: u32, how: u32, rights: u64, inheriting: u64, flags: u32, out: u32);
-        path_readlink(fd: u32, at: u32, len: u32, room: u32, room_len: u32, out: u32);
-        path_remove_directory(fd: u32, at: u32, len: u32);
-        path_rename(fd: u32, at: u32, len: u32, new_fd: u32, new_at: u32, new_len: u32);
-        path_symlink(target: u32, target_len: u32, fd: u32, at: u32, len: u32);
-        path_unlink_file(fd: u32, at: u32, len: u32);
+        path_create_directory(fd: u32, path_ptr: GuestPtr, path_len: u32);
+        path_filestat_get(fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, stat_ptr: GuestPtr);
+        path_filestat_set_times(
+            fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, accessed: u64, modified: u64, flags: u32
+        );
+        path_link(
+            fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, new_fd: u32, new_path_ptr: GuestPtr,
+            new_path_len: u32
+        );
+        path_open(
+            fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, how: u32, rights: u64, inheriting: u64, flags: u32,
+            fd_ptr: GuestPtr
+        );
+        path_readlink(
+            fd: u32, path_ptr: GuestPtr, path_len: u32, buf_ptr: GuestPtr, buf_len: u32, bufused_ptr: GuestPtr
+        );
+        path_remove_directory(fd: u32, path_ptr: GuestPtr, path_len: u32);
+        path_rename(fd: u32, path_ptr: GuestPtr, path_len: u32, new_fd: u32, new_path_ptr: GuestPtr, new_path_len: u32);
+        path_symlink(target_ptr: GuestPtr, target_len: u32, fd: u32, path_ptr: GuestPtr, path_len: u32);
+        path_unlink_file(fd: u32, path_ptr: GuestPtr, path_len: u32);
     );
     refuse!(linker,
         proc_raise(u32);
@@ -142,7 +154,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
         sock_send(u32, u32, u32, u32, u32);
     );
     define!(linker, sockets:
-        sock_accept(fd: u32, flags: u32, out: u32);
+        sock_accept(fd: u32, flags: u32, fd_ptr: GuestPtr);
         sock_shutdown(fd: u32, how: u32);
     );
     define_special(linker)?;
@@ -171,8 +183,15 @@ pub(crate) fn define_for_threads(linker: &mut Linker<Process>) -> wasmtime::Resu
 fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap_async(WASI, "poll_oneoff", |mut caller: Caller<'_>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
-            let (wanted, events, count, out) = args;
-            let result = waiting::poll_oneoff(&mut caller, wanted, events, count, out).await?;
+            let (subscriptions_ptr, events_ptr, count, nevents_ptr) = args;
+            let result = waiting::poll_oneoff(
+                &mut caller,
+                GuestPtr::new(subscriptions_ptr),
+                GuestPtr::new(events_ptr),
+                count,
+                GuestPtr::new(nevents_ptr),
+            )
+            .await?;
             to_errno(result, caller.data_mut())
         })
     })?;
@@ -186,10 +205,10 @@ fn define_special(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
 }
 
 /// Reads a clock.
-fn read_clock(caller: &mut Caller<'_>, clock: u32, out: u32) -> wasmtime::Result<u32> {
+fn read_clock(caller: &mut Caller<'_>, clock: u32, time_ptr: GuestPtr) -> wasmtime::Result<u32> {
     check_work(caller)?;
     let (mut memory, process) = memory_and_process(caller);
-    to_errno(system::clock_time_get(process, &mut memory, clock, out), process)
+    to_errno(system::clock_time_get(process, &mut memory, clock, time_ptr), process)
 }
 
 /// Defines the functions that can wait for the disk of the machine, or for other programs.
@@ -204,12 +223,12 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
                         return to_errno(Err(error), caller.data_mut());
                     }
                 }
-                read_clock(&mut caller, args.0, args.2)
+                read_clock(&mut caller, args.0, GuestPtr::new(args.2))
             })
         })?;
     } else {
-        linker.func_wrap(WASI, "clock_time_get", |mut caller: Caller<'_>, clock: u32, _: u64, out: u32| {
-            read_clock(&mut caller, clock, out)
+        linker.func_wrap(WASI, "clock_time_get", |mut caller: Caller<'_>, clock: u32, _: u64, time_ptr: u32| {
+            read_clock(&mut caller, clock, GuestPtr::new(time_ptr))
         })?;
     }
     for name in ["fd_sync", "fd_datasync"] {
@@ -224,27 +243,35 @@ fn define_waiting(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime::R
     }
     linker.func_wrap_async(WASI, "fd_write", |mut caller: Caller<'_>, args: (u32, u32, u32, u32)| {
         Box::new(async move {
-            let (fd, at, count, out) = args;
-            let sent = io_points::write(&mut caller, fd, at, count).await?;
+            let (fd, iovs_ptr, iovs_len, nwritten_ptr) = args;
+            let iovs_ptr = GuestPtr::new(iovs_ptr);
+            let nwritten_ptr = GuestPtr::new(nwritten_ptr);
+            let sent = io_points::write(&mut caller, fd, iovs_ptr, iovs_len).await?;
             let (mut memory, process) = memory_and_process(&mut caller);
             let written = match sent {
-                Some(sent) => sent.and_then(|sent| memory.write_u32(out, sent.try_into().map_err(|_| Errno::Invalid)?)),
-                None => files::fd_write(process, &mut memory, fd, at, count, out),
+                Some(sent) => {
+                    sent.and_then(|sent| memory.write_u32(nwritten_ptr, sent.try_into().map_err(|_| Errno::Invalid)?))
+                }
+                None => files::fd_write(process, &mut memory, fd, iovs_ptr, iovs_len, nwritten_ptr),
             };
             process.refresh_mmaps(&mut memory);
-            let number = written.and_then(|()| files::start_sync_if_o_sync(process, &mut memory, fd, None, out));
+            let number =
+                written.and_then(|()| files::start_sync_if_o_sync(process, &mut memory, fd, None, nwritten_ptr));
             let result = wait_for_sync(&mut caller, number).await?;
             to_errno(result, caller.data_mut())
         })
     })?;
     linker.func_wrap_async(WASI, "fd_pwrite", |mut caller: Caller<'_>, args: (u32, u32, u32, u64, u32)| {
         Box::new(async move {
-            let (fd, buffers, count, at, out) = args;
+            let (fd, iovs_ptr, iovs_len, offset, nwritten_ptr) = args;
+            let iovs_ptr = GuestPtr::new(iovs_ptr);
+            let nwritten_ptr = GuestPtr::new(nwritten_ptr);
             io_points::pass(&mut caller, "write").await?;
             let (mut memory, process) = memory_and_process(&mut caller);
-            let written = files::fd_pwrite(process, &mut memory, fd, buffers, count, at, out);
+            let written = files::fd_pwrite(process, &mut memory, fd, iovs_ptr, iovs_len, offset, nwritten_ptr);
             process.refresh_mmaps(&mut memory);
-            let number = written.and_then(|()| files::start_sync_if_o_sync(process, &mut memory, fd, Some(at), out));
+            let number = written
+                .and_then(|()| files::start_sync_if_o_sync(process, &mut memory, fd, Some(offset), nwritten_ptr));
             let result = wait_for_sync(&mut caller, number).await?;
             to_errno(result, caller.data_mut())
         })

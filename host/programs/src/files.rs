@@ -410,11 +410,11 @@ impl Files {
         Ok(())
     }
 
-    /// Writes to a file. A gap before `at` is filled with zeros.
-    pub(crate) fn write(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> SyscallResult {
-        let end = at.saturating_add(new.len() as u64);
+    /// Writes to a file. A gap before `offset` is filled with zeros.
+    pub(crate) fn write(&mut self, inode: InodeId, offset: u64, new: &[u8], now: u64) -> SyscallResult {
+        let end = offset.saturating_add(new.len() as u64);
         let is_allowed = end <= FILE_BYTES_MAX || end <= self.size(inode);
-        let (start, end) = match (usize::try_from(at), usize::try_from(end)) {
+        let (start, end) = match (usize::try_from(offset), usize::try_from(end)) {
             (Ok(start), Ok(end)) if is_allowed => (start, end),
             _ => return Err(Errno::Invalid.into()),
         };
@@ -424,21 +424,21 @@ impl Files {
             bytes.resize(end, 0);
         }
         bytes[start..end].copy_from_slice(new);
-        self.mappings.changed(inode, at..end as u64);
+        self.mappings.changed(inode, offset..end as u64);
         self.touch(inode, now);
         Ok(())
     }
 
     /// Writes back bytes of a mapping. Another mapping keeps its own changes between those that differ.
-    pub(crate) fn write_page(&mut self, inode: InodeId, at: u64, new: &[u8], now: u64) -> SyscallResult {
+    pub(crate) fn write_page(&mut self, inode: InodeId, offset: u64, new: &[u8], now: u64) -> SyscallResult {
         if self.mappings.of(inode).count() < 2 {
-            return self.write(inode, at, new, now);
+            return self.write(inode, offset, new, now);
         }
-        let old = &self.bytes(inode)?[mappings::small(at)..];
+        let old = &self.bytes(inode)?[mappings::small(offset)..];
         let (differs, mut start) = (Vec::from_iter(old.iter().zip(new).map(|(old, new)| old != new)), 0);
         for run in differs.chunk_by(PartialEq::eq) {
             if run[0] {
-                self.write(inode, at + start as u64, &new[start..][..run.len()], now)?;
+                self.write(inode, offset + start as u64, &new[start..][..run.len()], now)?;
             }
             start += run.len();
         }

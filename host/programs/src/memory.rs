@@ -3,16 +3,55 @@
 use crate::errno::{Errno, SyscallResult};
 use std::ops::Range;
 
+/// A pointer into the memory of a program. It may lie outside that memory: [`Memory`] checks each access.
+///
+/// WebAssembly passes pointers, lengths and descriptors all as 32-bit numbers. This type keeps pointers apart.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct GuestPtr(u32);
+
+impl GuestPtr {
+    pub(crate) const fn new(address: u32) -> Self {
+        Self(address)
+    }
+
+    /// Returns the number that the program has for this pointer.
+    pub(crate) const fn address(self) -> u32 {
+        self.0
+    }
+
+    pub(crate) const fn is_null(self) -> bool {
+        self.0 == 0
+    }
+
+    /// Moves the pointer forward. The caller has checked that the result lies in the memory.
+    pub(crate) const fn byte_add(self, offset: u32) -> Self {
+        Self(self.0 + offset)
+    }
+
+    pub(crate) fn checked_add(self, offset: u32) -> Option<Self> {
+        self.0.checked_add(offset).map(Self)
+    }
+
+    pub(crate) const fn wrapping_add(self, offset: u32) -> Self {
+        Self(self.0.wrapping_add(offset))
+    }
+}
+
 /// Some bytes in the memory of a program, as a call names them. They may lie outside it.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Buffer {
-    pub(crate) at: u32,
+    pub(crate) ptr: GuestPtr,
     pub(crate) len: u32,
 }
 
 impl Buffer {
+    pub(crate) fn new(ptr: GuestPtr, len: u32) -> Self {
+        Self { ptr, len }
+    }
+
     pub(crate) fn addresses(self) -> Range<usize> {
-        self.at as usize..self.at as usize + self.len as usize
+        let start = self.ptr.address() as usize;
+        start..start + self.len as usize
     }
 
     /// Returns the number of bytes in several buffers.
@@ -26,52 +65,55 @@ pub(crate) struct Memory<'a>(pub(crate) &'a mut [u8]);
 
 impl Memory<'_> {
     /// Returns `len` bytes at an address.
-    pub(crate) fn read(&self, at: u32, len: u32) -> SyscallResult<&[u8]> {
-        Ok(self.0.get(Buffer { at, len }.addresses()).ok_or(Errno::Fault)?)
+    pub(crate) fn read(&self, ptr: GuestPtr, len: u32) -> SyscallResult<&[u8]> {
+        Ok(self.0.get(Buffer { ptr, len }.addresses()).ok_or(Errno::Fault)?)
     }
 
     /// Returns `len` bytes at an address, to write to.
-    pub(crate) fn slice_mut(&mut self, at: u32, len: u32) -> SyscallResult<&mut [u8]> {
-        Ok(self.0.get_mut(Buffer { at, len }.addresses()).ok_or(Errno::Fault)?)
+    pub(crate) fn slice_mut(&mut self, ptr: GuestPtr, len: u32) -> SyscallResult<&mut [u8]> {
+        Ok(self.0.get_mut(Buffer { ptr, len }.addresses()).ok_or(Errno::Fault)?)
     }
 
     /// Writes bytes to an address.
-    pub(crate) fn write(&mut self, at: u32, bytes: &[u8]) -> SyscallResult {
+    pub(crate) fn write(&mut self, ptr: GuestPtr, bytes: &[u8]) -> SyscallResult {
         let len = u32::try_from(bytes.len()).map_err(|_| Errno::Fault)?;
-        self.slice_mut(at, len)?.copy_from_slice(bytes);
+        self.slice_mut(ptr, len)?.copy_from_slice(bytes);
         Ok(())
     }
 
     /// Returns a text at an address.
-    pub(crate) fn read_str(&self, at: u32, len: u32) -> SyscallResult<&str> {
-        Ok(std::str::from_utf8(self.read(at, len)?).map_err(|_| Errno::IllegalBytes)?)
+    pub(crate) fn read_str(&self, ptr: GuestPtr, len: u32) -> SyscallResult<&str> {
+        Ok(std::str::from_utf8(self.read(ptr, len)?).map_err(|_| Errno::IllegalBytes)?)
     }
 
     /// Writes a number to an address.
-    pub(crate) fn write_u32(&mut self, at: u32, value: u32) -> SyscallResult {
-        self.write(at, &value.to_le_bytes())
+    pub(crate) fn write_u32(&mut self, ptr: GuestPtr, value: u32) -> SyscallResult {
+        self.write(ptr, &value.to_le_bytes())
     }
 
     /// Writes a number to an address.
-    pub(crate) fn write_u64(&mut self, at: u32, value: u64) -> SyscallResult {
-        self.write(at, &value.to_le_bytes())
+    pub(crate) fn write_u64(&mut self, ptr: GuestPtr, value: u64) -> SyscallResult {
+        self.write(ptr, &value.to_le_bytes())
     }
 
     /// Writes bytes to several buffers, one after the other, as far as they fit. Returns the number of bytes.
     pub(crate) fn scatter(&mut self, buffers: &[Buffer], bytes: &[u8]) -> SyscallResult<u32> {
         let (mut rest, mut total) = (bytes, 0);
-        for Buffer { at, len } in buffers {
+        for Buffer { ptr, len } in buffers {
             let (part, after) = rest.split_at(rest.len().min(*len as usize));
-            self.write(*at, part)?;
+            self.write(*ptr, part)?;
             (rest, total) = (after, total + part.len());
         }
         Ok(u32::try_from(total).map_err(|_| Errno::Invalid)?)
     }
 
     /// Reads a list of buffers.
-    pub(crate) fn read_iovecs(&self, at: u32, count: u32) -> SyscallResult<Vec<Buffer>> {
-        let list = self.read(at, count.checked_mul(8).ok_or(Errno::Fault)?)?;
+    pub(crate) fn read_iovecs(&self, ptr: GuestPtr, count: u32) -> SyscallResult<Vec<Buffer>> {
+        let list = self.read(ptr, count.checked_mul(8).ok_or(Errno::Fault)?)?;
         let number = |bytes: &[u8]| bytes.iter().rev().fold(0, |sum, byte| sum << 8 | u32::from(*byte));
-        Ok(list.chunks_exact(8).map(|pair| Buffer { at: number(&pair[..4]), len: number(&pair[4..]) }).collect())
+        Ok(list
+            .chunks_exact(8)
+            .map(|pair| Buffer { ptr: GuestPtr::new(number(&pair[..4])), len: number(&pair[4..]) })
+            .collect())
     }
 }

@@ -3,9 +3,10 @@
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::files::Descriptor;
-use crate::memory::Memory;
+use crate::memory::{GuestPtr, Memory};
 use crate::process::Process;
 use raftbox_sim::stacks::CallKind;
+use std::convert::identity;
 use wasmtime::WasmBacktrace;
 
 /// The instance that makes a call.
@@ -15,6 +16,38 @@ pub(crate) type Caller<'a> = wasmtime::Caller<'a, Process>;
 pub(super) const WASI: &str = "wasi_snapshot_preview1";
 /// The module name of the functions that raftbox adds.
 pub(crate) const RAFTBOX: &str = "raftbox";
+
+/// The type of a parameter of a system call. The macros that define calls convert each raw number with it.
+pub(super) trait Argument {
+    /// The number that WebAssembly passes.
+    type Raw;
+
+    fn from_raw(raw: Self::Raw) -> Self;
+}
+
+/// The number that WebAssembly passes for a parameter of type `T`.
+pub(super) type Raw<T> = <T as Argument>::Raw;
+
+/// Implements [`Argument`] for types, each with its raw type and the function that converts that.
+macro_rules! arguments {
+    ($($kind:ty: $raw:ty => $convert:expr;)*) => {$(
+        impl Argument for $kind {
+            type Raw = $raw;
+
+            fn from_raw(raw: $raw) -> Self {
+                $convert(raw)
+            }
+        }
+    )*};
+}
+
+arguments! {
+    u32: u32 => identity;
+    i32: i32 => identity;
+    u64: u64 => identity;
+    i64: i64 => identity;
+    GuestPtr: u32 => GuestPtr::new;
+}
 
 /// Records the stack of a call, if the explanation of a failure needs it. The process then has a `witness`, which records stacks.
 #[inline]
@@ -89,7 +122,8 @@ pub(super) fn running_test(caller: &Caller<'_>) -> Option<String> {
 /// Defines functions that return an error number. `$convert` makes it from the result.
 macro_rules! with_memory {
     ($linker:expr, |$process:ident, $memory:ident| $($convert:ident $name:ident($($arg:ident: $kind:ty),*) => $result:expr;)*) => {$(
-        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
+        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $crate::calls::abi::Raw<$kind>),*| {
+            $(let $arg: $kind = $crate::calls::abi::Argument::from_raw($arg);)*
             let (mut own, $process) = memory_and_process(&mut caller);
             let $memory = &mut own;
             let _ = &$memory;
@@ -103,7 +137,8 @@ pub(super) use with_memory;
 /// Does the same for functions that need no memory. Their stacks are not recorded.
 macro_rules! with_process {
     ($linker:expr, |$process:ident| $($convert:ident $name:ident($($arg:ident: $kind:ty),*) => $result:expr;)*) => {$(
-        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $kind),*| {
+        $linker.func_wrap(RAFTBOX, stringify!($name), |mut caller: Caller<'_>, $($arg: $crate::calls::abi::Raw<$kind>),*| {
+            $(let $arg: $kind = $crate::calls::abi::Argument::from_raw($arg);)*
             let $process = caller.data_mut();
             let result = $result;
             $convert(result, $process)

@@ -4,7 +4,7 @@ use super::sockets;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::MappedRange;
 use crate::files::{Content, Descriptor, Device, InodeId, Open, SyncRequest};
-use crate::memory::{Buffer, Memory};
+use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::process::Process;
 use raftbox_event::SyncedBytes;
 
@@ -58,7 +58,7 @@ pub(super) fn put_status(
     process: &Process,
     memory: &mut Memory<'_>,
     inode: Result<InodeId, u8>,
-    out: u32,
+    stat_ptr: GuestPtr,
 ) -> SyscallResult {
     let mut status = [0; 64];
     let mut put = |at: usize, value: u64| status[at..at + 8].copy_from_slice(&value.to_le_bytes());
@@ -80,7 +80,7 @@ pub(super) fn put_status(
         }
         Err(kind) => put(16, u64::from(kind)),
     }
-    memory.write(out, &status)
+    memory.write(stat_ptr, &status)
 }
 
 /// Returns an open file that the program may write to.
@@ -94,9 +94,9 @@ pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u
     process.descriptors.open(fd).map(drop)
 }
 
-pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, at: u64, len: u64) -> SyscallResult {
+pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, offset: u64, len: u64) -> SyscallResult {
     let inode = writable(process, fd, Errno::BadDescriptor)?;
-    process.kernel.reserve(inode, at..at.checked_add(len).ok_or(Errno::Invalid)?)
+    process.kernel.reserve(inode, offset..offset.checked_add(len).ok_or(Errno::Invalid)?)
 }
 
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> SyscallResult {
@@ -122,22 +122,22 @@ pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> S
     process.sync(memory, SyncRequest { inode, opening, bytes: SyncedBytes::ALL })
 }
 
-/// Does the same after a write to a file that was opened with `O_SYNC`, for its bytes. `at` is the offset of `pwrite`, and `out` has the count.
+/// Does the same after a write to a file that was opened with `O_SYNC`, for its bytes. `offset` is the offset of `pwrite`, and `nwritten_ptr` has the count.
 pub(super) fn start_sync_if_o_sync(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: Option<u64>,
-    out: u32,
+    offset: Option<u64>,
+    nwritten_ptr: GuestPtr,
 ) -> SyscallResult<Option<u64>> {
     let waits = process.kernel.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
     match process.descriptors.get(fd)? {
         Descriptor::Open(open) if waits && open.is_synchronous() => {
             let (inode, opening) = (open.inode, open.opening);
-            let count = u64::from(u32::from_le_bytes(memory.read(out, 4)?.try_into().unwrap_or_default()));
-            let end = match at {
+            let count = u64::from(u32::from_le_bytes(memory.read(nwritten_ptr, 4)?.try_into().unwrap_or_default()));
+            let end = match offset {
                 _ if open.appends() => process.kernel.files.size(inode),
-                Some(at) => at.saturating_add(count),
+                Some(offset) => offset.saturating_add(count),
                 None => open.offset(),
             };
             process.sync(
@@ -149,7 +149,12 @@ pub(super) fn start_sync_if_o_sync(
     }
 }
 
-pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
+pub(super) fn fd_fdstat_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    stat_ptr: GuestPtr,
+) -> SyscallResult {
     let (kind, flags) = match process.descriptors.get(fd)? {
         Descriptor::Open(open) => {
             let (inode, flags) = (open.inode, open.flags());
@@ -165,7 +170,7 @@ pub(super) fn fd_fdstat_get(process: &mut Process, memory: &mut Memory<'_>, fd: 
     status[2..4].copy_from_slice(&flags.to_le_bytes());
     status[8..16].copy_from_slice(&RIGHTS.to_le_bytes());
     status[16..].copy_from_slice(&RIGHTS.to_le_bytes());
-    memory.write(out, &status)
+    memory.write(stat_ptr, &status)
 }
 
 pub(super) fn fd_fdstat_set_flags(process: &mut Process, _: &mut Memory<'_>, fd: u32, flags: u32) -> SyscallResult {
@@ -185,13 +190,18 @@ pub(super) fn fd_fdstat_set_rights(
     process.descriptors.get(fd).map(drop)
 }
 
-pub(super) fn fd_filestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
+pub(super) fn fd_filestat_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    stat_ptr: GuestPtr,
+) -> SyscallResult {
     let inode = match process.descriptors.get(fd)? {
         Descriptor::Open(open) => Ok(open.inode),
         Descriptor::Pipe(end) => end.inode.ok_or(file_type::UNKNOWN),
         _ => Err(type_of_stream(process, fd)?),
     };
-    put_status(process, memory, inode, out)
+    put_status(process, memory, inode, stat_ptr)
 }
 
 pub(super) fn fd_filestat_set_size(process: &mut Process, _: &mut Memory<'_>, fd: u32, size: u64) -> SyscallResult {
@@ -237,21 +247,26 @@ fn check_root(process: &Process, fd: u32) -> SyscallResult {
     }
 }
 
-pub(super) fn fd_prestat_get(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
+pub(super) fn fd_prestat_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    prestat_ptr: GuestPtr,
+) -> SyscallResult {
     check_root(process, fd)?;
-    memory.write_u32(out, 0)?;
-    memory.write_u32(out.wrapping_add(4), 1)
+    memory.write_u32(prestat_ptr, 0)?;
+    memory.write_u32(prestat_ptr.wrapping_add(4), 1)
 }
 
 pub(super) fn fd_prestat_dir_name(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    room: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
 ) -> SyscallResult {
     check_root(process, fd)?;
-    if len == 0 { Err(Errno::NameTooLong.into()) } else { memory.write(room, b"/") }
+    if path_len == 0 { Err(Errno::NameTooLong.into()) } else { memory.write(path_ptr, b"/") }
 }
 
 /// Reads from a device. Returns the number of bytes.
@@ -284,19 +299,19 @@ fn read(
     process: &mut Process,
     memory: &mut Memory<'_>,
     inode: InodeId,
-    at: u64,
+    offset: u64,
     buffers: &[Buffer],
 ) -> SyscallResult<u32> {
     if let Content::Device(device) = process.kernel.files.inode(inode).content {
         return read_device(process, memory, device, buffers);
     }
     let len = Buffer::total_len(buffers) as u64;
-    process.write_back(memory, MappedRange::File(inode, at, at.saturating_add(len)))?;
+    process.write_back(memory, MappedRange::File(inode, offset, offset.saturating_add(len)))?;
     let now = process.kernel.date();
     process.kernel.files.note_access(inode, now);
-    process.note_read(inode, at..at.saturating_add(len));
+    process.note_read(inode, offset..offset.saturating_add(len));
     let bytes = process.kernel.files.bytes(inode)?;
-    let rest = usize::try_from(at).ok().and_then(|at| bytes.get(at..)).unwrap_or_default();
+    let rest = usize::try_from(offset).ok().and_then(|offset| bytes.get(offset..)).unwrap_or_default();
     let count = memory.scatter(buffers, rest)?;
     if count > 0 {
         process.kernel.files.report(inode, crate::files::event::ACCESS);
@@ -308,58 +323,59 @@ pub(super) fn fd_read(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: u32,
-    count: u32,
-    out: u32,
+    iovs_ptr: GuestPtr,
+    iovs_len: u32,
+    nread_ptr: GuestPtr,
 ) -> SyscallResult {
-    let (buffers, ignores_access_mode) = (memory.read_iovecs(at, count)?, process.kernel.quirks.ignores_access_mode);
-    let (inode, at) = match process.descriptors.get(fd)? {
-        Descriptor::Input => return memory.write_u32(out, 0),
+    let (buffers, ignores_access_mode) =
+        (memory.read_iovecs(iovs_ptr, iovs_len)?, process.kernel.quirks.ignores_access_mode);
+    let (inode, offset) = match process.descriptors.get(fd)? {
+        Descriptor::Input => return memory.write_u32(nread_ptr, 0),
         Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) if !open.can_read && !ignores_access_mode => return Err(Errno::BadDescriptor.into()),
         Descriptor::Open(open) => open.check_direct(open.offset(), &buffers).map(|()| (open.inode, open.offset()))?,
         Descriptor::Pipe(end) => {
             let bytes = process.kernel.files.watches.read(end, Buffer::total_len(&buffers))?;
             let read = memory.scatter(&buffers, &bytes)?;
-            return memory.write_u32(out, read);
+            return memory.write_u32(nread_ptr, read);
         }
         Descriptor::Socket(socket) => {
             let socket = *socket;
             let read = sockets::read(process, memory, socket, &buffers)?;
-            return memory.write_u32(out, read);
+            return memory.write_u32(nread_ptr, read);
         }
     };
-    let read = read(process, memory, inode, at, &buffers)?;
-    process.descriptors.open(fd)?.seek(at.saturating_add(read.into()));
-    memory.write_u32(out, read)
+    let read = read(process, memory, inode, offset, &buffers)?;
+    process.descriptors.open(fd)?.seek(offset.saturating_add(read.into()));
+    memory.write_u32(nread_ptr, read)
 }
 
 pub(super) fn fd_pread(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    buffers: u32,
-    count: u32,
-    at: u64,
-    out: u32,
+    iovs_ptr: GuestPtr,
+    iovs_len: u32,
+    offset: u64,
+    nread_ptr: GuestPtr,
 ) -> SyscallResult {
     let (ignores_access_mode, buffers) =
-        (process.kernel.quirks.ignores_access_mode, memory.read_iovecs(buffers, count)?);
+        (process.kernel.quirks.ignores_access_mode, memory.read_iovecs(iovs_ptr, iovs_len)?);
     let open = process.descriptors.open(fd)?;
     if !open.can_read && !ignores_access_mode {
         return Err(Errno::BadDescriptor.into());
     }
-    open.check_direct(at, &buffers)?;
+    open.check_direct(offset, &buffers)?;
     let inode = open.inode;
-    let read = read(process, memory, inode, at, &buffers)?;
-    memory.write_u32(out, read)
+    let read = read(process, memory, inode, offset, &buffers)?;
+    memory.write_u32(nread_ptr, read)
 }
 
 /// Returns the bytes of several buffers.
-pub(super) fn gather(memory: &Memory<'_>, buffers: u32, count: u32) -> SyscallResult<Vec<u8>> {
+pub(super) fn gather(memory: &Memory<'_>, iovs_ptr: GuestPtr, iovs_len: u32) -> SyscallResult<Vec<u8>> {
     let mut bytes = Vec::new();
-    for Buffer { at, len } in memory.read_iovecs(buffers, count)? {
-        bytes.extend_from_slice(memory.read(at, len)?);
+    for Buffer { ptr, len } in memory.read_iovecs(iovs_ptr, iovs_len)? {
+        bytes.extend_from_slice(memory.read(ptr, len)?);
     }
     Ok(bytes)
 }
@@ -374,9 +390,10 @@ fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> SyscallResult<usi
         return Ok(0);
     }
     let open = process.descriptors.open(fd)?;
-    let (inode, at) = (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.offset() });
-    let count = process.kernel.write(inode, at, bytes)?;
-    process.descriptors.open(fd)?.seek(at + count as u64);
+    let (inode, offset) =
+        (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.offset() });
+    let count = process.kernel.write(inode, offset, bytes)?;
+    process.descriptors.open(fd)?.seek(offset + count as u64);
     Ok(count)
 }
 
@@ -384,11 +401,11 @@ pub(super) fn fd_write(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: u32,
-    count: u32,
-    out: u32,
+    iovs_ptr: GuestPtr,
+    iovs_len: u32,
+    nwritten_ptr: GuestPtr,
 ) -> SyscallResult {
-    let bytes = gather(memory, at, count)?;
+    let bytes = gather(memory, iovs_ptr, iovs_len)?;
     let written = match process.descriptors.get(fd)? {
         Descriptor::Input | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
         Descriptor::Output => {
@@ -396,7 +413,7 @@ pub(super) fn fd_write(
             bytes.len()
         }
         Descriptor::Open(open) => {
-            open.check_direct(open.offset(), &memory.read_iovecs(at, count)?)?;
+            open.check_direct(open.offset(), &memory.read_iovecs(iovs_ptr, iovs_len)?)?;
             write_file(process, fd, &bytes)?
         }
         Descriptor::Pipe(end) => end.write(&bytes)?,
@@ -405,68 +422,70 @@ pub(super) fn fd_write(
             sockets::write(process, socket, &bytes)?
         }
     };
-    memory.write_u32(out, u32::try_from(written).map_err(|_| Errno::Invalid)?)
+    memory.write_u32(nwritten_ptr, u32::try_from(written).map_err(|_| Errno::Invalid)?)
 }
 
 pub(super) fn fd_pwrite(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    buffers: u32,
-    count: u32,
-    at: u64,
-    out: u32,
+    iovs_ptr: GuestPtr,
+    iovs_len: u32,
+    offset: u64,
+    nwritten_ptr: GuestPtr,
 ) -> SyscallResult {
-    let bytes = gather(memory, buffers, count)?;
+    let bytes = gather(memory, iovs_ptr, iovs_len)?;
     if !process.kernel.quirks.ignores_access_mode {
         writable(process, fd, Errno::BadDescriptor)?;
     }
     let open = process.descriptors.open(fd)?;
-    open.check_direct(at, &memory.read_iovecs(buffers, count)?)?;
+    open.check_direct(offset, &memory.read_iovecs(iovs_ptr, iovs_len)?)?;
     // With `O_APPEND`, Linux ignores the offset of `pwrite`, although POSIX does not.
     let (inode, appends) = (open.inode, open.appends() && !process.kernel.quirks.pwrite_ignores_append);
-    let at = if appends { process.kernel.files.size(inode) } else { at };
-    let count = match process.kernel.files.inode(inode).content {
+    let offset = if appends { process.kernel.files.size(inode) } else { offset };
+    let written = match process.kernel.files.inode(inode).content {
         Content::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
-        _ => process.kernel.write(inode, at, &bytes)?,
+        _ => process.kernel.write(inode, offset, &bytes)?,
     };
-    memory.write_u32(out, u32::try_from(count).map_err(|_| Errno::Invalid)?)
+    memory.write_u32(nwritten_ptr, u32::try_from(written).map_err(|_| Errno::Invalid)?)
 }
 
 pub(super) fn fd_seek(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    by: i64,
+    delta: i64,
     whence: u32,
-    out: u32,
+    offset_ptr: GuestPtr,
 ) -> SyscallResult {
     match process.descriptors.get(fd)? {
         _ if process.kernel.quirks.no_stream_seek_rules => {}
         Descriptor::Open(_) => {}
-        Descriptor::Input => return memory.write_u64(out, 0),
+        Descriptor::Input => return memory.write_u64(offset_ptr, 0),
         _ => return Err(Errno::IllegalSeek.into()),
     }
     let open = process.descriptors.open(fd)?;
     let size = process.kernel.files.size(open.inode);
     let target = match whence {
-        0 => 0_u64.checked_add_signed(by),
-        1 => open.offset().checked_add_signed(by),
-        2 => size.checked_add_signed(by),
+        0 => 0_u64.checked_add_signed(delta),
+        1 => open.offset().checked_add_signed(delta),
+        2 => size.checked_add_signed(delta),
         // As on some file systems of Linux, the only hole that these find is the end.
-        SEEK_DATA | SEEK_HOLE => match u64::try_from(by).ok().filter(|at| *at < size).ok_or(Errno::NoAddress)? {
-            at if whence == SEEK_DATA => Some(at),
-            _ => Some(size),
-        },
+        SEEK_DATA | SEEK_HOLE => {
+            match u64::try_from(delta).ok().filter(|offset| *offset < size).ok_or(Errno::NoAddress)? {
+                offset if whence == SEEK_DATA => Some(offset),
+                _ => Some(size),
+            }
+        }
         _ => None,
     };
-    open.seek(target.filter(|at| i64::try_from(*at).is_ok()).ok_or(Errno::Invalid)?);
-    memory.write_u64(out, open.offset())
+    open.seek(target.filter(|offset| i64::try_from(*offset).is_ok()).ok_or(Errno::Invalid)?);
+    memory.write_u64(offset_ptr, open.offset())
 }
 
-pub(super) fn fd_tell(process: &mut Process, memory: &mut Memory<'_>, fd: u32, out: u32) -> SyscallResult {
-    let at = process.descriptors.open(fd)?.offset();
-    memory.write_u64(out, at)
+pub(super) fn fd_tell(process: &mut Process, memory: &mut Memory<'_>, fd: u32, offset_ptr: GuestPtr) -> SyscallResult {
+    let offset = process.descriptors.open(fd)?.offset();
+    memory.write_u64(offset_ptr, offset)
 }
 
 /// Lists a folder from an entry on. The last entry is cut off if the buffer is full, as WASI demands.
@@ -474,10 +493,10 @@ pub(super) fn fd_readdir(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    room: u32,
-    len: u32,
+    buf_ptr: GuestPtr,
+    buf_len: u32,
     cookie: u64,
-    out: u32,
+    bufused_ptr: GuestPtr,
 ) -> SyscallResult {
     let open = process.descriptors.open(fd)?;
     if cookie == 0 {
@@ -490,7 +509,7 @@ pub(super) fn fd_readdir(
     let names = std::mem::take(&mut open.names);
     let mut bytes = Vec::new();
     for (number, (name, inode)) in (1_u64..).zip(&names).skip(usize::try_from(cookie).map_err(|_| Errno::Invalid)?) {
-        if bytes.len() >= len as usize {
+        if bytes.len() >= buf_len as usize {
             break;
         }
         let mut entry = [0; ENTRY_BYTES];
@@ -502,7 +521,7 @@ pub(super) fn fd_readdir(
         bytes.extend_from_slice(name.as_bytes());
     }
     process.descriptors.open(fd)?.names = names;
-    bytes.truncate(len as usize);
-    memory.write(room, &bytes)?;
-    memory.write_u32(out, u32::try_from(bytes.len()).map_err(|_| Errno::Invalid)?)
+    bytes.truncate(buf_len as usize);
+    memory.write(buf_ptr, &bytes)?;
+    memory.write_u32(bufused_ptr, u32::try_from(bytes.len()).map_err(|_| Errno::Invalid)?)
 }

@@ -1,10 +1,11 @@
 //! Makes calls on files and sockets *points*: places where the scheduler can interrupt a thread of Rust. The rewrite of a program
 //! adds points only at atomic instructions, and these calls have none.
 
-use super::abi::{Caller, WASI, memory_and_process, to_errno};
+use super::abi::{Argument, Caller, Raw, WASI, memory_and_process, to_errno};
 use super::{files, paths, sockets, threads};
 use crate::errno::SyscallResult;
 use crate::files::Descriptor;
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use crate::schedule::interrupt::{Decision, Point};
 use wasmtime::{Linker, Result, WasmBacktrace};
@@ -52,8 +53,8 @@ pub(super) async fn pass(caller: &mut Caller<'_>, action: &'static str) -> Resul
 pub(super) async fn write(
     caller: &mut Caller<'_>,
     fd: u32,
-    at: u32,
-    count: u32,
+    iovs_ptr: GuestPtr,
+    iovs_len: u32,
 ) -> Result<Option<SyscallResult<usize>>> {
     let Process { descriptors, threads, .. } = caller.data_mut();
     let socket = match descriptors.get(fd) {
@@ -67,7 +68,7 @@ pub(super) async fn write(
         return Ok(None);
     }
     let (memory, process) = memory_and_process(caller);
-    let bytes = files::gather(&memory, at, count).ok().filter(|bytes| bytes.len() > SEGMENT);
+    let bytes = files::gather(&memory, iovs_ptr, iovs_len).ok().filter(|bytes| bytes.len() > SEGMENT);
     let stream = socket.filter(|socket| process.kernel.network().0.is_stream(*socket));
     let (Some(socket), Some(bytes)) = (stream, bytes) else {
         return threads::interrupt(caller).await.map(|()| None);
@@ -82,7 +83,8 @@ pub(super) async fn write(
 /// Defines functions of WASI, each with a point before it.
 macro_rules! define {
     ($linker:expr, $($action:literal $file:ident::$name:ident($($arg:ident: $kind:ty),*);)*) => {$(
-        $linker.func_wrap_async(WASI, stringify!($name), |mut caller: Caller<'_>, ($($arg,)*): ($($kind,)*)| {
+        $linker.func_wrap_async(WASI, stringify!($name), |mut caller: Caller<'_>, ($($arg,)*): ($(Raw<$kind>,)*)| {
+            $(let $arg: $kind = Argument::from_raw($arg);)*
             Box::new(async move {
                 pass(&mut caller, $action).await?;
                 let (mut memory, process) = memory_and_process(&mut caller);
@@ -95,15 +97,20 @@ macro_rules! define {
 /// Defines the functions. They take the place of those for a program without threads.
 pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
     define!(linker,
-        "read" files::fd_read(fd: u32, buffers: u32, count: u32, out: u32);
-        "read" files::fd_pread(fd: u32, buffers: u32, count: u32, at: u64, out: u32);
+        "read" files::fd_read(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, nread_ptr: GuestPtr);
+        "read" files::fd_pread(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, offset: u64, nread_ptr: GuestPtr);
         "truncate" files::fd_filestat_set_size(fd: u32, size: u64);
-        "open" paths::path_open(fd: u32, lookup: u32, at: u32, len: u32, how: u32, rights: u64, more: u64, flags: u32, out: u32);
-        "stat" paths::path_filestat_get(fd: u32, lookup: u32, at: u32, len: u32, out: u32);
-        "mkdir" paths::path_create_directory(fd: u32, at: u32, len: u32);
-        "rmdir" paths::path_remove_directory(fd: u32, at: u32, len: u32);
-        "rename" paths::path_rename(fd: u32, at: u32, len: u32, new_fd: u32, new_at: u32, new_len: u32);
-        "unlink" paths::path_unlink_file(fd: u32, at: u32, len: u32);
+        "open" paths::path_open(
+            fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, how: u32, rights: u64, more: u64, flags: u32,
+            fd_ptr: GuestPtr
+        );
+        "stat" paths::path_filestat_get(fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, stat_ptr: GuestPtr);
+        "mkdir" paths::path_create_directory(fd: u32, path_ptr: GuestPtr, path_len: u32);
+        "rmdir" paths::path_remove_directory(fd: u32, path_ptr: GuestPtr, path_len: u32);
+        "rename" paths::path_rename(
+            fd: u32, path_ptr: GuestPtr, path_len: u32, new_fd: u32, new_path_ptr: GuestPtr, new_path_len: u32
+        );
+        "unlink" paths::path_unlink_file(fd: u32, path_ptr: GuestPtr, path_len: u32);
     );
     Ok(())
 }

@@ -7,7 +7,7 @@ use super::abi::{
 use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, InodeId, Lock, Owner, SOCKET, event};
-use crate::memory::{Buffer, Memory};
+use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::process::{Disposition, MapOptions, Process};
 use std::sync::Arc;
 use wasmtime::Linker;
@@ -51,21 +51,22 @@ fn access(process: &mut Process, fd: u32) -> SyscallResult<u32> {
     }
 }
 
-/// Sets the lock that the `struct flock` at `at` describes. With `only_asks` (`F_GETLK`), writes the conflicting lock there instead.
+/// Sets the lock that the `struct flock` at `flock_ptr` describes. With `only_asks` (`F_GETLK`), writes the conflicting lock there instead.
 fn lock(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
     owner: u32,
     only_asks: bool,
-    at: u32,
+    flock_ptr: GuestPtr,
 ) -> SyscallResult {
     const READ: u8 = 0;
     const WRITE: u8 = 1;
     const NONE: u8 = 2;
     let gives_up = !process.kernel.quirks.failed_flock_keeps_lock;
-    let (open, fields) = (process.descriptors.open(fd)?, memory.slice_mut(at, 28)?);
-    let number = |at: usize| u64::try_from(i64::from_le_bytes(fields[at..at + 8].try_into().unwrap_or_default()));
+    let (open, fields) = (process.descriptors.open(fd)?, memory.slice_mut(flock_ptr, 28)?);
+    let number =
+        |offset: usize| u64::try_from(i64::from_le_bytes(fields[offset..offset + 8].try_into().unwrap_or_default()));
     let (Ok(start), Ok(len), kind @ READ..=NONE) = (number(8), number(16), fields[0]) else {
         return Err(Errno::Invalid.into());
     };
@@ -116,35 +117,43 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             process.kernel.files.provide_system(process.pid, &process.arguments.args, has_more, now)
         };
         to_value_or_errno access(fd: u32) => access(process, fd);
-        to_errno lock(fd: u32, owner: u32, only_asks: u32, at: u32) => lock(process, memory, fd, owner, only_asks != 0, at);
-        to_errno map(fd: u32, at: u32, room: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
-            let options = MapOptions { offset, is_cut: len > room.into(), writes: writes != 0, is_shared: is_shared != 0 };
-            process.map(memory, fd, Buffer { at, len: room }, options)
+        to_errno lock(fd: u32, owner: u32, only_asks: u32, flock_ptr: GuestPtr) =>
+            lock(process, memory, fd, owner, only_asks != 0, flock_ptr);
+        to_errno map(fd: u32, ptr: GuestPtr, buf_len: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
+            let options = MapOptions { offset, is_cut: len > buf_len.into(), writes: writes != 0, is_shared: is_shared != 0 };
+            process.map(memory, fd, Buffer::new(ptr, buf_len), options)
         };
-        to_errno unmap(at: u32, len: u32) => process.unmap(memory, Buffer { at, len });
-        to_errno move_mapping(old: u32, old_len: u32, at: u32, len: u32) =>
-            process.move_mapping(memory, Buffer { at: old, len: old_len }, Buffer { at, len });
-        to_errno allow_writes(at: u32, len: u32) => memory.read(at, len).map(|_| process.allow_writes(Buffer { at, len }));
-        to_errno drop_pages(at: u32, len: u32) => process.drop_pages(memory, Buffer { at, len });
-        to_sync_fd sync_mapped(at: u32, len: u32) => process.sync_mapped(memory, Buffer { at, len });
-        to_value_or_errno open_watcher() => Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
+        to_errno unmap(ptr: GuestPtr, len: u32) => process.unmap(memory, Buffer::new(ptr, len));
+        to_errno move_mapping(old_ptr: GuestPtr, old_len: u32, ptr: GuestPtr, len: u32) =>
+            process.move_mapping(memory, Buffer::new(old_ptr, old_len), Buffer::new(ptr, len));
+        to_errno allow_writes(ptr: GuestPtr, len: u32) =>
+            memory.read(ptr, len).map(|_| process.allow_writes(Buffer::new(ptr, len)));
+        to_errno drop_pages(ptr: GuestPtr, len: u32) => process.drop_pages(memory, Buffer::new(ptr, len));
+        to_sync_fd sync_mapped(ptr: GuestPtr, len: u32) => process.sync_mapped(memory, Buffer::new(ptr, len));
+        to_value_or_errno open_watcher() =>
+            Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
         to_value_or_errno add_watch(fd: u32, number: u64, mask: u32) => add_watch(process, fd, number, mask);
-        to_errno remove_watch(fd: u32, number: u32) => watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
+        to_errno remove_watch(fd: u32, number: u32) =>
+            watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
     );
     linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, is_free: u32| {
         caller.data_mut().kernel.disk_space().map_or(DISK, |room| room[usize::from(is_free != 0)])
     })?;
-    linker.func_wrap(RAFTBOX, "unknown_call", |mut caller: Caller<'_>, at: u32, len: u32, number: u32| {
-        let test = running_test(&caller);
-        let (memory, process) = memory_and_process(&mut caller);
-        let name = memory.read_str(at, len).ok().filter(|name| !name.is_empty());
-        drop(
-            process
-                .kernel
-                .console
-                .refuse(&name.map_or_else(|| format!("system call {number}"), str::to_owned), test.as_deref()),
-        );
-    })?;
+    linker.func_wrap(
+        RAFTBOX,
+        "unknown_call",
+        |mut caller: Caller<'_>, name_ptr: u32, name_len: u32, number: u32| {
+            let test = running_test(&caller);
+            let (memory, process) = memory_and_process(&mut caller);
+            let name = memory.read_str(GuestPtr::new(name_ptr), name_len).ok().filter(|name| !name.is_empty());
+            drop(
+                process
+                    .kernel
+                    .console
+                    .refuse(&name.map_or_else(|| format!("system call {number}"), str::to_owned), test.as_deref()),
+            );
+        },
+    )?;
     Ok(())
 }
 

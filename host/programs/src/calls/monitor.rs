@@ -1,6 +1,7 @@
 //! The functions by which a test reports to its [monitor](crate::Monitor).
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use wasmparser::Payload;
 use wasmtime::Linker;
@@ -22,12 +23,20 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let Process { kernel, pid, .. } = caller.data_mut();
         kernel.monitor.iter_mut().for_each(|monitor| monitor.label(*pid, label));
     })?;
-    linker.func_wrap(RAFTBOX, REPORT, |mut caller: Caller<'_>, at: u32, len: u32, more: u32, more_len: u32| {
-        let (memory, process) = memory_and_process(&mut caller);
-        let [report, attachment] = [memory.read(at, len), memory.read(more, more_len)].map(Result::unwrap_or_default);
-        let result = process.kernel.report(process.pid, report, attachment);
-        let is_yes = result == Ok(true);
-        to_errno(result.map(drop), process).map(|_| u32::from(is_yes))
-    })?;
+    linker.func_wrap(
+        RAFTBOX,
+        REPORT,
+        |mut caller: Caller<'_>, report_ptr: u32, report_len: u32, attachment_ptr: u32, attachment_len: u32| {
+            let (memory, process) = memory_and_process(&mut caller);
+            let [report, attachment] = [
+                memory.read(GuestPtr::new(report_ptr), report_len),
+                memory.read(GuestPtr::new(attachment_ptr), attachment_len),
+            ]
+            .map(Result::unwrap_or_default);
+            let result = process.kernel.report(process.pid, report, attachment);
+            let is_yes = result == Ok(true);
+            to_errno(result.map(drop), process).map(|_| u32::from(is_yes))
+        },
+    )?;
     Ok(())
 }

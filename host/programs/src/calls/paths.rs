@@ -3,7 +3,7 @@
 use super::files::{put_status, set_times};
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{Content, Descriptor, Device, InodeId, LastComponent, PathLookup, ResolvedPath};
-use crate::memory::{Buffer, Memory};
+use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::process::Process;
 use raftbox_observe::source::FileRead;
 
@@ -36,7 +36,7 @@ fn look_up(
     last: LastComponent,
 ) -> SyscallResult<PathLookup> {
     let base = process.descriptors.open(fd)?.inode;
-    let path = memory.read_str(path.at, path.len)?;
+    let path = memory.read_str(path.ptr, path.len)?;
     if path.is_empty() {
         return Err(Errno::NoEntry.into());
     }
@@ -56,7 +56,7 @@ fn look_up(
 /// Notes that the program looks for a file, if the explanation of a failure needs that.
 fn note_lookup(process: &Process, memory: &Memory<'_>, path: Buffer) {
     if let Some(witness) = &process.witness
-        && let Ok(path) = memory.read_str(path.at, path.len)
+        && let Ok(path) = memory.read_str(path.ptr, path.len)
     {
         witness.stacks.note_read(FileRead::Lookup(path.to_owned()));
     }
@@ -105,10 +105,10 @@ pub(super) fn path_create_directory(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
 ) -> SyscallResult {
-    let resolved = find_free(process, memory, fd, Buffer { at, len }, true)?;
+    let resolved = find_free(process, memory, fd, Buffer::new(path_ptr, path_len), true)?;
     let folder = process.kernel.create_folder(&resolved)?;
     created(process, &resolved, folder).map(drop)
 }
@@ -125,13 +125,13 @@ pub(super) fn path_filestat_get(
     memory: &mut Memory<'_>,
     fd: u32,
     lookup: u32,
-    at: u32,
-    len: u32,
-    out: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
+    stat_ptr: GuestPtr,
 ) -> SyscallResult {
-    note_lookup(process, memory, Buffer { at, len });
-    let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
-    put_status(process, memory, Ok(inode), out)
+    note_lookup(process, memory, Buffer::new(path_ptr, path_len));
+    let inode = find(process, memory, fd, Buffer::new(path_ptr, path_len), lookup)?.inode()?;
+    put_status(process, memory, Ok(inode), stat_ptr)
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -140,13 +140,13 @@ pub(super) fn path_filestat_set_times(
     memory: &mut Memory<'_>,
     fd: u32,
     lookup: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
     accessed: u64,
     modified: u64,
     flags: u32,
 ) -> SyscallResult {
-    let inode = find(process, memory, fd, Buffer { at, len }, lookup)?.inode()?;
+    let inode = find(process, memory, fd, Buffer::new(path_ptr, path_len), lookup)?.inode()?;
     set_times(process, inode, [accessed, modified], flags)
 }
 
@@ -156,14 +156,14 @@ pub(super) fn path_link(
     memory: &mut Memory<'_>,
     fd: u32,
     lookup: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
     new_fd: u32,
-    new_at: u32,
-    new_len: u32,
+    new_path_ptr: GuestPtr,
+    new_path_len: u32,
 ) -> SyscallResult {
-    let old = find(process, memory, fd, Buffer { at, len }, lookup)?;
-    let new = find_free(process, memory, new_fd, Buffer { at: new_at, len: new_len }, false)?;
+    let old = find(process, memory, fd, Buffer::new(path_ptr, path_len), lookup)?;
+    let new = find_free(process, memory, new_fd, Buffer::new(new_path_ptr, new_path_len), false)?;
     process.kernel.create_name(&old, &new)
 }
 
@@ -214,13 +214,13 @@ pub(super) fn path_open(
     memory: &mut Memory<'_>,
     fd: u32,
     lookup: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
     how: u32,
     rights: u64,
     _inheriting: u64,
     flags: u32,
-    out: u32,
+    fd_ptr: GuestPtr,
 ) -> SyscallResult {
     let (follows, is_exclusive) =
         (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.kernel.quirks.exclusive_create_follows_links);
@@ -231,17 +231,17 @@ pub(super) fn path_open(
     };
     let [can_read, can_write] = RIGHTS.map(|right| rights & right != 0);
     if can_read && how & how::EMPTY == 0 {
-        note_lookup(process, memory, Buffer { at, len });
+        note_lookup(process, memory, Buffer::new(path_ptr, path_len));
     }
-    let resolved = look_up(process, memory, fd, Buffer { at, len }, last)?.resolved;
+    let resolved = look_up(process, memory, fd, Buffer::new(path_ptr, path_len), last)?.resolved;
     let inode = inode_to_open(process, &resolved, how, can_read, can_write)?;
     if let Content::Device(Device::Pipe) = process.kernel.files.inode(inode).content {
         let end = process.kernel.files.pipes.open(inode, can_read, can_write);
-        return memory.write_u32(out, process.descriptors.add(Descriptor::Pipe(end.into())));
+        return memory.write_u32(fd_ptr, process.descriptors.add(Descriptor::Pipe(end.into())));
     }
     let flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
     let open = process.kernel.files.open(inode, [can_read, can_write], flags);
-    memory.write_u32(out, process.descriptors.add(Descriptor::Open(open)))
+    memory.write_u32(fd_ptr, process.descriptors.add(Descriptor::Open(open)))
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -249,27 +249,27 @@ pub(super) fn path_readlink(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: u32,
-    len: u32,
-    room: u32,
-    room_len: u32,
-    out: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
+    buf_ptr: GuestPtr,
+    buf_len: u32,
+    bufused_ptr: GuestPtr,
 ) -> SyscallResult {
-    let inode = find(process, memory, fd, Buffer { at, len }, 0)?.inode()?;
+    let inode = find(process, memory, fd, Buffer::new(path_ptr, path_len), 0)?.inode()?;
     let Content::Link(target) = &process.kernel.files.inode(inode).content else { return Err(Errno::Invalid.into()) };
-    let part = &target.as_bytes()[..target.len().min(room_len as usize)];
-    memory.write(room, part)?;
-    memory.write_u32(out, u32::try_from(part.len()).map_err(|_| Errno::Invalid)?)
+    let part = &target.as_bytes()[..target.len().min(buf_len as usize)];
+    memory.write(buf_ptr, part)?;
+    memory.write_u32(bufused_ptr, u32::try_from(part.len()).map_err(|_| Errno::Invalid)?)
 }
 
 pub(super) fn path_remove_directory(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
 ) -> SyscallResult {
-    remove(process, memory, fd, Buffer { at, len }, true)
+    remove(process, memory, fd, Buffer::new(path_ptr, path_len), true)
 }
 
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
@@ -277,15 +277,15 @@ pub(super) fn path_rename(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
     new_fd: u32,
-    new_at: u32,
-    new_len: u32,
+    new_path_ptr: GuestPtr,
+    new_path_len: u32,
 ) -> SyscallResult {
     process.kernel.before_rename_or_unlink()?;
-    let old = look_up(process, memory, fd, Buffer { at, len }, LastComponent::Name)?;
-    let new = look_up(process, memory, new_fd, Buffer { at: new_at, len: new_len }, LastComponent::Name)?;
+    let old = look_up(process, memory, fd, Buffer::new(path_ptr, path_len), LastComponent::Name)?;
+    let new = look_up(process, memory, new_fd, Buffer::new(new_path_ptr, new_path_len), LastComponent::Name)?;
     if old.is_dots() || new.is_dots() {
         return Err(Errno::Busy.into());
     }
@@ -300,14 +300,14 @@ pub(super) fn path_rename(
 pub(super) fn path_symlink(
     process: &mut Process,
     memory: &mut Memory<'_>,
-    target: u32,
+    target_ptr: GuestPtr,
     target_len: u32,
     fd: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
 ) -> SyscallResult {
-    let resolved = find_free(process, memory, fd, Buffer { at, len }, false)?;
-    let target = memory.read_str(target, target_len)?;
+    let resolved = find_free(process, memory, fd, Buffer::new(path_ptr, path_len), false)?;
+    let target = memory.read_str(target_ptr, target_len)?;
     process.kernel.create_link(&resolved, target)
 }
 
@@ -315,9 +315,9 @@ pub(super) fn path_unlink_file(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    at: u32,
-    len: u32,
+    path_ptr: GuestPtr,
+    path_len: u32,
 ) -> SyscallResult {
     process.kernel.before_rename_or_unlink()?;
-    remove(process, memory, fd, Buffer { at, len }, false)
+    remove(process, memory, fd, Buffer::new(path_ptr, path_len), false)
 }

@@ -1,6 +1,7 @@
 //! The functions that Go calls at [points](crate::schedule::interrupt): places where a goroutine can be interrupted.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, record_stack};
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use crate::rewrite::go_stacks::HOOK;
 use crate::schedule::interrupt::{Decision, Point};
@@ -15,11 +16,19 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(
         RAFTBOX,
         "point",
-        |mut caller: Caller<'_>, task: u64, site: u64, object: u64, at: u32, len: u32, ready: u32, timer: u64| {
+        |mut caller: Caller<'_>,
+         task: u64,
+         site: u64,
+         object: u64,
+         action_ptr: u32,
+         action_len: u32,
+         ready: u32,
+         timer: u64| {
             let (memory, process) = memory_and_process(&mut caller);
             let (task, site) = (process.id_prefix() | task, process.site(site));
             let object = if object == 0 { 0 } else { process.id_prefix() | object };
-            let (action, others_are_ready) = (memory.read(at, len).unwrap_or_default(), ready != 0);
+            let (action, others_are_ready) =
+                (memory.read(GuestPtr::new(action_ptr), action_len).unwrap_or_default(), ready != 0);
             let is_due = timer != 0 && process.kernel.may_be_due(timer);
             let is_contended = others_are_ready || is_due;
             let now = process.kernel.clock.has_peeks.then_some(process.kernel.clock.now);
@@ -40,10 +49,13 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(
         RAFTBOX,
         "frame",
-        |mut caller: Caller<'_>, name: u32, name_len: u32, file: u32, file_len: u32, line: u32| {
+        |mut caller: Caller<'_>, name_ptr: u32, name_len: u32, file_ptr: u32, file_len: u32, line: u32| {
             let (memory, process) = memory_and_process(&mut caller);
-            let [name, file] =
-                [memory.read_str(name, name_len), memory.read_str(file, file_len)].map(Result::unwrap_or_default);
+            let [name, file] = [
+                memory.read_str(GuestPtr::new(name_ptr), name_len),
+                memory.read_str(GuestPtr::new(file_ptr), file_len),
+            ]
+            .map(Result::unwrap_or_default);
             let of_loop = process.loops.frame(name, file, line);
             u32::from(of_loop.unwrap_or_else(|| process.kernel.interrupter.frame(name, file, line)))
         },

@@ -5,6 +5,7 @@ use super::yielding::wait_until;
 use crate::clock::MONOTONIC;
 use crate::errno::Errno;
 use crate::files::Interest;
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use wasmtime::Linker;
 
@@ -26,12 +27,12 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     })?;
     linker
         .func_wrap(RAFTBOX, "poll_peek", |mut caller: Caller<'_>| u32::from(!ready(caller.data_mut(), 1).is_empty()))?;
-    linker.func_wrap(RAFTBOX, "poll_take", |mut caller: Caller<'_>, at: u32, most: u32| {
+    linker.func_wrap(RAFTBOX, "poll_take", |mut caller: Caller<'_>, tokens_ptr: u32, most: u32| {
         let (mut memory, process) = memory_and_process(&mut caller);
         let mut count = 0;
         for interest in ready(process, most as usize) {
             let token = process.poller.disarm(interest) | u32::from(interest.writes);
-            to_errno(memory.write_u32(at.wrapping_add(4 * count), token), process)?;
+            to_errno(memory.write_u32(GuestPtr::new(tokens_ptr).wrapping_add(4 * count), token), process)?;
             count += 1;
         }
         Ok(count)

@@ -2,6 +2,7 @@
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
 use crate::files::Descriptor;
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use wasmtime::{Extern, Linker, Module, Trap, UnknownImportError, WasmBacktrace};
 
@@ -13,27 +14,27 @@ async fn give(caller: &mut Caller<'_>, bytes: &[u8], count: usize) -> wasmtime::
     let allocate = caller.get_export(ALLOCATE).and_then(Extern::into_func);
     let allocate = allocate.ok_or_else(|| wasmtime::Error::msg("the program cannot allocate memory"))?;
     let allocate = allocate.typed::<(u32, u32, u32, u32), u32>(&*caller)?;
-    let at = allocate.call_async(&mut *caller, (0, 0, 4, u32::try_from(bytes.len())?)).await?;
-    write(caller, at, bytes)?;
-    Ok([at.to_le_bytes(), u32::try_from(count)?.to_le_bytes()].concat())
+    let address = allocate.call_async(&mut *caller, (0, 0, 4, u32::try_from(bytes.len())?)).await?;
+    write(caller, GuestPtr::new(address), bytes)?;
+    Ok([address.to_le_bytes(), u32::try_from(count)?.to_le_bytes()].concat())
 }
 
-fn write(caller: &mut Caller<'_>, at: u32, bytes: &[u8]) -> wasmtime::Result<()> {
+fn write(caller: &mut Caller<'_>, ptr: GuestPtr, bytes: &[u8]) -> wasmtime::Result<()> {
     let (mut memory, process) = memory_and_process(caller);
-    match to_errno(memory.write(at, bytes), process)? {
+    match to_errno(memory.write(ptr, bytes), process)? {
         0 => Ok(()),
         _ => Err(wasmtime::Error::msg("an address lies outside the memory")),
     }
 }
 
-async fn arguments(caller: &mut Caller<'_>, out: u32) -> wasmtime::Result<()> {
+async fn arguments(caller: &mut Caller<'_>, result_ptr: GuestPtr) -> wasmtime::Result<()> {
     let (args, mut list) = (caller.data().arguments.args.clone(), Vec::new());
     for arg in &args {
         let text = arg.strip_suffix(b"\0").unwrap_or(arg);
         list.extend(give(caller, text, text.len()).await?);
     }
     let list = give(caller, &list, args.len()).await?;
-    write(caller, out, &list)
+    write(caller, result_ptr, &list)
 }
 
 fn has_hung_up(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> bool {
@@ -71,15 +72,15 @@ pub(crate) fn define(linker: &mut Linker<Process>, module: &Module) -> wasmtime:
     for (interface, name) in module.imports().map(|import| (import.module(), import.name())) {
         match (interface.split_once("@0.2.").map(|(interface, _)| interface), name) {
             (Some("wasi:cli/environment"), "get-arguments") => {
-                linker.func_wrap_async(interface, name, |mut caller: Caller<'_>, (out,): (u32,)| {
-                    Box::new(async move { arguments(&mut caller, out).await })
+                linker.func_wrap_async(interface, name, |mut caller: Caller<'_>, (result_ptr,): (u32,)| {
+                    Box::new(async move { arguments(&mut caller, GuestPtr::new(result_ptr)).await })
                 })?;
             }
             (Some("wasi:random/insecure-seed"), "insecure-seed") => {
-                linker.func_wrap(interface, name, |mut caller: Caller<'_>, out: u32| {
+                linker.func_wrap(interface, name, |mut caller: Caller<'_>, result_ptr: u32| {
                     let mut seed = [0; 16];
                     caller.data_mut().choices.fill(&mut seed);
-                    write(&mut caller, out, &seed)
+                    write(&mut caller, GuestPtr::new(result_ptr), &seed)
                 })?;
             }
             _ => {}

@@ -4,7 +4,7 @@ use super::abi::{Caller, RAFTBOX, memory_and_process, running_test, to_value_or_
 use super::paths::WRITE;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{CURRENT, Descriptor, LastComponent, ROOT, SOCKET};
-use crate::memory::{Buffer, Memory};
+use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::net::Stack;
 use crate::net::sockets::{Family, Kind, Name, Path, TIMEOUTS};
 use crate::net::tcp::SocketId;
@@ -103,30 +103,30 @@ impl Call<'_> {
     }
 
     /// Returns the lower halves of some numbers of 64 bits.
-    fn words<const N: usize>(&self, at: u32) -> SyscallResult<[u32; N]> {
-        let bytes = self.memory.read(at, u32::try_from(8 * N).unwrap_or_default())?;
+    fn words<const N: usize>(&self, ptr: GuestPtr) -> SyscallResult<[u32; N]> {
+        let bytes = self.memory.read(ptr, u32::try_from(8 * N).unwrap_or_default())?;
         Ok(std::array::from_fn(|index| u32::from_le_bytes(bytes.as_chunks().0[2 * index])))
     }
 
-    /// Writes as much of a value as fits into the length at `len_at`, and returns that length.
-    fn put(&mut self, at: u32, len_at: u32, value: &[u8]) -> SyscallResult<u32> {
-        let len = u32::from_le_bytes(self.memory.read(len_at, 4)?.as_chunks().0[0]);
-        self.memory.scatter(&[Buffer { at, len }], value)
+    /// Writes as much of a value as fits into the length at `len_ptr`, and returns that length.
+    fn put(&mut self, ptr: GuestPtr, len_ptr: GuestPtr, value: &[u8]) -> SyscallResult<u32> {
+        let len = u32::from_le_bytes(self.memory.read(len_ptr, 4)?.as_chunks().0[0]);
+        self.memory.scatter(&[Buffer::new(ptr, len)], value)
     }
 
     /// Writes an address and its whole length, if the program wants it.
-    fn put_name(&mut self, at: u32, len_at: u32, name: Option<&Name>) -> SyscallResult {
-        if at == 0 {
+    fn put_name(&mut self, ptr: GuestPtr, len_ptr: GuestPtr, name: Option<&Name>) -> SyscallResult {
+        if ptr.is_null() {
             return Ok(());
         }
         let bytes = name.map(encode).unwrap_or_default();
-        self.put(at, len_at, &bytes)?;
-        self.memory.write_u32(len_at, u32::try_from(bytes.len()).unwrap_or_default())
+        self.put(ptr, len_ptr, &bytes)?;
+        self.memory.write_u32(len_ptr, u32::try_from(bytes.len()).unwrap_or_default())
     }
 
     /// Reads an address. The path of a Unix socket gets its inode, which is a new one if `creates` is set.
-    fn name(&mut self, at: u32, len: u32, creates: bool) -> SyscallResult<Name> {
-        let mut name = decode(self.memory.read(at, len)?)?;
+    fn name(&mut self, ptr: GuestPtr, len: u32, creates: bool) -> SyscallResult<Name> {
+        let mut name = decode(self.memory.read(ptr, len)?)?;
         let Name::Unix(Path { text, inode }) = &mut name else { return Ok(name) };
         if text.first().is_none_or(|first| *first == 0) {
             return Ok(name);
@@ -134,7 +134,7 @@ impl Call<'_> {
         let (base, folder) = match self.process.descriptors.open(CURRENT) {
             _ if text[0] == b'/' => (ROOT, ""),
             Ok(current) => (current.inode, "."),
-            Err(_) => (ROOT, self.memory.read_str(self.folder.at, self.folder.len)?),
+            Err(_) => (ROOT, self.memory.read_str(self.folder.ptr, self.folder.len)?),
         };
         let path = format!("{folder}/{}", std::str::from_utf8(text).map_err(|_| Errno::IllegalBytes)?);
         let kernel = &mut *self.process.kernel;
@@ -177,7 +177,7 @@ impl Call<'_> {
         }
     }
 
-    fn open(&mut self, is_pair: bool, [family, flags, protocol, out, ..]: [u32; 6]) -> SyscallResult<u32> {
+    fn open(&mut self, is_pair: bool, [family, flags, protocol, fds_ptr, ..]: [u32; 6]) -> SyscallResult<u32> {
         let ((family, kind), pid) = (self.kind(family, flags, protocol)?, self.process.pid);
         if !is_pair {
             let id = self.stack()?.open(family, kind, pid);
@@ -186,9 +186,10 @@ impl Call<'_> {
         if family != Family::Unix {
             return Err(Errno::WrongOperation.into());
         }
-        self.memory.read(out, 8)?;
+        let fds_ptr = GuestPtr::new(fds_ptr);
+        self.memory.read(fds_ptr, 8)?;
         let pair = self.stack()?.open_pair(kind, pid).map(|id| self.add(id, flags).to_le_bytes());
-        self.memory.write(out, &pair.concat()).map(|()| 0)
+        self.memory.write(fds_ptr, &pair.concat()).map(|()| 0)
     }
 
     fn send(
@@ -196,16 +197,16 @@ impl Call<'_> {
         id: SocketId,
         buffers: &[Buffer],
         flags: u32,
-        [name, len]: [u32; 2],
+        name: Buffer,
         parcel: Option<u64>,
     ) -> SyscallResult<u32> {
         if flags & UNSUPPORTED != 0 {
             return self.lacks("send with MSG_OOB or MSG_FASTOPEN");
         }
-        let to = (name != 0 && len != 0).then(|| self.name(name, len, false)).transpose()?;
+        let to = (!name.ptr.is_null() && name.len != 0).then(|| self.name(name.ptr, name.len, false)).transpose()?;
         let mut bytes = Vec::new();
-        for Buffer { at, len } in buffers {
-            let part = self.memory.read(*at, *len)?;
+        for Buffer { ptr, len } in buffers {
+            let part = self.memory.read(*ptr, *len)?;
             bytes.extend(&part[..part.len().min(BYTES_MAX - bytes.len())]);
         }
         self.process.note_send(&bytes);
@@ -215,13 +216,20 @@ impl Call<'_> {
     }
 
     /// Returns the result of the call, and whether the message was too long.
-    fn receive(&mut self, id: SocketId, buffers: &[Buffer], flags: u32, from: [u32; 2]) -> SyscallResult<(u32, bool)> {
+    fn receive(
+        &mut self,
+        id: SocketId,
+        buffers: &[Buffer],
+        flags: u32,
+        name_ptr: GuestPtr,
+        name_len_ptr: GuestPtr,
+    ) -> SyscallResult<(u32, bool)> {
         if flags & UNSUPPORTED != 0 {
             return self.lacks("recv with MSG_OOB, MSG_WAITALL or MSG_ERRQUEUE");
         }
         let now = self.process.kernel.clock.now;
         let (sender, bytes) = self.stack()?.receive_from(id, Buffer::total_len(buffers), flags & PEEK != 0, now)?;
-        self.put_name(from[0], from[1], sender.as_ref())?;
+        self.put_name(name_ptr, name_len_ptr, sender.as_ref())?;
         let (count, all) = (self.memory.scatter(buffers, &bytes)?, u32::try_from(bytes.len()).unwrap_or(u32::MAX));
         Ok((if flags & TRUNCATED == 0 { count } else { all }, count < all))
     }
@@ -229,7 +237,7 @@ impl Call<'_> {
     /// Hands the descriptors of an `SCM_RIGHTS` control message to the kernel. Returns the number of this *parcel* of descriptors.
     fn pack(&mut self, id: SocketId, control: Buffer) -> SyscallResult<u64> {
         let is_unix = self.stack()?.socket(id)?.is_unix();
-        let bytes = self.memory.read(control.at, control.len)?;
+        let bytes = self.memory.read(control.ptr, control.len)?;
         let words = Vec::from_iter(bytes.as_chunks().0.iter().copied().map(u32::from_le_bytes));
         let numbers = match words[..] {
             [len, 0, 1, 1, ref rest @ ..]
@@ -259,31 +267,36 @@ impl Call<'_> {
             words.push(self.process.descriptors.add(descriptor));
             words[0] += 4;
         }
-        self.memory.write(control.at, &Vec::from_iter(words.iter().flat_map(|word| word.to_le_bytes())))?;
+        self.memory.write(control.ptr, &Vec::from_iter(words.iter().flat_map(|word| word.to_le_bytes())))?;
         Ok((words[0].next_multiple_of(8).min(control.len), lost))
     }
 
     /// Sends or receives with the `struct msghdr` at an address.
-    fn message(&mut self, id: SocketId, sends: bool, at: u32, flags: u32) -> SyscallResult<u32> {
+    fn message(&mut self, id: SocketId, sends: bool, msghdr_ptr: GuestPtr, flags: u32) -> SyscallResult<u32> {
         const PARTS_MAX: u32 = 1_024;
-        let [name, name_len, list, count, control, control_len, _] = self.words(at)?;
-        let control = Buffer { at: control, len: control_len };
+        let [name, name_len, list, count, control, control_len, _] = self.words(msghdr_ptr)?;
+        let name_ptr = GuestPtr::new(name);
+        let iovs_ptr = GuestPtr::new(list);
+        let control = Buffer::new(GuestPtr::new(control), control_len);
         if count > PARTS_MAX {
             return Err(Errno::MessageSize.into());
         }
-        let part = |index| self.words(list.wrapping_add(16 * index)).map(|[at, len]| Buffer { at, len });
+        let part = |index| {
+            self.words(iovs_ptr.wrapping_add(16 * index)).map(|[address, len]| Buffer::new(GuestPtr::new(address), len))
+        };
         let buffers = (0..count).map(part).collect::<SyscallResult<Vec<_>>>()?;
         if sends {
             let parcel = (control.len > 0).then(|| self.pack(id, control)).transpose()?;
-            return self.send(id, &buffers, flags, [name, name_len], parcel).inspect_err(|_| {
+            return self.send(id, &buffers, flags, Buffer::new(name_ptr, name_len), parcel).inspect_err(|_| {
                 let descriptors = parcel.map(|parcel| self.process.kernel.unpack(parcel));
                 self.process.kernel.discard(descriptors.unwrap_or_default());
             });
         }
-        let (result, is_cut) = self.receive(id, &buffers, flags, [name, at + 8])?;
+        let (result, is_cut) = self.receive(id, &buffers, flags, name_ptr, msghdr_ptr.byte_add(8))?;
         let (len, lost) = self.unpack(control)?;
-        self.memory.write_u64(at + 40, len.into())?;
-        self.memory.write_u32(at + 48, lost | flags & CONTROL_CLOEXEC | if is_cut { TRUNCATED } else { 0 })?;
+        self.memory.write_u64(msghdr_ptr.byte_add(40), len.into())?;
+        self.memory
+            .write_u32(msghdr_ptr.byte_add(48), lost | flags & CONTROL_CLOEXEC | if is_cut { TRUNCATED } else { 0 })?;
         Ok(result)
     }
 
@@ -295,22 +308,24 @@ impl Call<'_> {
             number::BIND => {
                 self.feature = "bind to share a port with another socket";
                 let is_unix = self.stack()?.socket(id)?.is_unix();
-                let name = self.name(a, b, is_unix)?;
+                let name = self.name(GuestPtr::new(a), b, is_unix)?;
                 self.stack()?.bind(id, name)
             }
             number::LISTEN => self.stack()?.begin_listening(id, a as usize),
             number::CONNECT => {
-                let name = self.name(a, b, false)?;
+                let name = self.name(GuestPtr::new(a), b, false)?;
                 self.stack()?.connect(id, &name, now)
             }
             number::GETSOCKNAME | number::GETPEERNAME => {
                 let name = self.stack()?.name(id, number == number::GETPEERNAME)?;
-                self.put_name(a, b, Some(&name))
+                self.put_name(GuestPtr::new(a), GuestPtr::new(b), Some(&name))
             }
             number::SETSOCKOPT => {
                 self.feature = "setsockopt for multicast or for control data";
-                let (value, blocks) =
-                    (self.memory.read(c, d)?.to_vec(), self.process.kernel.blocks(&Descriptor::Socket(id)));
+                let (value, blocks) = (
+                    self.memory.read(GuestPtr::new(c), d)?.to_vec(),
+                    self.process.kernel.blocks(&Descriptor::Socket(id)),
+                );
                 if blocks && TIMEOUTS.contains(&(a, b)) && value.iter().any(|byte| *byte != 0) {
                     return self.lacks("setsockopt for the timeout of a socket that blocks");
                 }
@@ -318,8 +333,8 @@ impl Call<'_> {
             }
             number::GETSOCKOPT => {
                 let value = self.stack()?.get(id, (a, b), now)?;
-                let len = self.put(c, d, &value)?;
-                self.memory.write_u32(d, len)
+                let len = self.put(GuestPtr::new(c), GuestPtr::new(d), &value)?;
+                self.memory.write_u32(GuestPtr::new(d), len)
             }
             number::SHUTDOWN if a <= 2 => {
                 self.feature = "shutdown for UDP or a listener";
@@ -329,22 +344,22 @@ impl Call<'_> {
         }
     }
 
-    fn run(&mut self, number: u32, arguments: u32) -> SyscallResult<u32> {
-        let arguments @ [fd, a, b, c, name @ ..] = self.words::<6>(arguments)?;
+    fn run(&mut self, number: u32, arguments_ptr: GuestPtr) -> SyscallResult<u32> {
+        let arguments @ [fd, a, b, c, d, e] = self.words::<6>(arguments_ptr)?;
         if let number::SOCKET | number::SOCKETPAIR = number {
             return self.open(number == number::SOCKETPAIR, arguments);
         }
         let Descriptor::Socket(id) = *self.process.descriptors.get(fd)? else { return Err(Errno::NotSocket.into()) };
-        let buffer = [Buffer { at: a, len: b }];
+        let buffer = [Buffer::new(GuestPtr::new(a), b)];
         match number {
             number::ACCEPT | number::ACCEPT4 => {
                 let (id, peer) = self.stack()?.accept_from(id)?;
                 let fd = self.add(id, if number == number::ACCEPT { 0 } else { c });
-                self.put_name(a, b, Some(&peer)).map(|()| fd)
+                self.put_name(GuestPtr::new(a), GuestPtr::new(b), Some(&peer)).map(|()| fd)
             }
-            number::SENDTO => self.send(id, &buffer, c, name, None),
-            number::RECVFROM => Ok(self.receive(id, &buffer, c, name)?.0),
-            number::SENDMSG | number::RECVMSG => self.message(id, number == number::SENDMSG, a, b),
+            number::SENDTO => self.send(id, &buffer, c, Buffer::new(GuestPtr::new(d), e), None),
+            number::RECVFROM => Ok(self.receive(id, &buffer, c, GuestPtr::new(d), GuestPtr::new(e))?.0),
+            number::SENDMSG | number::RECVMSG => self.message(id, number == number::SENDMSG, GuestPtr::new(a), b),
             _ => self.change(number, id, arguments).map(|()| 0),
         }
     }
@@ -355,10 +370,16 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(
         RAFTBOX,
         "socket_call",
-        |mut caller: Caller<'_>, number: u32, arguments: u32, at: u32, len: u32, umask: u32| {
+        |mut caller: Caller<'_>, number: u32, arguments_ptr: u32, folder_ptr: u32, folder_len: u32, umask: u32| {
             let (memory, process) = memory_and_process(&mut caller);
-            let mut call = Call { process, memory, folder: Buffer { at, len }, umask, feature: "socket" };
-            let (result, feature) = (call.run(number, arguments), call.feature);
+            let mut call = Call {
+                process,
+                memory,
+                folder: Buffer::new(GuestPtr::new(folder_ptr), folder_len),
+                umask,
+                feature: "socket",
+            };
+            let (result, feature) = (call.run(number, GuestPtr::new(arguments_ptr)), call.feature);
             caller.data_mut().kernel.drop_parcels();
             if result == Err(Errno::NotSupported.into()) {
                 let test = running_test(&caller);

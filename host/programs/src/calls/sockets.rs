@@ -3,7 +3,7 @@
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, to_value_or_errno, with_memory, with_process};
 use crate::errno::{Errno, SyscallResult};
 use crate::files::Descriptor;
-use crate::memory::{Buffer, Memory};
+use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::net::Network;
 use crate::net::tcp::{Address, SocketId};
 use crate::process::Process;
@@ -60,11 +60,17 @@ fn option(process: &mut Process, fd: u32, option: u32, value: u64) -> SyscallRes
     network(process).set_option(socket, option, value)
 }
 
-pub(super) fn sock_accept(process: &mut Process, memory: &mut Memory<'_>, fd: u32, _: u32, out: u32) -> SyscallResult {
+pub(super) fn sock_accept(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    _: u32,
+    fd_ptr: GuestPtr,
+) -> SyscallResult {
     let listener = socket(process, fd)?;
     let socket = network(process).accept(listener)?;
     let fd = process.descriptors.add(Descriptor::Socket(socket));
-    memory.write_u32(out, fd)
+    memory.write_u32(fd_ptr, fd)
 }
 
 pub(super) fn sock_shutdown(process: &mut Process, _: &mut Memory<'_>, fd: u32, how: u32) -> SyscallResult {
@@ -111,12 +117,18 @@ fn udp_send(process: &mut Process, fd: u32, ip: u32, port: u32, data: &[u8]) -> 
     network(process).udp()?.write(socket, Some(address_of(ip, port)?), data).map(drop)
 }
 
-/// Receives a datagram, and writes its sender to `from`. Returns the number of bytes.
-fn udp_receive(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer, from: u32) -> SyscallResult<u32> {
+/// Receives a datagram, and writes its sender to `sender_ptr`. Returns the number of bytes.
+fn udp_receive(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    fd: u32,
+    buffer: Buffer,
+    sender_ptr: GuestPtr,
+) -> SyscallResult<u32> {
     let socket = socket(process, fd)?;
-    let (sender, data) = network(process).udp()?.read(socket, room.len as usize)?;
-    memory.write_u64(from, packed(sender))?;
-    memory.scatter(&[room], &data)
+    let (sender, data) = network(process).udp()?.read(socket, buffer.len as usize)?;
+    memory.write_u64(sender_ptr, packed(sender))?;
+    memory.scatter(&[buffer], &data)
 }
 
 /// `open_unix` emulates each Unix socket with a TCP port at this address, 127.255.255.7.
@@ -141,19 +153,20 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         to_value_or_errno listen(port: u32) => listen(process, 0, port);
         to_value_or_errno listen_at(ip: u32, port: u32) => listen(process, ip, port);
         to_value_or_errno dial(ip: u32, port: u32) => dial(process, 0, 0, ip, port);
-        to_value_or_errno dial_from(own_ip: u32, own_port: u32, ip: u32, port: u32) => dial(process, own_ip, own_port, ip, port);
+        to_value_or_errno dial_from(own_ip: u32, own_port: u32, ip: u32, port: u32) =>
+            dial(process, own_ip, own_port, ip, port);
         to_errno connected(fd: u32) => connected(process, fd);
         to_errno option(fd: u32, number: u32, value: u64) => option(process, fd, number, value);
         to_value_or_errno udp_open(ip: u32, port: u32) => udp_open(process, ip, port);
         to_errno udp_connect(fd: u32, ip: u32, port: u32) => udp_connect(process, fd, ip, port);
     );
     with_memory!(linker, |process, memory|
-        to_errno udp_send(fd: u32, ip: u32, port: u32, at: u32, len: u32) =>
-            memory.read(at, len).and_then(|data| udp_send(process, fd, ip, port, data));
-        to_value_or_errno udp_receive(fd: u32, at: u32, len: u32, from: u32) =>
-            udp_receive(process, memory, fd, Buffer { at, len }, from);
-        to_value_or_errno open_unix(at: u32, len: u32, listens: u32) =>
-            memory.read_str(at, len).and_then(|path| open_unix(process, path, listens != 0));
+        to_errno udp_send(fd: u32, ip: u32, port: u32, buf_ptr: GuestPtr, buf_len: u32) =>
+            memory.read(buf_ptr, buf_len).and_then(|data| udp_send(process, fd, ip, port, data));
+        to_value_or_errno udp_receive(fd: u32, buf_ptr: GuestPtr, buf_len: u32, sender_ptr: GuestPtr) =>
+            udp_receive(process, memory, fd, Buffer::new(buf_ptr, buf_len), sender_ptr);
+        to_value_or_errno open_unix(path_ptr: GuestPtr, path_len: u32, listens: u32) =>
+            memory.read_str(path_ptr, path_len).and_then(|path| open_unix(process, path, listens != 0));
     );
     linker.func_wrap(RAFTBOX, "address", |mut caller: Caller<'_>, fd: u32, is_remote: u32| {
         address(caller.data_mut(), fd, is_remote != 0).unwrap_or_default()

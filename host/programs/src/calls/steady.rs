@@ -2,6 +2,7 @@
 //! They exist since version 3 of the schedule. A `glance` returns the monotonic time, and does not move the clock.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno};
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use wasmtime::{Linker, Module};
 
@@ -21,25 +22,33 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let clock = &caller.data().kernel.clock;
         clock.skew.reading(1, clock.now)
     })?;
-    linker.func_wrap(RAFTBOX, "read_clocks", |mut caller: Caller<'_>, site: u64, out: u32| {
+    linker.func_wrap(RAFTBOX, "read_clocks", |mut caller: Caller<'_>, site: u64, times_ptr: u32| {
         let (mut memory, process) = memory_and_process(&mut caller);
         let Some(is_logger) = process.kernel.interrupter.sites.is_logger(process.site(site)) else {
             return Ok(UNKNOWN_READER);
         };
         let Some(now) = process.kernel.clock.peek(is_logger) else { return Ok(STALE) };
         let [date, monotonic] = [0, 1].map(|clock| process.kernel.clock.skew.reading(clock, now).to_le_bytes());
-        to_errno(memory.write(out, &[date, monotonic].concat()), process).map(|_| 0)
+        to_errno(memory.write(GuestPtr::new(times_ptr), &[date, monotonic].concat()), process).map(|_| 0)
     })?;
-    linker.func_wrap(RAFTBOX, "site", |mut caller: Caller<'_>, site: u64, name: u32, len: u32, line: u32| {
-        let (memory, process) = memory_and_process(&mut caller);
-        let site = process.site(site);
-        process.kernel.interrupter.sites.name(site, memory.read_str(name, len).unwrap_or_default(), line);
-    })?;
-    linker.func_wrap(RAFTBOX, "failpoint", |mut caller: Caller<'_>, name: u32, len: u32| {
+    linker.func_wrap(
+        RAFTBOX,
+        "site",
+        |mut caller: Caller<'_>, site: u64, name_ptr: u32, name_len: u32, line: u32| {
+            let (memory, process) = memory_and_process(&mut caller);
+            let site = process.site(site);
+            process.kernel.interrupter.sites.name(
+                site,
+                memory.read_str(GuestPtr::new(name_ptr), name_len).unwrap_or_default(),
+                line,
+            );
+        },
+    )?;
+    linker.func_wrap(RAFTBOX, "failpoint", |mut caller: Caller<'_>, name_ptr: u32, name_len: u32| {
         let (memory, process) = memory_and_process(&mut caller);
         match process.kernel.reach_failpoint(
             process.pid,
-            memory.read_str(name, len).unwrap_or_default(),
+            memory.read_str(GuestPtr::new(name_ptr), name_len).unwrap_or_default(),
             process.choices.seed(),
         ) {
             Ok(delay) => Ok(delay),

@@ -5,7 +5,7 @@ use super::paths;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Interest};
-use crate::memory::{Buffer, Memory};
+use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::process::Process;
 use wasmtime::Linker;
 
@@ -23,9 +23,9 @@ fn pipe_end(process: &mut Process, fd: u32) -> SyscallResult<&PipeEnd> {
 }
 
 /// Copies the first bytes of a pipe, and returns the number of all.
-fn peek(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer) -> SyscallResult<u32> {
+fn peek(process: &mut Process, memory: &mut Memory<'_>, fd: u32, buffer: Buffer) -> SyscallResult<u32> {
     let end = pipe_end(process, fd)?;
-    memory.write(room.at, &end.peek(room.len as usize))?;
+    memory.write(buffer.ptr, &end.peek(buffer.len as usize))?;
     Ok(u32::try_from(end.count()).expect("a pipe is small"))
 }
 
@@ -71,13 +71,13 @@ fn poll_events(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> u3
 }
 
 /// Writes as much of the path of an open folder as fits, and returns its length.
-fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, room: Buffer) -> SyscallResult<u32> {
+fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, buffer: Buffer) -> SyscallResult<u32> {
     let (folder, files) = (process.descriptors.open(fd)?.inode, &process.kernel.files);
     if files.inode(folder).names == 0 {
         return Err(Errno::NoEntry.into());
     }
     let path = files.path_of_folder(folder);
-    memory.scatter(&[room], path.as_bytes())?;
+    memory.scatter(&[buffer], path.as_bytes())?;
     Ok(u32::try_from(path.len()).map_err(|_| Errno::NameTooLong)?)
 }
 
@@ -87,10 +87,13 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         to_value_or_errno stream_flags(fd: u32) => stream_flags(process, fd);
         to_errno set_blocking(fd: u32, blocks: u32) =>
             process.descriptors.get(fd).map(|descriptor| process.kernel.set_blocks(descriptor, blocks != 0));
-        to_errno create_pipe(fd: u32, at: u32, len: u32) => paths::create_pipe(process, memory, fd, Buffer { at, len });
+        to_errno create_pipe(fd: u32, path_ptr: GuestPtr, path_len: u32) =>
+            paths::create_pipe(process, memory, fd, Buffer::new(path_ptr, path_len));
         to_value_or_errno has_met_peer(fd: u32) => pipe_end(process, fd).map(|end| end.has_met_peer().into());
-        to_value_or_errno peek_pipe(fd: u32, at: u32, len: u32) => peek(process, memory, fd, Buffer { at, len });
-        to_value_or_errno folder_path(fd: u32, at: u32, len: u32) => folder_path(process, memory, fd, Buffer { at, len });
+        to_value_or_errno peek_pipe(fd: u32, buf_ptr: GuestPtr, buf_len: u32) =>
+            peek(process, memory, fd, Buffer::new(buf_ptr, buf_len));
+        to_value_or_errno folder_path(fd: u32, buf_ptr: GuestPtr, buf_len: u32) =>
+            folder_path(process, memory, fd, Buffer::new(buf_ptr, buf_len));
     );
     linker.func_wrap(RAFTBOX, "pipe", |mut caller: Caller<'_>| pipe(caller.data_mut()))?;
     linker.func_wrap(RAFTBOX, "poll_events", |mut caller: Caller<'_>, fd: u32| poll_events(caller.data_mut(), fd))?;

@@ -1,65 +1,100 @@
 //! Arguments, environment, time and random numbers.
 
 use crate::errno::{Errno, SyscallResult};
-use crate::memory::Memory;
+use crate::memory::{GuestPtr, Memory};
 use crate::process::Process;
 
 /// Writes texts one after another, and their addresses to a list.
-fn put_texts(memory: &mut Memory<'_>, texts: &[Vec<u8>], mut list: u32, mut room: u32) -> SyscallResult {
+fn put_texts(
+    memory: &mut Memory<'_>,
+    texts: &[Vec<u8>],
+    mut list_ptr: GuestPtr,
+    mut buf_ptr: GuestPtr,
+) -> SyscallResult {
     for text in texts {
-        memory.write_u32(list, room)?;
-        memory.write(room, text)?;
-        list += 4;
-        room += u32::try_from(text.len()).map_err(|_| Errno::Fault)?;
+        memory.write_u32(list_ptr, buf_ptr.address())?;
+        memory.write(buf_ptr, text)?;
+        list_ptr = list_ptr.byte_add(4);
+        buf_ptr = buf_ptr.byte_add(u32::try_from(text.len()).map_err(|_| Errno::Fault)?);
     }
     Ok(())
 }
 
-fn put_sizes(memory: &mut Memory<'_>, texts: &[Vec<u8>], count: u32, size: u32) -> SyscallResult {
+fn put_sizes(memory: &mut Memory<'_>, texts: &[Vec<u8>], count_ptr: GuestPtr, buf_size_ptr: GuestPtr) -> SyscallResult {
     let number = |number: usize| u32::try_from(number).map_err(|_| Errno::Fault);
-    memory.write_u32(count, number(texts.len())?)?;
-    memory.write_u32(size, number(texts.iter().map(Vec::len).sum())?)
+    memory.write_u32(count_ptr, number(texts.len())?)?;
+    memory.write_u32(buf_size_ptr, number(texts.iter().map(Vec::len).sum())?)
 }
 
-pub(super) fn args_get(process: &mut Process, memory: &mut Memory<'_>, list: u32, room: u32) -> SyscallResult {
-    put_texts(memory, &process.arguments.args, list, room)
+pub(super) fn args_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    argv_ptr: GuestPtr,
+    argv_buf_ptr: GuestPtr,
+) -> SyscallResult {
+    put_texts(memory, &process.arguments.args, argv_ptr, argv_buf_ptr)
 }
 
-pub(super) fn args_sizes_get(process: &mut Process, memory: &mut Memory<'_>, count: u32, size: u32) -> SyscallResult {
-    put_sizes(memory, &process.arguments.args, count, size)
+pub(super) fn args_sizes_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    count_ptr: GuestPtr,
+    buf_size_ptr: GuestPtr,
+) -> SyscallResult {
+    put_sizes(memory, &process.arguments.args, count_ptr, buf_size_ptr)
 }
 
-pub(super) fn environ_get(process: &mut Process, memory: &mut Memory<'_>, list: u32, room: u32) -> SyscallResult {
-    put_texts(memory, &process.arguments.environment, list, room)
+pub(super) fn environ_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    environ_ptr: GuestPtr,
+    environ_buf_ptr: GuestPtr,
+) -> SyscallResult {
+    put_texts(memory, &process.arguments.environment, environ_ptr, environ_buf_ptr)
 }
 
 pub(super) fn environ_sizes_get(
     process: &mut Process,
     memory: &mut Memory<'_>,
-    count: u32,
-    size: u32,
+    count_ptr: GuestPtr,
+    buf_size_ptr: GuestPtr,
 ) -> SyscallResult {
-    put_sizes(memory, &process.arguments.environment, count, size)
+    put_sizes(memory, &process.arguments.environment, count_ptr, buf_size_ptr)
 }
 
-pub(super) fn clock_res_get(_: &mut Process, memory: &mut Memory<'_>, clock: u32, out: u32) -> SyscallResult {
+pub(super) fn clock_res_get(
+    _: &mut Process,
+    memory: &mut Memory<'_>,
+    clock: u32,
+    resolution_ptr: GuestPtr,
+) -> SyscallResult {
     if clock > 3 {
         return Err(Errno::Invalid.into());
     }
-    memory.write_u64(out, 1)
+    memory.write_u64(resolution_ptr, 1)
 }
 
 /// Returns the virtual time. Outside a cluster all clocks show the same one.
-pub(super) fn clock_time_get(process: &mut Process, memory: &mut Memory<'_>, clock: u32, out: u32) -> SyscallResult {
+pub(super) fn clock_time_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    clock: u32,
+    time_ptr: GuestPtr,
+) -> SyscallResult {
     if clock > 3 || process.work.is_exhausted() {
         return Err(Errno::Invalid.into());
     }
     let now = process.runtime.read_clock(&mut process.kernel, clock);
-    memory.write_u64(out, now)
+    memory.write_u64(time_ptr, now)
 }
 
-pub(super) fn random_get(process: &mut Process, memory: &mut Memory<'_>, at: u32, len: u32) -> SyscallResult {
-    process.choices.fill(memory.slice_mut(at, len)?);
+pub(super) fn random_get(
+    process: &mut Process,
+    memory: &mut Memory<'_>,
+    buf_ptr: GuestPtr,
+    buf_len: u32,
+) -> SyscallResult {
+    process.choices.fill(memory.slice_mut(buf_ptr, buf_len)?);
     Ok(())
 }
 

@@ -7,6 +7,7 @@ use crate::clock::{MONOTONIC, NEVER};
 use crate::compat::v0_1_4;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use crate::process::fibers;
 use crate::rewrite::call_sites::AFTER;
@@ -158,11 +159,11 @@ fn point(caller: &mut Caller<'_>, object: u32, site: u32) -> Option<bool> {
 }
 
 fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
-    linker.func_wrap_async(RAFTBOX, "futex_wait", |mut caller: Caller<'_>, (address, time): (u32, i64)| {
+    linker.func_wrap_async(RAFTBOX, "futex_wait", |mut caller: Caller<'_>, (futex_ptr, time): (u32, i64)| {
         Box::new(async move {
             let until =
                 u64::try_from(time).map_or(NEVER, |time| caller.data().kernel.clock.alarm(MONOTONIC, time, false));
-            let result = block(&mut caller, WaitFor::Futex(address), until).await?;
+            let result = block(&mut caller, WaitFor::Futex(GuestPtr::new(futex_ptr)), until).await?;
             to_errno(result, caller.data_mut())?;
             let is_timed_out = caller.data_mut().threads.current_mut().is_timed_out;
             end_round(&mut caller, false).await.map(|()| u32::from(is_timed_out))
@@ -210,16 +211,17 @@ pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap(RAFTBOX, "next_stack", |mut caller: Caller<'_>, size: u32| {
         caller.data_mut().threads.next_stack = size;
     })?;
-    linker.func_wrap(RAFTBOX, "locks_at", |mut caller: Caller<'_>, at: u32| {
-        caller.data_mut().threads.current_mut().locks = at
+    linker.func_wrap(RAFTBOX, "locks_at", |mut caller: Caller<'_>, locks_ptr: u32| {
+        caller.data_mut().threads.current_mut().locks = GuestPtr::new(locks_ptr);
     })?;
-    linker.func_wrap(RAFTBOX, "name_thread", |mut caller: Caller<'_>, at: u32, len: u32| {
+    linker.func_wrap(RAFTBOX, "name_thread", |mut caller: Caller<'_>, name_ptr: u32, name_len: u32| {
         let (memory, process) = memory_and_process(&mut caller);
-        process.threads.current_mut().name = memory.read_str(at, len).unwrap_or_default().into();
+        process.threads.current_mut().name =
+            memory.read_str(GuestPtr::new(name_ptr), name_len).unwrap_or_default().into();
     })?;
-    linker.func_wrap(RAFTBOX, "futex_wake", |mut caller: Caller<'_>, address: u32, most: u32| {
+    linker.func_wrap(RAFTBOX, "futex_wake", |mut caller: Caller<'_>, futex_ptr: u32, most: u32| {
         let Process { threads, choices, .. } = caller.data_mut();
-        threads.notify(address, most, choices)
+        threads.notify(GuestPtr::new(futex_ptr), most, choices)
     })?;
     linker.func_wrap(RAFTBOX, "thread_point", |mut caller: Caller<'_>, object: u32, site: u32| {
         record_stack(&mut caller, CallKind::Library);

@@ -6,7 +6,7 @@ use super::yielding::{end_turn, wait_until};
 use crate::clock::NEVER;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::Interest;
-use crate::memory::Memory;
+use crate::memory::{GuestPtr, Memory};
 use crate::process::Process;
 use crate::schedule::threads::WaitFor;
 
@@ -34,15 +34,17 @@ struct Wait {
 
 impl Wait {
     /// Reads the subscriptions.
-    fn new(process: &Process, memory: &Memory<'_>, wanted: u32, count: u32) -> SyscallResult<Self> {
+    fn new(process: &Process, memory: &Memory<'_>, subscriptions_ptr: GuestPtr, count: u32) -> SyscallResult<Self> {
         if count == 0 || process.work.is_exhausted() {
             return Err(Errno::Invalid.into());
         }
         let mut wait = Self { alarm: None, descriptors: Vec::new() };
         for number in 0..count {
-            let at =
-                number.checked_mul(SUBSCRIPTION_BYTES).and_then(|by| wanted.checked_add(by)).ok_or(Errno::Fault)?;
-            let bytes = memory.read(at, SUBSCRIPTION_BYTES)?;
+            let ptr = number
+                .checked_mul(SUBSCRIPTION_BYTES)
+                .and_then(|by| subscriptions_ptr.checked_add(by))
+                .ok_or(Errno::Fault)?;
+            let bytes = memory.read(ptr, SUBSCRIPTION_BYTES)?;
             let word =
                 |from: usize| bytes[from..from + 8].iter().rev().fold(0, |sum, byte| sum << 8 | u64::from(*byte));
             let (user, kind) = (word(0), bytes[8]);
@@ -85,28 +87,28 @@ impl Wait {
 }
 
 /// Tells the program which events have happened.
-fn report(memory: &mut Memory<'_>, events: u32, out: u32, happened: &[Event]) -> SyscallResult {
+fn report(memory: &mut Memory<'_>, events_ptr: GuestPtr, nevents_ptr: GuestPtr, happened: &[Event]) -> SyscallResult {
     for (number, Event { user, kind }) in (0..).zip(happened) {
         let mut event = [0; EVENT_BYTES as usize];
         event[..8].copy_from_slice(&user.to_le_bytes());
         event[10] = *kind;
         // At least one byte can be read or written.
         event[16] = u8::from(*kind != CLOCK);
-        memory.write(events.wrapping_add(number * EVENT_BYTES), &event)?;
+        memory.write(events_ptr.wrapping_add(number * EVENT_BYTES), &event)?;
     }
-    memory.write_u32(out, u32::try_from(happened.len()).map_err(|_| Errno::Fault)?)
+    memory.write_u32(nevents_ptr, u32::try_from(happened.len()).map_err(|_| Errno::Fault)?)
 }
 
 /// Waits for the first of several events.
 pub(super) async fn poll_oneoff(
     caller: &mut Caller<'_>,
-    wanted: u32,
-    events: u32,
+    subscriptions_ptr: GuestPtr,
+    events_ptr: GuestPtr,
     count: u32,
-    out: u32,
+    nevents_ptr: GuestPtr,
 ) -> wasmtime::Result<SyscallResult> {
     let (memory, process) = memory_and_process(caller);
-    let (wait, mut happened) = match Wait::new(process, &memory, wanted, count) {
+    let (wait, mut happened) = match Wait::new(process, &memory, subscriptions_ptr, count) {
         Ok(wait) => (wait, Vec::new()),
         Err(error) => return Ok(Err(error)),
     };
@@ -122,7 +124,7 @@ pub(super) async fn poll_oneoff(
     } else {
         result = wait_until(caller, wait.until(), is_over).await?;
     }
-    Ok(result.and_then(|()| report(&mut memory_and_process(caller).0, events, out, &happened)))
+    Ok(result.and_then(|()| report(&mut memory_and_process(caller).0, events_ptr, nevents_ptr, &happened)))
 }
 
 /// Waits for the answer of the disk with this number, if there is one to wait for.

@@ -2,6 +2,7 @@
 
 use crate::calls::abi::{Caller, RAFTBOX, memory_and_process};
 use crate::files::Interest;
+use crate::memory::GuestPtr;
 use crate::process::Process;
 use crate::schedule::interrupt::Point;
 use wasmtime::{Linker, WasmBacktrace};
@@ -29,12 +30,16 @@ pub(crate) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(
         RAFTBOX,
         "task_point",
-        |mut caller: Caller<'_>, task: u64, at: u32, len: u32, can_yield: u32| {
+        |mut caller: Caller<'_>, task: u64, action_ptr: u32, action_len: u32, can_yield: u32| {
             let place =
                 if caller.data().kernel.interrupter.records_story() { function(&caller) } else { String::new() };
             let (memory, process) = memory_and_process(&mut caller);
             // Tokio knows neither the line nor the object, so the action stands for the call site.
-            let (action, site, is_contended) = (memory.read(at, len).unwrap_or_default(), at.into(), can_yield != 0);
+            let (action, site, is_contended) = (
+                memory.read(GuestPtr::new(action_ptr), action_len).unwrap_or_default(),
+                action_ptr.into(),
+                can_yield != 0,
+            );
             let point =
                 Point { task, site, object: 0, action, others_are_ready: is_contended, is_contended, now: None };
             process.kernel.interrupter.decide(point, place) as u32

@@ -308,15 +308,15 @@ impl Machine for Simulated {
         &mut self,
         files: &mut Files,
         inode: InodeId,
-        at: u64,
+        offset: u64,
         bytes: &[u8],
         _: &mut Clock,
     ) -> SyscallResult<usize> {
-        self.storage.write(running(&mut self.turn), files, inode, at, bytes)
+        self.storage.write(running(&mut self.turn), files, inode, offset, bytes)
     }
 
-    fn write_page(&mut self, files: &mut Files, inode: InodeId, at: u64, bytes: &[u8]) -> SyscallResult {
-        self.storage.write_page(running(&mut self.turn), files, inode, at, bytes)
+    fn write_page(&mut self, files: &mut Files, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult {
+        self.storage.write_page(running(&mut self.turn), files, inode, offset, bytes)
     }
 
     fn may_be_dirty(&mut self, files: &Files, part: &Mapping) {

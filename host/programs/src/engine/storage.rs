@@ -160,8 +160,8 @@ impl Storage {
     }
 
     fn record(&mut self, turn: &mut Turn, change: &DirectoryChange) -> SyscallResult {
-        let (at, line) = self.journal.line(change);
-        Ok(turn.write_names(at, &line)?)
+        let (offset, line) = self.journal.line(change);
+        Ok(turn.write_names(offset, &line)?)
     }
 
     /// Frees the space of the files that have lost their last name and descriptor.
@@ -247,35 +247,35 @@ impl Storage {
         turn: &mut Turn,
         files: &mut Files,
         inode: InodeId,
-        at: u64,
+        offset: u64,
         bytes: &[u8],
     ) -> SyscallResult<usize> {
-        let file = self.prepare(turn, files, inode, at.saturating_add(bytes.len() as u64))?;
+        let file = self.prepare(turn, files, inode, offset.saturating_add(bytes.len() as u64))?;
         let (size, free, own) = (files.size(inode), self.free_room(), holes(turn, file));
-        let bytes = match longest(bytes.len(), |len| self.cost(own, size, &(at..at + len as u64)) <= free) {
+        let bytes = match longest(bytes.len(), |len| self.cost(own, size, &(offset..offset + len as u64)) <= free) {
             0 if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
             len => &bytes[..len],
         };
-        let written = turn.write_file(file, at, bytes)?;
+        let written = turn.write_file(file, offset, bytes)?;
         let was_full = std::mem::replace(&mut self.is_full, written == Written::Full);
         let regained = std::mem::take(&mut self.regained);
         let count = match written {
             Written::Full if regained > 0 => {
                 let count = longest(bytes.len(), |len| len as u64 <= regained);
-                turn.write_part(file, at, &bytes[..count])?;
+                turn.write_part(file, offset, &bytes[..count])?;
                 self.regained = regained - count as u64;
                 count
             }
             // The write that fills a disk is short, and the next one fails.
             Written::Full if !was_full && bytes.len() > 1 && !self.quirks.no_short_writes => {
-                turn.write_part(file, at, &bytes[..bytes.len() / 2])?;
+                turn.write_part(file, offset, &bytes[..bytes.len() / 2])?;
                 bytes.len() / 2
             }
             _ => answer(written).map(|()| bytes.len())?,
         };
-        self.overwrite(file, &(at..at + count as u64));
+        self.overwrite(file, &(offset..offset + count as u64));
         let before = self.used;
-        self.take_room(holes(turn, file), size, &(at..at + count as u64));
+        self.take_room(holes(turn, file), size, &(offset..offset + count as u64));
         assert!(count == 0 || self.used - before <= free, "a write takes only free space");
         Ok(count)
     }
@@ -286,19 +286,21 @@ impl Storage {
         turn: &mut Turn,
         files: &mut Files,
         inode: InodeId,
-        at: u64,
+        offset: u64,
         bytes: &[u8],
     ) -> SyscallResult {
         let file = self.prepare(turn, files, inode, 0)?;
-        self.overwrite(file, &(at..at + bytes.len() as u64));
-        self.take_room(holes(turn, file), files.size(inode), &(at..at + bytes.len() as u64));
-        Ok(turn.write_part(file, at, bytes)?)
+        self.overwrite(file, &(offset..offset + bytes.len() as u64));
+        self.take_room(holes(turn, file), files.size(inode), &(offset..offset + bytes.len() as u64));
+        Ok(turn.write_part(file, offset, bytes)?)
     }
 
     /// A store of an unchanged value also dirties a page, but the host cannot see it. So the next sync retries failed writes in this part.
     pub(crate) fn may_be_dirty(&self, turn: &mut Turn, files: &Files, part: &Mapping) {
         if let Some(file) = files.disk_file(part.inode).filter(|_| !self.quirks.no_retry_of_mapped_pages) {
-            turn.retry_failed_writes(&|other, at| other == file && part.bytes().contains(&saturating_usize(at)));
+            turn.retry_failed_writes(&|other, offset| {
+                other == file && part.bytes().contains(&saturating_usize(offset))
+            });
         }
     }
 

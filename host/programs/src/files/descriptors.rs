@@ -45,8 +45,8 @@ impl Open {
         self.shared.0.load(Relaxed)
     }
 
-    pub(crate) fn seek(&self, at: u64) {
-        self.shared.0.store(at, Relaxed);
+    pub(crate) fn seek(&self, offset: u64) {
+        self.shared.0.store(offset, Relaxed);
     }
 
     pub(crate) fn flags(&self) -> u16 {
@@ -68,10 +68,11 @@ impl Open {
     }
 
     /// Fails if the file was opened with `O_DIRECT`, and a transfer does not consist of whole sectors. WASI has no such flag.
-    pub(crate) fn check_direct(&self, at: u64, buffers: &[Buffer]) -> SyscallResult {
+    pub(crate) fn check_direct(&self, offset: u64, buffers: &[Buffer]) -> SyscallResult {
         const DIRECT: u16 = 0x100;
         const SECTOR: u64 = 512;
-        let numbers = || buffers.iter().flat_map(|buffer| [buffer.at, buffer.len].map(u64::from)).chain([at]);
+        let numbers =
+            || buffers.iter().flat_map(|buffer| [buffer.ptr.address(), buffer.len].map(u64::from)).chain([offset]);
         let fits = self.flags() & DIRECT == 0 || numbers().all(|number| number.is_multiple_of(SECTOR));
         if fits { Ok(()) } else { Err(Errno::Invalid.into()) }
     }

@@ -15,27 +15,27 @@ impl Kernel {
     }
 
     /// Writes to a file, and to the disk of the machine.
-    pub(crate) fn write(&mut self, inode: InodeId, at: u64, bytes: &[u8]) -> SyscallResult<usize> {
+    pub(crate) fn write(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult<usize> {
         let count = match &mut self.machine {
-            Some(machine) => machine.write(&mut self.files, inode, at, bytes, &mut self.clock)?,
+            Some(machine) => machine.write(&mut self.files, inode, offset, bytes, &mut self.clock)?,
             None => bytes.len(),
         };
         self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
         assert!(count <= bytes.len() && (count > 0 || bytes.is_empty()), "a write makes progress, or fails");
         self.files.report(inode, event::MODIFY);
-        self.files.write(inode, at, &bytes[..count], self.date())?;
+        self.files.write(inode, offset, &bytes[..count], self.date())?;
         self.touch(inode, self.date());
         Ok(count)
     }
 
     /// Writes back a part of a dirty page. It is in the cache already, so only a sync can fail.
-    pub(crate) fn write_page(&mut self, inode: InodeId, at: u64, bytes: &[u8]) -> SyscallResult {
-        assert!(at + bytes.len() as u64 <= self.files.size(inode), "a write-back does not extend a file");
+    pub(crate) fn write_page(&mut self, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult {
+        assert!(offset + bytes.len() as u64 <= self.files.size(inode), "a write-back does not extend a file");
         if let Some(machine) = &mut self.machine {
-            machine.write_page(&mut self.files, inode, at, bytes)?;
+            machine.write_page(&mut self.files, inode, offset, bytes)?;
         }
         self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
-        self.files.write_page(inode, at, bytes, self.date())?;
+        self.files.write_page(inode, offset, bytes, self.date())?;
         self.touch(inode, self.date());
         Ok(())
     }

@@ -48,12 +48,12 @@ pub(crate) trait Machine: Any + Send {
         &mut self,
         files: &mut Files,
         inode: InodeId,
-        at: u64,
+        offset: u64,
         bytes: &[u8],
         clock: &mut Clock,
     ) -> SyscallResult<usize>;
     /// Does the same for a part of a dirty page of a mapping.
-    fn write_page(&mut self, _files: &mut Files, _node: InodeId, _at: u64, _bytes: &[u8]) -> SyscallResult {
+    fn write_page(&mut self, _files: &mut Files, _node: InodeId, _offset: u64, _bytes: &[u8]) -> SyscallResult {
         Ok(())
     }
     /// The program may have stored to a part of a mapping, even if no byte has changed.

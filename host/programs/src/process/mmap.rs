@@ -116,7 +116,7 @@ impl Process {
         options: MapOptions,
     ) -> SyscallResult {
         let MapOptions { offset, is_cut, writes, is_shared } = options;
-        memory.read(buffer.at, buffer.len)?;
+        memory.read(buffer.ptr, buffer.len)?;
         let open = self.descriptors.open(fd)?;
         let (inode, opening) = (open.inode, open.opening);
         if !open.can_read || writes && is_shared && !open.can_write {
@@ -146,7 +146,7 @@ impl Process {
         self.write_back(memory, part)?;
         let mapped = self.mapped(part);
         if mapped.is_empty() {
-            copy(&[], memory.slice_mut(buffer.at, buffer.len)?);
+            copy(&[], memory.slice_mut(buffer.ptr, buffer.len)?);
         }
         mapped
             .iter()
@@ -158,14 +158,14 @@ impl Process {
     /// Ends the mappings in a part of the memory, and fills it with zeros.
     pub(crate) fn unmap(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> SyscallResult {
         self.write_back(memory, buffer.into())?;
-        copy(&[], memory.slice_mut(buffer.at, buffer.len)?);
+        copy(&[], memory.slice_mut(buffer.ptr, buffer.len)?);
         self.kernel.files.unmap(self.pid, buffer.addresses());
         Ok(())
     }
 
     /// Moves a mapping to more memory, which is zero.
     pub(crate) fn move_mapping(&mut self, memory: &mut Memory<'_>, old: Buffer, buffer: Buffer) -> SyscallResult {
-        memory.read(old.at, old.len).and(memory.read(buffer.at, buffer.len.max(old.len)))?;
+        memory.read(old.ptr, old.len).and(memory.read(buffer.ptr, buffer.len.max(old.len)))?;
         self.write_back(memory, old.into())?;
         let mapping = self.mapped(old.into()).into_iter().next();
         let has_own_bytes = mapping.as_ref().is_none_or(|mapping| !mapping.is_shared);
@@ -173,7 +173,7 @@ impl Process {
             self.add_mapping(memory, Mapping { addresses: buffer.addresses(), ..mapping })?;
         }
         if has_own_bytes {
-            memory.0.copy_within(old.addresses(), buffer.at as usize);
+            memory.0.copy_within(old.addresses(), buffer.addresses().start);
         }
         self.unmap(memory, old)
     }

@@ -5,6 +5,7 @@ mod stuck;
 use super::choices::Choices;
 use crate::clock::NEVER;
 use crate::files::Interest;
+use crate::memory::GuestPtr;
 use crate::rewrite::call_sites::CallSites;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -23,7 +24,7 @@ const FREE_ROUNDS: u32 = 64;
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum WaitFor {
     Time,
-    Futex(u32),
+    Futex(GuestPtr),
     Descriptors(Vec<Interest>),
     /// The sync with this number.
     Disk(u64),
@@ -57,8 +58,8 @@ pub(crate) struct Thread {
     pub(crate) start: Start,
     state: State,
     pub(crate) is_timed_out: bool,
-    /// The address of its list of locks, or 0.
-    pub(crate) locks: u32,
+    /// The address of its list of locks, or null.
+    pub(crate) locks: GuestPtr,
     /// The number of slices of time that it has ended since it last waited for something else.
     slices: u32,
     points: u32,
@@ -102,7 +103,7 @@ pub(crate) struct Threads {
     /// The number of threads that wait.
     waiting: usize,
     /// The threads that wait for each address.
-    futexes: BTreeMap<u32, Vec<u32>>,
+    futexes: BTreeMap<GuestPtr, Vec<u32>>,
     /// The times at which waits end, each with its thread.
     alarms: BTreeSet<(u64, u32)>,
     /// The threads that wait for descriptors or the disk.
@@ -250,7 +251,7 @@ impl Threads {
     }
 
     /// Wakes threads that wait for a futex, and returns their number. A futex promises no order.
-    pub(crate) fn notify(&mut self, address: u32, most: u32, choices: &mut Choices) -> u32 {
+    pub(crate) fn notify(&mut self, address: GuestPtr, most: u32, choices: &mut Choices) -> u32 {
         for woken in 0..most {
             let Some(waiting) = self.futexes.get(&address) else { return woken };
             self.wake(waiting[choices.place(waiting.len() - 1)], false, choices);

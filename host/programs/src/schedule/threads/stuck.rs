@@ -60,9 +60,9 @@ impl Threads {
     }
 
     fn locks(&self, number: u32, memory: &Memory<'_>) -> Option<Locks> {
-        let at = self.all.get(&number).map(|thread| thread.locks).filter(|at| *at != 0)?;
+        let ptr = self.all.get(&number).map(|thread| thread.locks).filter(|ptr| !ptr.is_null())?;
         let word =
-            |place: u32| Some(u32::from_le_bytes(memory.read(at.checked_add(4 * place)?, 4).ok()?.try_into().ok()?));
+            |place: u32| Some(u32::from_le_bytes(memory.read(ptr.checked_add(4 * place)?, 4).ok()?.try_into().ok()?));
         Some(Locks { wanted: word(0)?, itself: word(1)?, held: (0..word(2)?).map_while(|it| word(3 + it)).collect() })
     }
 
