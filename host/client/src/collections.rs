@@ -7,7 +7,7 @@ use crate::lock::Lock;
 use crate::operation::{Action, Operation, Reply};
 use crate::workload::{Generator, Outcome, PAUSE};
 use crate::{Config, Plan, RANGE};
-use raftbox_programs::native::{Purpose, RandomStream};
+use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
 
@@ -104,12 +104,12 @@ impl Generator for Collections {
         value.to_string()
     }
 
-    fn pause(&mut self, is_healed: bool, _: bool) -> (u64, bool) {
+    fn pause(&mut self, is_healed: bool, _: bool) -> (Nanos, bool) {
         let haste = if is_healed && self.is_careful { self.lock.haste() } else { 1 };
-        (self.rng.within(PAUSE) / haste, false)
+        (self.rng.duration_within(PAUSE) / haste, false)
     }
 
-    fn pause_of_reader(&self, usual: u64) -> u64 {
+    fn pause_of_reader(&self, usual: Nanos) -> Nanos {
         usual * (1 + (self.newest - self.first) / ELEMENTS)
     }
 

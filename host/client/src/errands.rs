@@ -6,14 +6,14 @@ use crate::{Config, LOOK, Plan};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
-use raftbox_programs::native::{NativeProcess, Purpose, RandomStream, START, SyscallResult};
+use raftbox_programs::native::{NEVER, Nanos, NativeProcess, Purpose, RandomStream, START, SyscallResult};
 use raftbox_scenario::Admin;
 use raftbox_scenario::placeholder::fill_node;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// The time between two questions for the state of a server, in nanoseconds.
-const ASK_EVERY: u64 = 200_000_000;
+/// The time between two questions for the state of a server.
+const ASK_EVERY: Nanos = Nanos::from_millis(200);
 /// The most bytes of a state that are printed.
 const STATE_MAX: usize = 1_000;
 /// The most revisions by which `{revision}` is behind the newest one.
@@ -30,7 +30,7 @@ struct Errand {
     /// Its server, as a place in the plan.
     server: usize,
     /// The time of its next request.
-    next: u64,
+    next: Nanos,
     call: Option<Rpc>,
     /// Whether that request was sent after the last operation.
     is_fresh: bool,
@@ -56,7 +56,7 @@ fn state(reply: &str) -> String {
 }
 
 impl Errands {
-    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64, now: u64) -> Self {
+    pub(crate) fn new(config: &Config, plan: &Plan, seed: u64, now: Nanos) -> Self {
         let mut rng = RandomStream::new(seed, Purpose::Member);
         let admin = config
             .admin
@@ -64,7 +64,7 @@ impl Errands {
             .enumerate()
             .map(|(place, (_, every))| (Job::Admin(place, 0), 0, pause(&mut rng, *every)));
         let asked = (0..plan.servers.len()).filter(|_| config.state.is_some());
-        let all = admin.chain(asked.map(|server| (Job::State, server, 0)));
+        let all = admin.chain(asked.map(|server| (Job::State, server, Nanos::ZERO)));
         let all = all
             .map(|(job, server, pause)| Errand {
                 job,
@@ -93,11 +93,11 @@ impl Errands {
     }
 
     /// Returns the next time at which it has something to do.
-    pub(crate) fn until(&self) -> u64 {
+    pub(crate) fn until(&self) -> Nanos {
         self.all
             .iter()
             .map(|errand| errand.call.as_ref().map_or(errand.next, |call| call.until))
-            .fold(u64::MAX, u64::min)
+            .fold(NEVER, Nanos::min)
     }
 
     /// Does all that it can do without waiting. `is_idle` says whether the operations have ended, and `revision` is that of etcd.
@@ -141,12 +141,12 @@ impl Errands {
         let window = window(config, plan);
         let request = match errand.job {
             Job::Admin(..) if now >= window.as_ref().map_or(START + plan.healed, |window| window.end) => {
-                errand.next = u64::MAX;
+                errand.next = NEVER;
                 return Ok(None);
             }
             Job::Admin(place, _) if window.as_ref().is_none_or(|window| now < window.start) => {
                 let first =
-                    |window: Range<u64>| window.start.saturating_add(pause(&mut self.rng, config.admin[place].1));
+                    |window: Range<Nanos>| window.start.saturating_add(pause(&mut self.rng, config.admin[place].1));
                 errand.next = window.map_or(now + LOOK, first);
                 return Ok(None);
             }
@@ -191,7 +191,7 @@ impl Errands {
         errand.next = now + ASK_EVERY;
         let line = match &mut errand.job {
             Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.places().len() => {
-                (*refusals, errand.next) = (*refusals + 1, now + 1);
+                (*refusals, errand.next) = (*refusals + 1, now + Nanos::new(1));
                 return Ok(());
             }
             Job::Admin(place, refusals) => {
@@ -221,7 +221,7 @@ impl Errands {
     /// Whether all members have the same state, or have reached the same index, since the last operation.
     ///
     /// The checker fixes that index when the clients end, or in the middle of `settle`. Until then it follows each reply, and so must this.
-    pub(crate) fn is_done(&mut self, config: &Config, plan: &Plan, now: u64) -> bool {
+    pub(crate) fn is_done(&mut self, config: &Config, plan: &Plan, now: Nanos) -> bool {
         let is_member = |node: &u32| plan.roster.server(*node).is_member();
         let members = || self.progress.members().iter().filter(|node| is_member(node));
         if config.state.is_none() || plan.roster.is_busy || members().any(|node| !self.fresh.contains(node)) {
@@ -244,16 +244,16 @@ impl Errands {
 }
 
 /// Returns the time for the requests of `admin`, once its start is known.
-fn window(config: &Config, Plan { window, roster, healed, .. }: &Plan) -> Option<Range<u64>> {
+fn window(config: &Config, Plan { window, roster, healed, .. }: &Plan) -> Option<Range<Nanos>> {
     if config.dialect.quirks.admin_ignores_fault_window {
-        return Some(0..START + healed);
+        return Some(Nanos::ZERO..START + *healed);
     }
     let start = if window.waits { roster.faults_began? } else { 0 };
-    let time = |after: u64| START + (start + after).saturating_mul(1_000).min(*healed);
-    Some(time(window.from)..if window.until == 0 { START + healed } else { time(window.until) })
+    let time = |after: u64| START + Nanos::saturating_from_micros(start + after).min(*healed);
+    Some(time(window.from)..if window.until == 0 { START + *healed } else { time(window.until) })
 }
 
 /// Draws the time until the next request.
-fn pause(rng: &mut RandomStream, every: u64) -> u64 {
-    (every / 2).saturating_add(rng.below(every.max(1)))
+fn pause(rng: &mut RandomStream, every: u64) -> Nanos {
+    Nanos::new((every / 2).saturating_add(rng.below(every.max(1))))
 }

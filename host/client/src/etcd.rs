@@ -14,7 +14,7 @@ use crate::operation::{Action, Operation};
 use crate::{Config, Plan, http, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
-use raftbox_programs::native::{NativeProcess, Purpose, RandomStream, SyscallResult};
+use raftbox_programs::native::{Nanos, NativeProcess, Purpose, RandomStream, SyscallResult};
 use record::{Change, Record};
 use serde_json::Value;
 use transactions::Transactions;
@@ -51,8 +51,8 @@ impl Etcd {
     }
 
     /// Returns the next time at which it has something to do.
-    pub(crate) fn until(&self) -> u64 {
-        self.watches.iter().map(Watch::until).fold(self.transactions.until(), u64::min)
+    pub(crate) fn until(&self) -> Nanos {
+        self.watches.iter().map(Watch::until).fold(self.transactions.until(), Nanos::min)
     }
 
     /// Records the reply to an operation. `floor` is the highest revision that the client had seen when it sent the request.

@@ -45,7 +45,7 @@ use raftbox_event::{is_client, is_server};
 use raftbox_observe::client_line::{ClientLine, REPLIES};
 use raftbox_observe::roster::Roster;
 use raftbox_programs::native::{
-    Errno, Host, NativeBoot, NativeExecution, NativeProcess, NativeProgram, RandomStream, START, SyscallError,
+    Errno, Host, Nanos, NativeBoot, NativeExecution, NativeProcess, NativeProgram, RandomStream, START, SyscallError,
     SyscallResult,
 };
 use raftbox_programs::{Ending, Program};
@@ -69,8 +69,8 @@ const RANGE: u64 = 1_000_000;
 /// The most clients, and so the number of such ranges.
 const SERVED_MAX: u64 = raftbox_scenario::CLIENTS_MAX as u64;
 
-/// The interval at which the client polls, for example for the end of the operator's change, in nanoseconds.
-const LOOK: u64 = 100_000_000;
+/// The interval at which the client polls, for example for the end of the operator's change.
+const LOOK: Nanos = Nanos::from_millis(100);
 
 /// The most attempts to delete a key with the default request.
 const DELETE_TRIALS: u32 = 3;
@@ -149,7 +149,7 @@ impl Config {
     }
 }
 
-/// The part of a run that a client knows. Times are in nanoseconds.
+/// The part of a run that a client knows.
 #[derive(Clone, Debug, Default)]
 struct Plan {
     /// The number of the client, from 1.
@@ -158,9 +158,9 @@ struct Plan {
     clients: u64,
     servers: Vec<Host>,
     /// The time at which the faults end.
-    healed: u64,
+    healed: Nanos,
     /// The time from then until the end of the run.
-    settle: u64,
+    settle: Nanos,
     /// The time of the random faults, in microseconds.
     window: Window,
     /// The requests of `admin` that the run has.
@@ -180,8 +180,8 @@ impl Plan {
             client: boot.number,
             clients: clients.count() as u64,
             servers: boot.hosts.into_iter().filter(|host| is_server(host.node)).collect(),
-            healed: scenario.healed.saturating_mul(1_000),
-            settle: scenario.settle.saturating_mul(1_000),
+            healed: Nanos::saturating_from_micros(scenario.healed),
+            settle: Nanos::saturating_from_micros(scenario.settle),
             window: scenario.window,
             admin: Some(scenario.admin),
             has_operator: scenario.operator.is_some(),
@@ -371,7 +371,7 @@ impl Client<'_> {
             let healed = Some(START + self.plan.healed).filter(|healed| count == 0 && now < *healed);
             let look = self.plan.roster.is_busy.then_some(now + LOOK);
             let others = self.etcd.iter().map(Etcd::until).chain([self.errands.until()]).chain(healed).chain(look);
-            let until = workers.iter().map(|worker| worker.until(now)).chain(others).fold(end, u64::min);
+            let until = workers.iter().map(|worker| worker.until(now)).chain(others).fold(end, Nanos::min);
             let seed = self.process.seed();
             self.process.yield_to_cluster(until).await?;
             if let Some(roster) = self.process.roster() {
@@ -422,6 +422,6 @@ impl Client<'_> {
     /// Whether the final operations can begin. They should follow the operator's last change.
     fn is_healed(&self) -> bool {
         let Plan { healed, settle, roster, .. } = &self.plan;
-        self.process.now() >= START + healed + if roster.is_busy { settle / 4 } else { 0 }
+        self.process.now() >= START + *healed + if roster.is_busy { *settle / 4 } else { Nanos::ZERO }
     }
 }

@@ -2,7 +2,7 @@
 
 use crate::rpc::Rpc;
 use crate::{Config, LOOK, Plan};
-use raftbox_programs::native::{Errno, Host, NativeProcess, SyscallError, SyscallResult};
+use raftbox_programs::native::{Errno, Host, NEVER, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
 /// Sends the request in the arguments, which follows the name of its machine. The scheduler ends the process if it takes too long.
@@ -53,6 +53,6 @@ async fn ask(
             process.print(format!("{}\n", reply.trim_end()).as_bytes())?;
             return Ok((call, succeeds));
         }
-        process.yield_to_cluster(u64::MAX).await?;
+        process.yield_to_cluster(NEVER).await?;
     }
 }

@@ -6,7 +6,7 @@
 
 use crate::operation::{Action, Operation};
 use crate::workload::PAUSE;
-use raftbox_programs::native::{Purpose, RandomStream};
+use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 
 /// After one of this many successful reads, the reader also reads a random key.
 const OTHER_KEY: u64 = 4;
@@ -19,11 +19,11 @@ pub(crate) struct Readers {
     rng: RandomStream,
     keys: u32,
     /// The key of the last acknowledged write, and the time of that.
-    pub(crate) written: Option<(u32, u64)>,
+    pub(crate) written: Option<(u32, Nanos)>,
     /// Whether the last operation of a worker has failed.
     pub(crate) is_troubled: bool,
     /// The last server at which a worker has failed before its timeout, and the time of that. So this server is not paused.
-    pub(crate) refused: Option<(usize, u64)>,
+    pub(crate) refused: Option<(usize, Nanos)>,
 }
 
 impl Readers {
@@ -36,7 +36,7 @@ impl Readers {
     }
 
     /// Whether the reader of a server asks now. Its pause has ended at the time `since`.
-    pub(crate) fn is_due(&self, server: usize, since: u64, last: Contact) -> bool {
+    pub(crate) fn is_due(&self, server: usize, since: Nanos, last: Contact) -> bool {
         let has_changed = self.refused.is_some_and(|(other, at)| other == server && at >= since);
         self.written.is_some_and(|(_, at)| at >= since || has_changed || self.hurries(last))
     }
@@ -46,15 +46,15 @@ impl Readers {
     }
 
     /// Returns the state of a reader after an attempt, and its pause.
-    pub(crate) fn pause(&mut self, last: Contact) -> (Contact, u64) {
+    pub(crate) fn pause(&mut self, last: Contact) -> (Contact, Nanos) {
         if last == Contact::Value && self.rng.below(OTHER_KEY) == 0 {
             return (Contact::Again, PAUSE.0);
         }
-        (last, self.rng.within(PAUSE) / if self.hurries(last) { HASTE } else { 1 })
+        (last, self.rng.duration_within(PAUSE) / if self.hurries(last) { HASTE } else { 1 })
     }
 
     /// Returns the time that it waits for a connection.
-    pub(crate) fn patience(&mut self, timeout: u64) -> u64 {
+    pub(crate) fn patience(&mut self, timeout: Nanos) -> Nanos {
         timeout >> self.rng.below(HALVINGS)
     }
 

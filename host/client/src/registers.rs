@@ -6,12 +6,12 @@
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::workload::{Generator, Outcome, PAUSE};
 use crate::{Config, wording};
-use raftbox_programs::native::{Purpose, RandomStream};
+use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The pause between two operations of a worker during a burst, in nanoseconds.
-const BURST_PAUSE: (u64, u64) = (0, 200_000);
+/// The pause between two operations of a worker during a burst.
+const BURST_PAUSE: (Nanos, Nanos) = (Nanos::ZERO, Nanos::from_micros(200));
 /// A *burst*, in which all workers use one key almost without pauses, begins after one of this many replies.
 const BURST_EVERY: u64 = 40;
 /// The number of operations in a burst, for each worker.
@@ -179,7 +179,7 @@ impl Generator for Registers {
         format!("{value}{}", "x".repeat(usize::try_from(rng.below(most + 1)).expect("padding is small")))
     }
 
-    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (u64, bool) {
+    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (Nanos, bool) {
         if has_failed {
             self.burst_left = 0;
         }
@@ -187,11 +187,11 @@ impl Generator for Registers {
         if starts {
             (self.burst_key, self.burst_left) = (self.key(), BURST * self.workers);
         }
-        let pause = self.rng.within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
+        let pause = self.rng.duration_within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
         (if is_healed { pause } else { pause / self.haste(has_failed) }, starts)
     }
 
-    fn pause_of_reader(&self, usual: u64) -> u64 {
+    fn pause_of_reader(&self, usual: Nanos) -> Nanos {
         if self.rush_left > Some(0) { usual / RUSH_HASTE[0] } else { usual }
     }
 

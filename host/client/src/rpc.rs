@@ -2,13 +2,13 @@
 
 use crate::dialect::Envelope;
 use crate::{Config, REPLY_BYTES_MAX, describe};
-use raftbox_programs::native::{Errno, Host, NativeProcess, SocketId, SyscallError, SyscallResult};
+use raftbox_programs::native::{Errno, Host, Nanos, NativeProcess, SocketId, SyscallError, SyscallResult};
 
 pub(crate) struct Rpc {
     /// The number of the server.
     pub(crate) server: u32,
     /// The time at which it is given up.
-    pub(crate) until: u64,
+    pub(crate) until: Nanos,
     /// The bytes of the reply so far.
     pub(crate) received: Vec<u8>,
     /// Why the connection has ended.
@@ -27,7 +27,7 @@ impl Rpc {
         let socket = process.connect(ip, config.port)?;
         let host = &format!("s{server}:{}", config.port);
         let unsent = config.protocol.encode(request, Envelope { host, ids: None, dialect: &config.dialect });
-        let until = process.now().saturating_add(config.timeout);
+        let until = process.now().saturating_add(Nanos::new(config.timeout));
         Ok(Self { server, until, received: Vec::new(), end: None, socket, unsent })
     }
 

@@ -5,7 +5,7 @@ use crate::operation::{Action, Operation, Reply};
 use crate::readers::Contact;
 use crate::{Client, Config, Etcd, REPLY_BYTES_MAX, describe, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
-use raftbox_programs::native::{Errno, Host, START, SocketId, SyscallError, SyscallResult};
+use raftbox_programs::native::{Errno, Host, NEVER, Nanos, START, SocketId, SyscallError, SyscallResult};
 use serde_json::{Value, json};
 
 /// A request that waits for its reply.
@@ -47,13 +47,13 @@ pub(crate) struct Worker {
     idle: Option<SocketId>,
     stage: Stage,
     /// The end of the pause, or the timeout.
-    until: u64,
+    until: Nanos,
     task: Task,
 }
 
 impl Worker {
     pub(crate) fn new(process: u64, (server, task): (usize, Task)) -> Self {
-        Self { process, server, idle: None, stage: Stage::Pausing, until: 0, task }
+        Self { process, server, idle: None, stage: Stage::Pausing, until: Nanos::ZERO, task }
     }
 
     fn is_resting_reader(&self) -> bool {
@@ -61,12 +61,12 @@ impl Worker {
     }
 
     /// Returns the next time at which it has work. A reader whose pause is over has no timer: other workers' results wake it.
-    pub(crate) fn until(&self, now: u64) -> u64 {
-        if self.is_resting_reader() && self.until <= now { u64::MAX } else { self.until }
+    pub(crate) fn until(&self, now: Nanos) -> Nanos {
+        if self.is_resting_reader() && self.until <= now { NEVER } else { self.until }
     }
 
     /// Ends its pause, because a burst begins.
-    pub(crate) fn hurry(&mut self, now: u64) {
+    pub(crate) fn hurry(&mut self, now: Nanos) {
         if matches!(self.stage, Stage::Pausing) && !self.is_resting_reader() {
             self.until = now;
         }
@@ -202,7 +202,7 @@ impl Client<'_> {
     fn poll(&mut self, worker: &mut Worker) -> SyscallResult<(Reply, String)> {
         let Host { node: number, ip } = self.plan.servers[worker.server];
         loop {
-            let (now, timeout) = (self.process.now(), self.config.timeout);
+            let (now, timeout) = (self.process.now(), Nanos::new(self.config.timeout));
             match &mut worker.stage {
                 Stage::Pausing if now < worker.until => return Err(Errno::Again.into()),
                 Stage::Pausing => {

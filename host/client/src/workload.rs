@@ -1,10 +1,11 @@
 //! A workload chooses the operations of the built-in client, and decides what their replies show.
 
 use crate::operation::{Operation, Reply};
+use raftbox_programs::native::Nanos;
 use serde_json::Value;
 
-/// The pause between two operations of a worker, in nanoseconds.
-pub(crate) const PAUSE: (u64, u64) = (5_000_000, 200_000_000);
+/// The pause between two operations of a worker.
+pub(crate) const PAUSE: (Nanos, Nanos) = (Nanos::from_millis(5), Nanos::from_millis(200));
 
 /// The entry of a reply in the history.
 pub(crate) struct Outcome {
@@ -22,13 +23,13 @@ pub(crate) trait Generator: Send {
     fn text(&self, value: u64) -> String;
 
     /// Returns the pause of a worker after a reply, and whether all workers start a burst now. A failure ends a burst.
-    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (u64, bool);
+    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (Nanos, bool);
 
     /// Lets it delete keys.
     fn allow_deletes(&mut self) {}
 
     /// Returns the pause of a reader after it has got a value.
-    fn pause_of_reader(&self, usual: u64) -> u64 {
+    fn pause_of_reader(&self, usual: Nanos) -> Nanos {
         usual
     }
 

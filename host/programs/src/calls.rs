@@ -45,6 +45,7 @@ mod yielding;
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::Descriptor;
 use crate::memory::GuestPtr;
+use crate::nanos::Nanos;
 use crate::process::Process;
 use abi::{
     Caller, RAFTBOX, WASI, memory_and_process, record_stack, running_test, to_errno, to_sync_fd, with_memory,
@@ -116,7 +117,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
         fd_fdstat_set_rights(fd: u32, base: u64, inheriting: u64);
         fd_filestat_get(fd: u32, stat_ptr: GuestPtr);
         fd_filestat_set_size(fd: u32, size: u64);
-        fd_filestat_set_times(fd: u32, accessed: u64, modified: u64, flags: u32);
+        fd_filestat_set_times(fd: u32, accessed: Nanos, modified: Nanos, flags: u32);
         fd_pread(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, offset: u64, nread_ptr: GuestPtr);
         fd_prestat_get(fd: u32, prestat_ptr: GuestPtr);
         fd_prestat_dir_name(fd: u32, path_ptr: GuestPtr, path_len: u32);
@@ -130,7 +131,7 @@ pub(crate) fn define(linker: &mut Linker<Process>, in_cluster: bool) -> wasmtime
         path_create_directory(fd: u32, path_ptr: GuestPtr, path_len: u32);
         path_filestat_get(fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, stat_ptr: GuestPtr);
         path_filestat_set_times(
-            fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, accessed: u64, modified: u64, flags: u32
+            fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, accessed: Nanos, modified: Nanos, flags: u32
         );
         path_link(
             fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, new_fd: u32, new_path_ptr: GuestPtr,

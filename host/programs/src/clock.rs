@@ -1,20 +1,21 @@
 //! The virtual clock of a program, and how it differs from the true time.
 //! A *read* moves the clock by a random step, so that code takes time. A *peek* shows a time, and does not move the clock.
 
+use crate::nanos::Nanos;
 use crate::random::{Purpose, RandomStream};
 
-/// The time at which every run starts: 2026-01-01, 00:00 UTC, in nanoseconds.
-pub const START: u64 = 1_767_225_600_000_000_000;
+/// The time at which every run starts: 2026-01-01, 00:00 UTC.
+pub const START: Nanos = Nanos::from_secs(1_767_225_600);
 /// The number of the clock that tells the date. The other clocks only measure time.
 pub(crate) const WALL: u32 = 0;
 /// The number of the monotonic clock.
 pub(crate) const MONOTONIC: u32 = 1;
 /// A time that never comes.
-pub(crate) const NEVER: u64 = u64::MAX;
-/// The nanoseconds by which [peeks](Clock::peek) can be ahead of the clock.
-const PEEKS: u64 = 256;
-/// The nanoseconds by which long steps can exceed their share of the time, before reads use short steps.
-const BURST: u64 = 20_000_000;
+pub const NEVER: Nanos = Nanos::MAX;
+/// The time by which [peeks](Clock::peek) can be ahead of the clock.
+const PEEKS: Nanos = Nanos::new(256);
+/// The time by which long steps can exceed their share of the time, before reads use short steps.
+const BURST: Nanos = Nanos::from_millis(20);
 /// A drift is given in parts per million.
 const MILLION: i128 = 1_000_000;
 
@@ -22,18 +23,18 @@ const MILLION: i128 = 1_000_000;
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct DelayBudget {
     /// The time until which the delays so far have used up the budget.
-    paid: u64,
+    paid: Nanos,
 }
 
 impl DelayBudget {
     const PARTS: u64 = 4;
 
     /// Whether the delays exceed their share by more than `burst`.
-    pub(crate) fn is_spent(self, now: u64, burst: u64) -> bool {
+    pub(crate) fn is_spent(self, now: Nanos, burst: Nanos) -> bool {
         self.paid > now.saturating_add(burst.saturating_mul(Self::PARTS))
     }
 
-    pub(crate) fn spend(&mut self, now: u64, delay: u64) {
+    pub(crate) fn spend(&mut self, now: Nanos, delay: Nanos) {
         self.paid = self.paid.max(now).saturating_add(delay.saturating_mul(Self::PARTS));
     }
 }
@@ -42,7 +43,7 @@ impl DelayBudget {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Skew {
     /// The true time from which the drift counts.
-    since: u64,
+    since: Nanos,
     /// How far all clocks were ahead at that time.
     ahead: i64,
     /// How much faster the clocks run, in parts per million.
@@ -52,8 +53,8 @@ pub(crate) struct Skew {
 }
 
 impl Skew {
-    fn ahead(&self, now: u64) -> i64 {
-        let passed = i128::from(now.saturating_sub(self.since));
+    fn ahead(&self, now: Nanos) -> i64 {
+        let passed = i128::from(now.saturating_sub(self.since).as_nanos());
         self.ahead + i64::try_from(passed * i128::from(self.drift) / MILLION).unwrap_or_default()
     }
 
@@ -63,34 +64,34 @@ impl Skew {
     }
 
     /// Lets the date jump, and sets the drift from now on.
-    pub(crate) fn set(&mut self, now: u64, jump: i64, drift: i32) {
+    pub(crate) fn set(&mut self, now: Nanos, jump: i64, drift: i32) {
         *self = Self { since: now, ahead: self.ahead(now), drift, date: self.date.saturating_add(jump) };
     }
 
     /// Returns what a clock shows.
-    pub(crate) fn reading(&self, clock: u32, now: u64) -> u64 {
+    pub(crate) fn reading(&self, clock: u32, now: Nanos) -> Nanos {
         let date = if clock == WALL { self.date } else { 0 };
         now.saturating_add_signed(self.ahead(now).saturating_add(date))
     }
 
     /// Returns the true time that passes while the clocks advance by `time`.
-    pub(crate) fn true_duration(&self, time: u64) -> u64 {
+    pub(crate) fn true_duration(&self, time: Nanos) -> Nanos {
         let rate = MILLION + i128::from(self.drift);
-        u64::try_from((i128::from(time) * MILLION + rate - 1) / rate).unwrap_or(u64::MAX)
+        u64::try_from((i128::from(time.as_nanos()) * MILLION + rate - 1) / rate).map_or(Nanos::MAX, Nanos::new)
     }
 }
 
 /// The clock of a running program.
 pub(crate) struct Clock {
     /// The true time.
-    pub(crate) now: u64,
+    pub(crate) now: Nanos,
     /// The number of reads of the clock.
     pub(crate) reads: u64,
     pub(crate) skew: Skew,
     /// Whether the program peeks. Each read then moves the clock by at least `PEEKS`, past all times that peeks have shown.
     pub(crate) has_peeks: bool,
     /// The time of the last peek.
-    peek: u64,
+    peek: Nanos,
     long_steps: DelayBudget,
     steps: RandomStream,
     sleeps: RandomStream,
@@ -98,9 +99,18 @@ pub(crate) struct Clock {
 
 impl Clock {
     /// Creates the clock of a program that starts now.
-    pub(crate) fn new(now: u64, skew: Skew, seed: u64) -> Self {
+    pub(crate) fn new(now: Nanos, skew: Skew, seed: u64) -> Self {
         let [steps, sleeps] = [Purpose::Clock, Purpose::Sleep].map(|purpose| RandomStream::new(seed, purpose));
-        Self { now, reads: 0, skew, has_peeks: false, peek: 0, long_steps: DelayBudget::default(), steps, sleeps }
+        Self {
+            now,
+            reads: 0,
+            skew,
+            has_peeks: false,
+            peek: Nanos::ZERO,
+            long_steps: DelayBudget::default(),
+            steps,
+            sleeps,
+        }
     }
 
     /// Draws the remaining steps with another seed.
@@ -111,8 +121,8 @@ impl Clock {
 
     /// Returns a time, and does not move the clock. Each peek shows 1 ns more than the last one, unless it `is_free`, as a logger's is.
     /// Returns `None` once peeks are `PEEKS` ahead: the program probably waits in a loop, and must read the clock.
-    pub(crate) fn peek(&mut self, is_free: bool) -> Option<u64> {
-        let next = self.now.max(self.peek + u64::from(!is_free));
+    pub(crate) fn peek(&mut self, is_free: bool) -> Option<Nanos> {
+        let next = self.now.max(self.peek + Nanos::new(u64::from(!is_free)));
         if !is_free {
             self.peek = Some(next).filter(|next| *next < self.now + PEEKS)?;
         }
@@ -120,16 +130,16 @@ impl Clock {
     }
 
     /// Reads the clock, which moves it by less than `step`.
-    fn read(&mut self, step: u64) -> u64 {
+    fn read(&mut self, step: Nanos) -> Nanos {
         self.reads += 1;
-        let least = if self.has_peeks { PEEKS } else { 0 };
-        self.now += least + self.steps.below(step.saturating_sub(least));
+        let least = if self.has_peeks { PEEKS } else { Nanos::ZERO };
+        self.now += least + self.steps.duration_below(step.saturating_sub(least));
         assert!(!self.has_peeks || self.now > self.peek, "the clock never shows an earlier time than a peek did");
         self.now
     }
 
     /// Does the same with a `long` step, or with a `short` one if the long ones have had their share of the time.
-    pub(crate) fn read_within_budget(&mut self, long: u64, short: u64) -> u64 {
+    pub(crate) fn read_within_budget(&mut self, long: Nanos, short: Nanos) -> Nanos {
         let before = self.now;
         if self.long_steps.is_spent(before, BURST) {
             return self.read(short);
@@ -140,15 +150,15 @@ impl Clock {
     }
 
     /// Sleeps until a time, and less than `late` longer.
-    pub(crate) fn sleep(&mut self, until: u64, late: u64) {
+    pub(crate) fn sleep(&mut self, until: Nanos, late: Nanos) {
         if until > self.now {
-            self.now = until.saturating_add(self.sleeps.below(late));
+            self.now = until.saturating_add(self.sleeps.duration_below(late));
         }
     }
 
     /// Returns the true time at which a clock will show `time`, or will have advanced by it if it is not absolute.
-    pub(crate) fn alarm(&self, clock: u32, time: u64, is_absolute: bool) -> u64 {
-        if time == u64::MAX {
+    pub(crate) fn alarm(&self, clock: u32, time: Nanos, is_absolute: bool) -> Nanos {
+        if time == NEVER {
             return time;
         }
         let left = if is_absolute { time.saturating_sub(self.skew.reading(clock, self.now)) } else { time };
@@ -163,15 +173,15 @@ mod tests {
     #[test]
     fn a_jump_changes_the_date_alone_and_a_drift_changes_all_clocks() {
         let mut clock = Clock::new(START, Skew::default(), 1);
-        let shown = |clock: &Clock| [0, 1].map(|number| clock.skew.reading(number, clock.now).cast_signed());
-        let start = START.cast_signed();
+        let shown = |clock: &Clock| [0, 1].map(|number| clock.skew.reading(number, clock.now).as_nanos().cast_signed());
+        let start = START.as_nanos().cast_signed();
         clock.skew.set(clock.now, -5_000, 0);
         assert_eq!(shown(&clock), [start - 5_000, start]);
         clock.skew.set(clock.now, 0, 500_000);
-        clock.now += 1_000_000;
+        clock.now += Nanos::new(1_000_000);
         assert_eq!(shown(&clock), [start + 1_495_000, start + 1_500_000]);
         clock.skew.set(clock.now, 5_000, 0);
-        clock.now += 1_000_000;
+        clock.now += Nanos::new(1_000_000);
         assert_eq!(shown(&clock), [start + 2_500_000; 2]);
     }
 
@@ -180,10 +190,10 @@ mod tests {
         let after = |peeks: u64| {
             let mut clock = Clock { has_peeks: true, ..Clock::new(START, Skew::default(), 1) };
             let all: Vec<_> = (0..peeks).flat_map(|_| [clock.peek(false), clock.peek(true)]).collect();
-            (all, clock.read(2_000), clock.peek(false))
+            (all, clock.read(Nanos::new(2_000)), clock.peek(false))
         };
-        let (none, all, more) = (after(0), after(PEEKS), after(PEEKS + 1));
-        assert_eq!(all.0[..4], [START, START, START + 1, START + 1].map(Some));
+        let (none, all, more) = (after(0), after(PEEKS.as_nanos()), after(PEEKS.as_nanos() + 1));
+        assert_eq!(all.0[..4], [START, START, START + Nanos::new(1), START + Nanos::new(1)].map(Some));
         assert!((none.1, none.2) == (all.1, all.2) && all.2 > *all.0.last().unwrap());
         assert_eq!(more.0.iter().filter(|peek| peek.is_none()).count(), 1, "a loop must let time pass");
     }
@@ -192,11 +202,11 @@ mod tests {
     fn an_alarm_rings_when_the_clock_of_the_machine_says_so() {
         let mut clock = Clock::new(START, Skew::default(), 1);
         clock.skew.set(clock.now, 0, 1_000_000 / 4);
-        assert_eq!(clock.alarm(1, 1_250_000, false), START + 1_000_000);
-        clock.now += 400_000;
-        let wanted = START + 1_250_000;
-        assert_eq!(clock.alarm(1, wanted, true), START + 1_000_000);
+        assert_eq!(clock.alarm(1, Nanos::new(1_250_000), false), START + Nanos::new(1_000_000));
+        clock.now += Nanos::new(400_000);
+        let wanted = START + Nanos::new(1_250_000);
+        assert_eq!(clock.alarm(1, wanted, true), START + Nanos::new(1_000_000));
         assert_eq!(clock.alarm(1, START, true), clock.now, "it is in the past");
-        assert_eq!(clock.alarm(1, u64::MAX, false), u64::MAX, "it never rings");
+        assert_eq!(clock.alarm(1, NEVER, false), NEVER, "it never rings");
     }
 }

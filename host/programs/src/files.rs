@@ -27,6 +27,7 @@ pub(crate) use watches::event;
 
 use crate::compat::UnsyncedChange;
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 use mappings::Mappings;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -81,12 +82,12 @@ pub(crate) struct Inode {
     pub(crate) content: Content,
     /// The rights, as in `chmod`.
     pub(crate) mode: u16,
-    /// The time of the last change, in nanoseconds.
-    pub(crate) modified: u64,
+    /// The time of the last change.
+    pub(crate) modified: Nanos,
     /// The time of the last access, as with `relatime`.
-    pub(crate) accessed: u64,
+    pub(crate) accessed: Nanos,
     /// The time at which its times or rights were set, unless it has changed since.
-    pub(crate) attributes_set: Option<u64>,
+    pub(crate) attributes_set: Option<Nanos>,
     /// The number of names.
     pub(crate) names: u64,
     /// The number of open descriptors.
@@ -146,7 +147,7 @@ pub(crate) struct Files {
 
 impl Files {
     /// Creates an empty root folder. Folders and files of the machine come from `disk`.
-    pub(crate) fn new(disk: Disk, now: u64) -> Self {
+    pub(crate) fn new(disk: Disk, now: Nanos) -> Self {
         let (inodes, freed, locks, mappings, watches, pipes) = Default::default();
         let mut files = Self { inodes, disk, can_crash: false, freed, openings: 0, locks, mappings, watches, pipes };
         files.add(Content::Folder { entries: BTreeMap::new(), parent: ROOT, source: None }, now);
@@ -158,7 +159,7 @@ impl Files {
         &self.inodes[id]
     }
 
-    fn add(&mut self, content: Content, now: u64) -> InodeId {
+    fn add(&mut self, content: Content, now: Nanos) -> InodeId {
         let mode = match content {
             Content::Folder { .. } => 0o755,
             Content::File { .. } => 0o644,
@@ -208,7 +209,7 @@ impl Files {
     }
 
     /// Gives an inode a name.
-    fn link(&mut self, resolved: &ResolvedPath, inode: InodeId, now: u64) -> SyscallResult {
+    fn link(&mut self, resolved: &ResolvedPath, inode: InodeId, now: Nanos) -> SyscallResult {
         self.entries(resolved.folder)?.insert(resolved.name.clone(), inode);
         self.inodes[inode].names += 1;
         self.inodes[resolved.folder].modified = now;
@@ -220,7 +221,7 @@ impl Files {
     }
 
     /// Creates an inode at a place that is free.
-    fn create(&mut self, resolved: &ResolvedPath, content: Content, now: u64) -> SyscallResult<InodeId> {
+    fn create(&mut self, resolved: &ResolvedPath, content: Content, now: Nanos) -> SyscallResult<InodeId> {
         if resolved.inode.is_some() {
             return Err(Errno::Exists.into());
         }
@@ -231,27 +232,27 @@ impl Files {
     }
 
     /// Creates an empty file.
-    pub(crate) fn create_file(&mut self, resolved: &ResolvedPath, now: u64) -> SyscallResult<InodeId> {
+    pub(crate) fn create_file(&mut self, resolved: &ResolvedPath, now: Nanos) -> SyscallResult<InodeId> {
         self.create(resolved, Content::File { bytes: Vec::new(), source: None }, now)
     }
 
     /// Creates an empty folder.
-    pub(crate) fn create_folder(&mut self, resolved: &ResolvedPath, now: u64) -> SyscallResult<InodeId> {
+    pub(crate) fn create_folder(&mut self, resolved: &ResolvedPath, now: Nanos) -> SyscallResult<InodeId> {
         self.create(resolved, Content::Folder { entries: BTreeMap::new(), parent: resolved.folder, source: None }, now)
     }
 
     /// Creates a symbolic link.
-    pub(crate) fn create_link(&mut self, resolved: &ResolvedPath, target: &str, now: u64) -> SyscallResult<InodeId> {
+    pub(crate) fn create_link(&mut self, resolved: &ResolvedPath, target: &str, now: Nanos) -> SyscallResult<InodeId> {
         self.create(resolved, Content::Link(target.to_owned()), now)
     }
 
     /// Creates a pipe with a name.
-    pub(crate) fn create_pipe(&mut self, resolved: &ResolvedPath, now: u64) -> SyscallResult<InodeId> {
+    pub(crate) fn create_pipe(&mut self, resolved: &ResolvedPath, now: Nanos) -> SyscallResult<InodeId> {
         self.create(resolved, Content::Device(Device::Pipe), now)
     }
 
     /// Gives a file a second name.
-    pub(crate) fn create_name(&mut self, old: &ResolvedPath, new: &ResolvedPath, now: u64) -> SyscallResult {
+    pub(crate) fn create_name(&mut self, old: &ResolvedPath, new: &ResolvedPath, now: Nanos) -> SyscallResult {
         let inode = old.inode()?;
         match &self.inodes[inode].content {
             _ if new.inode.is_some() => Err(Errno::Exists.into()),
@@ -261,13 +262,13 @@ impl Files {
     }
 
     /// Removes a name. `folder` says whether it must be the name of a folder.
-    pub(crate) fn remove(&mut self, resolved: &ResolvedPath, folder: bool, now: u64) -> SyscallResult {
+    pub(crate) fn remove(&mut self, resolved: &ResolvedPath, folder: bool, now: Nanos) -> SyscallResult {
         self.unlink(resolved, folder, now)?;
         self.report_name(resolved, resolved.inode()?, event::DELETE);
         Ok(())
     }
 
-    fn unlink(&mut self, resolved: &ResolvedPath, folder: bool, now: u64) -> SyscallResult {
+    fn unlink(&mut self, resolved: &ResolvedPath, folder: bool, now: Nanos) -> SyscallResult {
         let inode = resolved.inode()?;
         self.list(inode);
         match (&self.inodes[inode].content, folder) {
@@ -302,7 +303,7 @@ impl Files {
     }
 
     /// Renames an inode. It replaces a file or an empty folder that has the new name.
-    pub(crate) fn rename(&mut self, old: &ResolvedPath, new: &ResolvedPath, now: u64) -> SyscallResult {
+    pub(crate) fn rename(&mut self, old: &ResolvedPath, new: &ResolvedPath, now: Nanos) -> SyscallResult {
         let inode = old.inode()?;
         if new.inode == Some(inode) {
             return Ok(());
@@ -393,7 +394,7 @@ impl Files {
     }
 
     /// Changes the size of a file. New bytes are 0.
-    pub(crate) fn resize(&mut self, inode: InodeId, size: u64, now: u64) -> SyscallResult {
+    pub(crate) fn resize(&mut self, inode: InodeId, size: u64, now: Nanos) -> SyscallResult {
         let len = usize::try_from(size).ok().filter(|_| size <= FILE_BYTES_MAX).ok_or(Errno::Invalid)?;
         self.remember_for_undo(inode, len, usize::MAX)?;
         let before = self.size(inode);
@@ -411,7 +412,7 @@ impl Files {
     }
 
     /// Writes to a file. A gap before `offset` is filled with zeros.
-    pub(crate) fn write(&mut self, inode: InodeId, offset: u64, new: &[u8], now: u64) -> SyscallResult {
+    pub(crate) fn write(&mut self, inode: InodeId, offset: u64, new: &[u8], now: Nanos) -> SyscallResult {
         let end = offset.saturating_add(new.len() as u64);
         let is_allowed = end <= FILE_BYTES_MAX || end <= self.size(inode);
         let (start, end) = match (usize::try_from(offset), usize::try_from(end)) {
@@ -430,7 +431,7 @@ impl Files {
     }
 
     /// Writes back bytes of a mapping. Another mapping keeps its own changes between those that differ.
-    pub(crate) fn write_page(&mut self, inode: InodeId, offset: u64, new: &[u8], now: u64) -> SyscallResult {
+    pub(crate) fn write_page(&mut self, inode: InodeId, offset: u64, new: &[u8], now: Nanos) -> SyscallResult {
         if self.mappings.of(inode).count() < 2 {
             return self.write(inode, offset, new, now);
         }
@@ -446,20 +447,20 @@ impl Files {
     }
 
     /// Sets the time of the last change.
-    pub(crate) fn touch(&mut self, inode: InodeId, now: u64) {
+    pub(crate) fn touch(&mut self, inode: InodeId, now: Nanos) {
         (self.inodes[inode].modified, self.inodes[inode].attributes_set) = (now, None);
     }
 
     /// Notes that the times or the rights of an inode were set, and sets the time of its last access.
-    pub(crate) fn set_attributes(&mut self, inode: InodeId, accessed: Option<u64>, now: u64) {
+    pub(crate) fn set_attributes(&mut self, inode: InodeId, accessed: Option<Nanos>, now: Nanos) {
         let inode = &mut self.inodes[inode];
         (inode.accessed, inode.attributes_set) = (accessed.unwrap_or(inode.accessed), Some(now));
     }
 
     /// Notes a read. Only the first one after a change counts.
-    pub(crate) fn note_access(&mut self, inode: InodeId, now: u64) {
+    pub(crate) fn note_access(&mut self, inode: InodeId, now: Nanos) {
         let inode = &mut self.inodes[inode];
-        if inode.accessed <= inode.attributes_set.unwrap_or(0).max(inode.modified) {
+        if inode.accessed <= inode.attributes_set.unwrap_or(Nanos::ZERO).max(inode.modified) {
             inode.accessed = now;
         }
     }
@@ -482,16 +483,16 @@ mod tests {
 
     #[test]
     fn paths_lead_through_folders_and_links() {
-        let mut files = Files::new(Disk::default(), 0);
+        let mut files = Files::new(Disk::default(), Nanos::ZERO);
         for folder in ["/a", "/a/b", "/c"] {
             let at = resolved(&mut files, folder);
-            files.create_folder(&at, 1).unwrap();
+            files.create_folder(&at, Nanos::new(1)).unwrap();
         }
         let at = resolved(&mut files, "a/b/file");
-        let file = files.create_file(&at, 2).unwrap();
+        let file = files.create_file(&at, Nanos::new(2)).unwrap();
         for (name, target) in [("/c/up", "../a"), ("/c/whole", "/a/b/file"), ("/loop", "loop")] {
             let at = resolved(&mut files, name);
-            files.create_link(&at, target, 3).unwrap();
+            files.create_link(&at, target, Nanos::new(3)).unwrap();
         }
         for path in ["/a/b/file", "a/./b/../b//file", "c/up/b/file", "/c/whole", "/../a/b/file"] {
             assert_eq!(files.find(ROOT, path, true).unwrap().inode, Some(file), "{path}");
@@ -505,8 +506,8 @@ mod tests {
     #[test]
     fn a_look_at_the_size_of_a_file_is_a_use() {
         let (disk, source) = (Disk::default(), PathBuf::from(concat!(env!("CARGO_MANIFEST_DIR"), "/Cargo.toml")));
-        let mut files = Files::new(disk.clone(), 0);
-        files.mount("/file", &source, 0).unwrap();
+        let mut files = Files::new(disk.clone(), Nanos::ZERO);
+        files.mount("/file", &source, Nanos::ZERO).unwrap();
         let file = resolved(&mut files, "/file").inode().unwrap();
         assert!(disk.take_used().is_empty());
         files.note_use(file);
@@ -515,14 +516,14 @@ mod tests {
 
     #[test]
     fn a_file_lives_as_long_as_a_name_or_a_descriptor() {
-        let mut files = Files::new(Disk::default(), 0);
+        let mut files = Files::new(Disk::default(), Nanos::ZERO);
         let at = resolved(&mut files, "/file");
-        let file = files.create_file(&at, 1).unwrap();
-        files.write(file, 3, b"abc", 2).unwrap();
+        let file = files.create_file(&at, Nanos::new(1)).unwrap();
+        files.write(file, 3, b"abc", Nanos::new(2)).unwrap();
         assert_eq!(files.bytes(file).unwrap(), b"\0\0\0abc");
         files.opened(file);
         let at = resolved(&mut files, "/file");
-        files.remove(&at, false, 3).unwrap();
+        files.remove(&at, false, Nanos::new(3)).unwrap();
         assert_eq!((files.size(file), resolved(&mut files, "/file").inode), (6, None));
         files.closed(file);
         assert_eq!(files.size(file), 0);
@@ -530,15 +531,15 @@ mod tests {
 
     #[test]
     fn a_folder_cannot_move_into_itself_and_must_be_empty_to_go() {
-        let mut files = Files::new(Disk::default(), 0);
+        let mut files = Files::new(Disk::default(), Nanos::ZERO);
         for folder in ["/a", "/a/b", "/c"] {
             let at = resolved(&mut files, folder);
-            files.create_folder(&at, 1).unwrap();
+            files.create_folder(&at, Nanos::new(1)).unwrap();
         }
         let [a, inside, c] = ["/a", "/a/b/a", "/c"].map(|path| resolved(&mut files, path));
-        assert_eq!(failure(files.rename(&a, &inside, 2)), Errno::Invalid);
-        assert_eq!(failure(files.remove(&a, true, 2)), Errno::NotEmpty);
-        files.rename(&a, &c, 2).unwrap();
+        assert_eq!(failure(files.rename(&a, &inside, Nanos::new(2))), Errno::Invalid);
+        assert_eq!(failure(files.remove(&a, true, Nanos::new(2))), Errno::NotEmpty);
+        files.rename(&a, &c, Nanos::new(2)).unwrap();
         assert_eq!(files.find(ROOT, "/c/b/..", true).unwrap().inode, a.inode);
     }
 }

@@ -28,6 +28,7 @@ use crate::compat::Quirks;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::files::{CapturedFiles, Descriptor, Descriptors, Files, Interest};
+use crate::nanos::Nanos;
 use crate::net::tcp::LOCALHOST;
 use crate::net::{Network, Stack};
 use crate::random::unusual::Unusual;
@@ -38,13 +39,14 @@ use console::Console;
 use family::Family;
 use machine::Machine;
 use raftbox_check::facts::RaftFacts;
+use raftbox_event::Micros;
 use raftbox_observe::host_line::HostLine;
 use std::any::Any;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The time by which `sched_yield` moves the clock, in nanoseconds. So a loop that yields until a deadline needs few iterations.
-const YIELD: u64 = 20_000;
+/// The time by which `sched_yield` moves the clock. So a loop that yields until a deadline needs few iterations.
+const YIELD: Nanos = Nanos::from_micros(20);
 
 pub(crate) struct Kernel {
     pub(crate) clock: Clock,
@@ -52,7 +54,7 @@ pub(crate) struct Kernel {
     pub(crate) unusual: Unusual,
     pub(crate) interrupter: Interrupter,
     /// The time of the next draw of each failpoint.
-    cooldowns: BTreeMap<u32, u64>,
+    cooldowns: BTreeMap<u32, Nanos>,
     pub(crate) files: Files,
     /// The files that the programs have written, if they are wanted.
     pub(crate) captured_files: Option<CapturedFiles>,
@@ -70,7 +72,7 @@ pub(crate) struct Kernel {
     shared_sockets: sharing::Sockets,
     pub(crate) monitor: Option<Box<dyn Monitor>>,
     /// The virtual time at which a test is ended.
-    deadline: u64,
+    deadline: Nanos,
     /// Whether the user ends the run.
     ends: Option<&'static AtomicBool>,
     /// The old behaviours that a saved run needs.
@@ -88,7 +90,7 @@ impl Kernel {
             clock: Clock::new(START, Skew::of_date(schedule.date_offset()), seed),
             schedule,
             unusual,
-            interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, schedule.late, seed),
+            interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, Nanos::new(schedule.late), seed),
             cooldowns: BTreeMap::new(),
             files: settings.files(&quirks)?,
             captured_files: settings.keeps_files.map(CapturedFiles::new),
@@ -101,7 +103,7 @@ impl Kernel {
             loopback,
             shared_sockets: sharing::Sockets::default(),
             monitor: None,
-            deadline: START.saturating_add(settings.timeout),
+            deadline: START.saturating_add(Nanos::new(settings.timeout)),
             ends: settings.ends,
             quirks,
         })
@@ -114,8 +116,8 @@ impl Kernel {
     }
 
     /// Returns the microseconds since the start of a test.
-    fn micros(&self) -> u64 {
-        (self.clock.now - START) / 1_000
+    fn micros(&self) -> Micros {
+        (self.clock.now - START).as_micros()
     }
 
     /// Returns the sockets of the machine, and its clock.
@@ -132,17 +134,17 @@ impl Kernel {
     }
 
     /// Returns the true time after a read of the clock, which moves it.
-    pub(crate) fn read_clock(&mut self) -> u64 {
-        self.clock.read_within_budget(self.schedule.look, self.schedule.busy_look)
+    pub(crate) fn read_clock(&mut self) -> Nanos {
+        self.clock.read_within_budget(Nanos::new(self.schedule.look), Nanos::new(self.schedule.busy_look))
     }
 
     /// Whether the next read of the monotonic clock can show this time.
-    pub(crate) fn may_be_due(&self, time: u64) -> bool {
-        time <= self.clock.now.saturating_add(self.schedule.look)
+    pub(crate) fn may_be_due(&self, time: Nanos) -> bool {
+        time <= self.clock.now.saturating_add(Nanos::new(self.schedule.look))
     }
 
     /// Returns the date that the clock of the program shows, and does not move the clock. Files have this time.
-    pub(crate) fn date(&self) -> u64 {
+    pub(crate) fn date(&self) -> Nanos {
         if self.quirks.file_times_ignore_skew { self.clock.now } else { self.clock.skew.reading(WALL, self.clock.now) }
     }
 
@@ -165,29 +167,29 @@ impl Kernel {
     }
 
     /// Sleeps until a time. Nothing else can happen, so the clock jumps.
-    pub(crate) fn sleep(&mut self, until: u64) -> SyscallResult {
+    pub(crate) fn sleep(&mut self, until: Nanos) -> SyscallResult {
         if until == NEVER {
             return Err(SyscallError::Ended(Ending::Deadlock));
         }
         if until > self.deadline {
             return Err(SyscallError::Ended(Ending::Timeout));
         }
-        self.clock.sleep(until, self.schedule.oversleep);
+        self.clock.sleep(until, Nanos::new(self.schedule.oversleep));
         Ok(())
     }
 
     /// Gives the turn back to the cluster, until a time or the next input.
-    pub(crate) fn suspend(&mut self, until: u64) -> SyscallResult {
+    pub(crate) fn suspend(&mut self, until: Nanos) -> SyscallResult {
         let machine = self.machine.as_mut().expect("only a cluster has turns");
         machine.suspend(self.clock.now, until, self.console.take())
     }
 
     /// Begins a turn in a cluster, after a wait until a time at most. Returns the seed for the remaining choices, if there is a new one.
-    pub(crate) fn resume(&mut self, until: u64) -> SyscallResult<Option<u64>> {
+    pub(crate) fn resume(&mut self, until: Nanos) -> SyscallResult<Option<u64>> {
         let machine = self.machine.as_mut().expect("only a cluster has turns");
         let now = machine.resume(&mut self.clock)?;
         if now >= until {
-            self.clock.sleep(until, self.schedule.oversleep);
+            self.clock.sleep(until, Nanos::new(self.schedule.oversleep));
         }
         self.clock.now = self.clock.now.max(now);
         if let Some([old, new]) = machine.take_hosts_change() {

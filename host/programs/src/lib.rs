@@ -7,6 +7,7 @@
 //!
 //! | module | contents |
 //! |---|---|
+//! | `nanos` | the unit of time |
 //! | `random`, `ending`, `errno`, `clock`, `memory` | random numbers, endings, error codes, the virtual clock, and the memory of a program |
 //! | [`compat`] | all that only saved runs of earlier releases need; two of its parts have later rows |
 //! | `rewrite` | rewrites modules before they are compiled |
@@ -34,6 +35,7 @@ mod errno;
 mod files;
 mod kernel;
 mod memory;
+mod nanos;
 pub mod native;
 mod net;
 mod process;

@@ -3,8 +3,9 @@
 //! The built-in client (`raftbox-client`) is one. It uses the clock and the TCP of its machine, so faults hit it as they
 //! hit any program. Its code takes no virtual time, and it runs until it calls [`NativeProcess::yield_to_cluster`].
 
-pub use crate::clock::START;
+pub use crate::clock::{NEVER, START};
 pub use crate::errno::{Errno, SyscallError, SyscallResult};
+pub use crate::nanos::Nanos;
 pub use crate::net::Host;
 pub use crate::net::tcp::SocketId;
 pub use crate::random::{Purpose, RandomStream};
@@ -51,12 +52,12 @@ pub struct NativeProcess(Process);
 
 impl NativeProcess {
     /// Returns the true time, and does not move the clock.
-    pub fn now(&self) -> u64 {
+    pub fn now(&self) -> Nanos {
         self.0.kernel.clock.now
     }
 
     /// Ends the turn. The program continues at the time `until`, or at the next input of its machine.
-    pub async fn yield_to_cluster(&mut self, until: u64) -> SyscallResult {
+    pub async fn yield_to_cluster(&mut self, until: Nanos) -> SyscallResult {
         self.0.yield_to_cluster(until).await
     }
 

@@ -9,6 +9,7 @@ mod unix;
 
 use crate::clock::Clock;
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 use ip::is_loopback;
 use raftbox_event::NodeId;
 use sockets::Table;
@@ -30,7 +31,7 @@ pub(crate) trait Network {
     /// Listens at an address. Port 0 means a free one.
     fn listen(&mut self, at: Address) -> SyscallResult<SocketId>;
     /// Connects to an address, from a free port unless `from` has one. The answer comes later.
-    fn dial(&mut self, from: Address, to: Address, now: u64) -> SyscallResult<SocketId>;
+    fn dial(&mut self, from: Address, to: Address, now: Nanos) -> SyscallResult<SocketId>;
     /// Returns the result of `dial`.
     fn connected(&mut self, socket: SocketId) -> SyscallResult;
     /// Accepts a connection.
@@ -44,13 +45,13 @@ pub(crate) trait Network {
         true
     }
     /// Takes up to `most` bytes that have arrived.
-    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>>;
+    fn receive(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>>;
     /// Sends bytes, as far as there is room.
     fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize>;
     /// Ends one direction, or both.
-    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> SyscallResult;
+    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: Nanos) -> SyscallResult;
     /// Closes a listener or a connection.
-    fn close(&mut self, socket: SocketId, now: u64);
+    fn close(&mut self, socket: SocketId, now: Nanos);
     /// Sets an option of a connection. See `host/toolchain/go/v0_1_3/options.go` for the numbers.
     fn set_option(&mut self, _socket: SocketId, _option: u32, _value: u64) -> SyscallResult {
         Err(Errno::NotSupported.into())
@@ -89,7 +90,7 @@ impl Stack {
     }
 
     /// Closes everything: the program has ended, and the machine goes on.
-    pub(crate) fn close_all(&mut self, now: u64) {
+    pub(crate) fn close_all(&mut self, now: Nanos) {
         self.tcp.close_all(now);
         self.udp.close_all();
         self.table = Table::default();
@@ -102,15 +103,15 @@ fn socket_option(option: u32, value: u64) -> Option<SocketOption> {
     let small = || u32::try_from(value).unwrap_or(u32::MAX);
     Some(match option {
         1 => SocketOption::Keepalive(value != 0),
-        2 => SocketOption::KeepaliveIdle(value),
-        3 => SocketOption::KeepaliveInterval(value),
+        2 => SocketOption::KeepaliveIdle(Nanos::new(value)),
+        3 => SocketOption::KeepaliveInterval(Nanos::new(value)),
         4 => SocketOption::KeepaliveCount(small()),
         // 0 is the default, and other values are one more than the number of seconds.
         5 => SocketOption::Linger(small().checked_sub(1)),
         6 => SocketOption::NoDelay(value != 0),
         7 => SocketOption::ReadBuffer(size()),
         8 => SocketOption::WriteBuffer(size()),
-        9 => SocketOption::UserTimeout(value),
+        9 => SocketOption::UserTimeout(Nanos::new(value)),
         _ => return None,
     })
 }
@@ -120,7 +121,7 @@ impl Network for Stack {
         self.tcp.listen(at)
     }
 
-    fn dial(&mut self, from: Address, to: Address, now: u64) -> SyscallResult<SocketId> {
+    fn dial(&mut self, from: Address, to: Address, now: Nanos) -> SyscallResult<SocketId> {
         self.check_reach(to)?;
         self.tcp.dial(Some(from), to, now)
     }
@@ -155,7 +156,7 @@ impl Network for Stack {
         }
     }
 
-    fn receive(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
+    fn receive(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
         if Table::owns(socket) {
             return Ok(self.receive_from(socket, most, false, now)?.1);
         }
@@ -169,11 +170,11 @@ impl Network for Stack {
         if Udp::owns(socket) { self.udp.write(socket, None, bytes) } else { self.tcp.write(socket, bytes, clock.now) }
     }
 
-    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: u64) -> SyscallResult {
+    fn shut_down(&mut self, socket: SocketId, reads: bool, writes: bool, now: Nanos) -> SyscallResult {
         self.tcp.shut_down(socket, reads, writes, now)
     }
 
-    fn close(&mut self, socket: SocketId, now: u64) {
+    fn close(&mut self, socket: SocketId, now: Nanos) {
         if Table::owns(socket) {
             return self.release(socket, now);
         }

@@ -2,6 +2,7 @@
 
 pub(crate) mod unusual;
 
+use crate::nanos::Nanos;
 use raftbox_event::draw::mix;
 use rand_core::Rng as _;
 use rand_pcg::Pcg64Mcg;
@@ -74,6 +75,16 @@ impl RandomStream {
     pub fn below(&mut self, end: u64) -> u64 {
         let product = u128::from(self.0.next_u64()) * u128::from(end);
         u64::try_from(product >> 64).expect("the upper half has 64 bits")
+    }
+
+    /// Returns a duration from `low` to `high`.
+    pub fn duration_within(&mut self, (low, high): (Nanos, Nanos)) -> Nanos {
+        Nanos::new(self.within((low.as_nanos(), high.as_nanos())))
+    }
+
+    /// Returns a duration below `end`, or zero if `end` is zero.
+    pub fn duration_below(&mut self, end: Nanos) -> Nanos {
+        Nanos::new(self.below(end.as_nanos()))
     }
 
     pub(crate) fn fill(&mut self, room: &mut [u8]) {

@@ -4,6 +4,7 @@ use crate::clock;
 use crate::compat::{Quirks, StoredVersions, Version};
 use crate::errno::SyscallResult;
 use crate::files::{Device, Disk, Files};
+use crate::nanos::Nanos;
 use crate::schedule::interrupt;
 use raftbox_scenario::schedule::Variations;
 use serde::{Deserialize, Serialize};
@@ -146,9 +147,9 @@ impl Settings {
 
     /// Returns the files at the start of a run.
     pub(crate) fn files(&self, quirks: &Quirks) -> SyscallResult<Files> {
-        /// The age of the files that are there before the run, in nanoseconds. Their real times would change a run.
-        const AGE: u64 = 3_600_000_000_000;
-        let now = clock::START - if quirks.initial_files_are_new { 0 } else { AGE };
+        /// The age of the files that are there before the run. Their real times would change a run.
+        const AGE: Nanos = Nanos::from_secs(3_600);
+        let now = clock::START - if quirks.initial_files_are_new { Nanos::ZERO } else { AGE };
         let mut files = Files::new(self.disk.clone(), now);
         files.watches.are_like_linux = !quirks.basic_inotify;
         for (path, source) in &self.mounts {

@@ -3,7 +3,7 @@
 use crate::Config;
 use crate::operation::{Action, Operation, Reply};
 use crate::workload::{Generator, Outcome, PAUSE};
-use raftbox_programs::native::{Purpose, RandomStream};
+use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use serde_json::{Value, json};
 
 pub(crate) struct PlainRegisters {
@@ -35,8 +35,8 @@ impl Generator for PlainRegisters {
         value.to_string()
     }
 
-    fn pause(&mut self, _: bool, _: bool) -> (u64, bool) {
-        (self.rng.within(PAUSE), false)
+    fn pause(&mut self, _: bool, _: bool) -> (Nanos, bool) {
+        (self.rng.duration_within(PAUSE), false)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {

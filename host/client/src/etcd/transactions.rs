@@ -6,13 +6,13 @@ use crate::{Config, Plan};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::TRANSACTIONS;
-use raftbox_programs::native::{NativeProcess, RandomStream, SyscallResult};
+use raftbox_programs::native::{NEVER, Nanos, NativeProcess, RandomStream, SyscallResult};
 use serde_json::{Value, json};
 
 /// The start of the keys of all pairs.
 const PREFIX: &str = "kt";
-/// The pause between two transactions, in nanoseconds.
-const PAUSE: (u64, u64) = (20_000_000, 300_000_000);
+/// The pause between two transactions.
+const PAUSE: (Nanos, Nanos) = (Nanos::from_millis(20), Nanos::from_millis(300));
 
 /// Whether a key belongs to a pair.
 pub(super) fn is_own(key: &str) -> bool {
@@ -41,7 +41,7 @@ pub(super) struct Transactions {
     keys: [String; 3],
     pending: Option<Pending>,
     /// The time of the next request.
-    due: u64,
+    due: Nanos,
     sent: usize,
     pub(super) answered: usize,
     /// The value after the last reply, and those of the transactions without a reply.
@@ -55,7 +55,7 @@ impl Transactions {
     }
 
     /// Returns the next time at which it has something to do.
-    pub(super) fn until(&self) -> u64 {
+    pub(super) fn until(&self) -> Nanos {
         self.pending.as_ref().map_or(self.due, |Pending { call, .. }| call.until)
     }
 
@@ -71,7 +71,7 @@ impl Transactions {
     ) -> SyscallResult {
         let now = process.now();
         if is_idle {
-            self.due = u64::MAX;
+            self.due = NEVER;
         }
         if self.pending.is_none() && now >= self.due {
             self.sent += 1;
@@ -89,7 +89,7 @@ impl Transactions {
             self.take(call.server, floor, new, &serde_json::from_str(&text).unwrap_or_default(), record);
             call.close(process);
         }
-        self.due = now + rng.within(PAUSE);
+        self.due = now + rng.duration_within(PAUSE);
         Ok(())
     }
 

@@ -11,20 +11,20 @@ use crate::{Config, Plan, http};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH, WATCH_REQUEST};
-use raftbox_programs::native::{NativeProcess, RandomStream, SyscallResult};
+use raftbox_programs::native::{Nanos, NativeProcess, RandomStream, SyscallResult};
 use serde_json::{Value, json};
 
-/// The time for which a watch stays at one member, and the pause after it, in nanoseconds.
-const STAY: (u64, u64) = (500_000_000, 3_000_000_000);
-const PAUSE: u64 = 100_000_000;
+/// The time for which a watch stays at one member, and the pause after it.
+const STAY: (Nanos, Nanos) = (Nanos::from_millis(500), Nanos::from_secs(3));
+const PAUSE: Nanos = Nanos::from_millis(100);
 /// The first key of the client, and the end of its keys.
 const KEYS: [&str; 2] = ["k", "l"];
 /// The most revisions between the newest one and the start of a watch that begins anew.
 const NEAR: u64 = 12;
 /// One of this many restarted watches also sends a `progress_request` at once.
 const ASKS_EVERY: u64 = 8;
-/// The time after its request from which the events of a watch count as new changes, in nanoseconds.
-const LIVE: u64 = 200_000_000;
+/// The time after its request from which the events of a watch count as new changes.
+const LIVE: Nanos = Nanos::from_millis(200);
 
 #[derive(Default)]
 pub(super) struct Watch {
@@ -32,7 +32,7 @@ pub(super) struct Watch {
     /// The request, with the text of its unfinished message once its head has come.
     call: Option<(Rpc, Option<Vec<u8>>)>,
     /// The time of the current request, or of the next one.
-    due: u64,
+    due: Nanos,
     /// The first revision of the request, and the first one that the watch has not passed.
     start: u64,
     pub(super) next: u64,
@@ -55,7 +55,7 @@ impl Watch {
     }
 
     /// Returns the next time at which it has something to do.
-    pub(super) fn until(&self) -> u64 {
+    pub(super) fn until(&self) -> Nanos {
         self.call.as_ref().map_or(self.due, |(call, _)| call.until)
     }
 
@@ -72,7 +72,7 @@ impl Watch {
         if self.call.is_none() && now >= self.due {
             let request = self.request(record.revision, rng);
             let mut call = Rpc::start(process, config, plan.any_server(rng), &request)?;
-            call.until = now + rng.within(STAY);
+            call.until = now + rng.duration_within(STAY);
             (self.call, self.due) = (Some((call, None)), now);
         }
         let Some((mut call, mut text)) = self.call.take() else { return Ok(()) };

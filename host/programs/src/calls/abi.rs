@@ -4,6 +4,7 @@ use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::files::Descriptor;
 use crate::memory::{GuestPtr, Memory};
+use crate::nanos::Nanos;
 use crate::process::Process;
 use raftbox_sim::stacks::CallKind;
 use std::convert::identity;
@@ -46,6 +47,7 @@ arguments! {
     i32: i32 => identity;
     u64: u64 => identity;
     i64: i64 => identity;
+    Nanos: u64 => Nanos::new;
     GuestPtr: u32 => GuestPtr::new;
 }
 

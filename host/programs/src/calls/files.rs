@@ -5,6 +5,7 @@ use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::MappedRange;
 use crate::files::{Content, Descriptor, Device, InodeId, Open, SyncRequest};
 use crate::memory::{Buffer, GuestPtr, Memory};
+use crate::nanos::Nanos;
 use crate::process::Process;
 use raftbox_event::SyncedBytes;
 
@@ -75,7 +76,8 @@ pub(super) fn put_status(
             put(32, if is_folder { FOLDER_BYTES } else { process.kernel.files.size(id) });
             let times = [inode.accessed, inode.modified, inode.attributes_set.unwrap_or(inode.modified)];
             for (at, time) in [40, 48, 56].into_iter().zip(times) {
-                put(at, if process.kernel.quirks.stat_has_only_mtime { inode.modified } else { time });
+                let time = if process.kernel.quirks.stat_has_only_mtime { inode.modified } else { time };
+                put(at, time.as_nanos());
             }
         }
         Err(kind) => put(16, u64::from(kind)),
@@ -213,8 +215,8 @@ pub(super) fn fd_filestat_set_times(
     process: &mut Process,
     _: &mut Memory<'_>,
     fd: u32,
-    accessed: u64,
-    modified: u64,
+    accessed: Nanos,
+    modified: Nanos,
     flags: u32,
 ) -> SyscallResult {
     let inode = process.descriptors.open(fd)?.inode;
@@ -222,7 +224,7 @@ pub(super) fn fd_filestat_set_times(
 }
 
 /// Sets the times of the last access and of the last change. For each, two flags say whether it stays, is given, or is now.
-pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [u64; 2], flags: u32) -> SyscallResult {
+pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [Nanos; 2], flags: u32) -> SyscallResult {
     let now = process.kernel.date();
     let chosen = |place: usize| match flags >> (2 * place) & 0b11 {
         0 => Ok(None),

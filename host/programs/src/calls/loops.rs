@@ -1,6 +1,7 @@
 //! Decides the [pauses](crate::schedule::loops) of a goroutine or thread that never waits. Go calls the functions here.
 
 use super::abi::{Caller, RAFTBOX, to_errno};
+use crate::nanos::Nanos;
 use crate::process::Process;
 use crate::schedule::loops::{Pause, Round};
 use wasmtime::Linker;
@@ -18,7 +19,7 @@ pub(super) fn pause(caller: &mut Caller<'_>, round: Round) -> wasmtime::Result<P
     let unused = caller.get_fuel()?;
     let Process { kernel, loops, work, .. } = caller.data_mut();
     // Only schedule 4 uses this time. It is 0 in a cluster, because a message can arrive at any moment.
-    let until_event = if kernel.machine.is_some() { 0 } else { round.until_event };
+    let until_event = if kernel.machine.is_some() { Nanos::ZERO } else { round.until_event };
     Ok(loops.pause(Round { until_event, ..round }, work.lap(unused), kernel.clock.now, kernel.schedule()))
 }
 
@@ -33,16 +34,16 @@ pub(super) fn resume(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
 
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "loop_round", |mut caller: Caller<'_>, until_event: u64, reads_clock: u32| {
-        let round = Round { is_slice: false, until_event, reads_clock: reads_clock != 0 };
+        let round = Round { is_slice: false, until_event: Nanos::new(until_event), reads_clock: reads_clock != 0 };
         let Pause { nanos, wants_place } = pause(&mut caller, round)?;
         let process = caller.data_mut();
         let warned = process.loops.take_place().map_or(Ok(()), |place| process.kernel.warn_of_loop(place));
         if wants_place {
             process.loops.expect_frames();
-        } else if nanos > 0 {
+        } else if nanos > Nanos::ZERO {
             process.loops.start_anew();
         }
-        to_errno(warned, process).map(|_| if wants_place { DESCRIBE } else { nanos.cast_signed() })
+        to_errno(warned, process).map(|_| if wants_place { DESCRIBE } else { nanos.as_nanos().cast_signed() })
     })?;
     linker.func_wrap(RAFTBOX, "loop_resumed", |mut caller: Caller<'_>| resume(&mut caller))?;
     Ok(())

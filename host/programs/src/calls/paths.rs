@@ -4,6 +4,7 @@ use super::files::{put_status, set_times};
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{Content, Descriptor, Device, InodeId, LastComponent, PathLookup, ResolvedPath};
 use crate::memory::{Buffer, GuestPtr, Memory};
+use crate::nanos::Nanos;
 use crate::process::Process;
 use raftbox_observe::source::FileRead;
 
@@ -142,8 +143,8 @@ pub(super) fn path_filestat_set_times(
     lookup: u32,
     path_ptr: GuestPtr,
     path_len: u32,
-    accessed: u64,
-    modified: u64,
+    accessed: Nanos,
+    modified: Nanos,
     flags: u32,
 ) -> SyscallResult {
     let inode = find(process, memory, fd, Buffer::new(path_ptr, path_len), lookup)?.inode()?;

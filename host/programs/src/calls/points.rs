@@ -2,6 +2,7 @@
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, record_stack};
 use crate::memory::GuestPtr;
+use crate::nanos::Nanos;
 use crate::process::Process;
 use crate::rewrite::go_stacks::HOOK;
 use crate::schedule::interrupt::{Decision, Point};
@@ -29,7 +30,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             let object = if object == 0 { 0 } else { process.id_prefix() | object };
             let (action, others_are_ready) =
                 (memory.read(GuestPtr::new(action_ptr), action_len).unwrap_or_default(), ready != 0);
-            let is_due = timer != 0 && process.kernel.may_be_due(timer);
+            let is_due = timer != 0 && process.kernel.may_be_due(Nanos::new(timer));
             let is_contended = others_are_ready || is_due;
             let now = process.kernel.clock.has_peeks.then_some(process.kernel.clock.now);
             let decision = process.kernel.interrupter.reach(Point {
@@ -65,6 +66,6 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         let task = process.id_prefix() | task;
         process.kernel.interrupter.resumed(task);
     })?;
-    linker.func_wrap(RAFTBOX, "delay", |caller: Caller<'_>| caller.data().kernel.interrupter.delay)?;
+    linker.func_wrap(RAFTBOX, "delay", |caller: Caller<'_>| caller.data().kernel.interrupter.delay.as_nanos())?;
     Ok(())
 }

@@ -2,10 +2,11 @@
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, to_errno, with_process};
 use super::yielding::wait_until;
-use crate::clock::MONOTONIC;
+use crate::clock::{MONOTONIC, NEVER};
 use crate::errno::Errno;
 use crate::files::Interest;
 use crate::memory::GuestPtr;
+use crate::nanos::Nanos;
 use crate::process::Process;
 use wasmtime::Linker;
 
@@ -43,8 +44,8 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             if process.work.is_exhausted() {
                 return Ok(Errno::Invalid as u32);
             }
-            let until =
-                u64::try_from(delay).map_or(u64::MAX, |delay| process.kernel.clock.alarm(MONOTONIC, delay, false));
+            let until = u64::try_from(delay)
+                .map_or(NEVER, |delay| process.kernel.clock.alarm(MONOTONIC, Nanos::new(delay), false));
             let is_over = |process: &mut Process| until <= process.kernel.clock.now || !ready(process, 1).is_empty();
             let result = wait_until(&mut caller, until, is_over).await?;
             to_errno(result, caller.data_mut())

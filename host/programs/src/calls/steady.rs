@@ -20,7 +20,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "draw", |mut caller: Caller<'_>, stream: u64| caller.data_mut().choices.draw(stream))?;
     linker.func_wrap(RAFTBOX, "glance", |caller: Caller<'_>| {
         let clock = &caller.data().kernel.clock;
-        clock.skew.reading(1, clock.now)
+        clock.skew.reading(1, clock.now).as_nanos()
     })?;
     linker.func_wrap(RAFTBOX, "read_clocks", |mut caller: Caller<'_>, site: u64, times_ptr: u32| {
         let (mut memory, process) = memory_and_process(&mut caller);
@@ -28,7 +28,8 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             return Ok(UNKNOWN_READER);
         };
         let Some(now) = process.kernel.clock.peek(is_logger) else { return Ok(STALE) };
-        let [date, monotonic] = [0, 1].map(|clock| process.kernel.clock.skew.reading(clock, now).to_le_bytes());
+        let [date, monotonic] =
+            [0, 1].map(|clock| process.kernel.clock.skew.reading(clock, now).as_nanos().to_le_bytes());
         to_errno(memory.write(GuestPtr::new(times_ptr), &[date, monotonic].concat()), process).map(|_| 0)
     })?;
     linker.func_wrap(
@@ -51,7 +52,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             memory.read_str(GuestPtr::new(name_ptr), name_len).unwrap_or_default(),
             process.choices.seed(),
         ) {
-            Ok(delay) => Ok(delay),
+            Ok(delay) => Ok(delay.as_nanos()),
             Err(error) => to_errno(Err(error), process).map(|_| 0),
         }
     })?;

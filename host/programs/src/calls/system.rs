@@ -85,7 +85,7 @@ pub(super) fn clock_time_get(
         return Err(Errno::Invalid.into());
     }
     let now = process.runtime.read_clock(&mut process.kernel, clock);
-    memory.write_u64(time_ptr, now)
+    memory.write_u64(time_ptr, now.as_nanos())
 }
 
 pub(super) fn random_get(

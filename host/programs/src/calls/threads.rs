@@ -8,6 +8,7 @@ use crate::compat::v0_1_4;
 use crate::ending::Ending;
 use crate::errno::{SyscallError, SyscallResult};
 use crate::memory::GuestPtr;
+use crate::nanos::Nanos;
 use crate::process::Process;
 use crate::process::fibers;
 use crate::rewrite::call_sites::AFTER;
@@ -18,9 +19,9 @@ use raftbox_scenario::schedule::Variation;
 use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
 
-/// The nanoseconds that a thread pauses after a *slice* of time without a wait. A slice is a fixed number of atomic operations and
+/// The time that a thread pauses after a *slice* of time without a wait. A slice is a fixed number of atomic operations and
 /// polls. So time passes while a loop polls a value.
-const SLICE: u64 = 200_000;
+const SLICE: Nanos = Nanos::from_micros(200);
 
 /// Chooses the next thread. If all wait, time passes, or other programs run.
 async fn choose(caller: &mut Caller<'_>) -> Result<SyscallResult> {
@@ -68,7 +69,7 @@ async fn give_way(caller: &mut Caller<'_>) -> Result<SyscallResult> {
 }
 
 /// Lets the running thread wait.
-pub(super) async fn block(caller: &mut Caller<'_>, event: WaitFor, until: u64) -> Result<SyscallResult> {
+pub(super) async fn block(caller: &mut Caller<'_>, event: WaitFor, until: Nanos) -> Result<SyscallResult> {
     let stack = caller.data().witness.as_ref().map(|_| WasmBacktrace::force_capture(&*caller));
     let (memory, process) = memory_and_process(caller);
     process.threads.current_mut().last_wait = stack.map(|stack| (process.kernel.clock.now, stack));
@@ -81,9 +82,9 @@ pub(super) async fn block(caller: &mut Caller<'_>, event: WaitFor, until: u64) -
 }
 
 /// Lets the running thread stand still for a time, or until all others wait.
-async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
+async fn pause(caller: &mut Caller<'_>, time: Nanos) -> Result<u32> {
     let process = caller.data_mut();
-    if time == 0 {
+    if time == Nanos::ZERO {
         process.threads.hold();
     } else {
         process.threads.pause(process.kernel.clock.now.saturating_add(time));
@@ -96,8 +97,8 @@ async fn pause(caller: &mut Caller<'_>, time: u64) -> Result<u32> {
 async fn end_round(caller: &mut Caller<'_>, is_slice: bool) -> Result<()> {
     let process = caller.data_mut();
     let (alarm, guesses_waiting_loops) = (process.threads.own_alarm(), process.kernel.schedule().guesses_waiting_loops);
-    let slice = if guesses_waiting_loops { v0_1_4::SLICE_PAUSE } else { SLICE };
-    let mut time = if is_slice { slice } else { 0 };
+    let slice = if guesses_waiting_loops { Nanos::new(v0_1_4::SLICE_PAUSE) } else { SLICE };
+    let mut time = if is_slice { slice } else { Nanos::ZERO };
     if process.threads.count_round()
         && !process.kernel.quirks.no_thread_loop_pauses
         && (!guesses_waiting_loops || alarm != NEVER || process.kernel.machine.is_some())
@@ -110,10 +111,10 @@ async fn end_round(caller: &mut Caller<'_>, is_slice: bool) -> Result<()> {
             let warned = process.kernel.warn_of_loop(place(&Vec::from_iter(lines)));
             to_errno(warned, process)?;
         }
-        caller.data_mut().threads.current_mut().is_looping |= nanos > 0;
+        caller.data_mut().threads.current_mut().is_looping |= nanos > Nanos::ZERO;
         time = time.max(nanos);
     }
-    if time > 0 {
+    if time > Nanos::ZERO {
         caller.data_mut().loops.start_anew();
         pause(caller, time).await?;
         caller.data_mut().threads.end_pause();
@@ -161,8 +162,8 @@ fn point(caller: &mut Caller<'_>, object: u32, site: u32) -> Option<bool> {
 fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap_async(RAFTBOX, "futex_wait", |mut caller: Caller<'_>, (futex_ptr, time): (u32, i64)| {
         Box::new(async move {
-            let until =
-                u64::try_from(time).map_or(NEVER, |time| caller.data().kernel.clock.alarm(MONOTONIC, time, false));
+            let until = u64::try_from(time)
+                .map_or(NEVER, |time| caller.data().kernel.clock.alarm(MONOTONIC, Nanos::new(time), false));
             let result = block(&mut caller, WaitFor::Futex(GuestPtr::new(futex_ptr)), until).await?;
             to_errno(result, caller.data_mut())?;
             let is_timed_out = caller.data_mut().threads.current_mut().is_timed_out;
@@ -184,7 +185,7 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
     linker.func_wrap_async(WASI, "sched_yield", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
             caller.data_mut().kernel.yield_now();
-            pause(&mut caller, 0).await
+            pause(&mut caller, Nanos::ZERO).await
         })
     })?;
     linker.func_wrap_async(RAFTBOX, "leave", |mut caller: Caller<'_>, (): ()| {

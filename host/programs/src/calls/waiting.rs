@@ -7,6 +7,7 @@ use crate::clock::NEVER;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::Interest;
 use crate::memory::{GuestPtr, Memory};
+use crate::nanos::Nanos;
 use crate::process::Process;
 use crate::schedule::threads::WaitFor;
 
@@ -27,7 +28,7 @@ struct Event {
 /// The events that a program waits for.
 struct Wait {
     /// The time of the earliest alarm, with its event.
-    alarm: Option<(u64, Event)>,
+    alarm: Option<(Nanos, Event)>,
     /// The descriptors, each with its event.
     descriptors: Vec<(Interest, Event)>,
 }
@@ -54,7 +55,7 @@ impl Wait {
                 wait.descriptors.push((Interest { fd: subject, writes: kind == 2 }, Event { user, kind }));
                 continue;
             }
-            let until = process.kernel.clock.alarm(subject, word(24), bytes[40] & 1 != 0);
+            let until = process.kernel.clock.alarm(subject, Nanos::new(word(24)), bytes[40] & 1 != 0);
             if wait.alarm.is_none_or(|(earliest, _)| until < earliest) {
                 wait.alarm = Some((until, Event { user, kind }));
             }
@@ -63,7 +64,7 @@ impl Wait {
     }
 
     /// Returns the time of the earliest alarm.
-    fn until(&self) -> u64 {
+    fn until(&self) -> Nanos {
         self.alarm.map_or(NEVER, |(until, _)| until)
     }
 

@@ -4,13 +4,14 @@ use super::abi::{Caller, memory_and_process};
 use crate::clock::NEVER;
 use crate::errno::SyscallResult;
 use crate::files::mappings::MappedRange;
+use crate::nanos::Nanos;
 use crate::process::Process;
 use crate::unwind;
 
 /// Waits until `is_over` says so, which it must at the time `until`. Other programs run meanwhile.
 pub(super) async fn wait_until(
     caller: &mut Caller<'_>,
-    until: u64,
+    until: Nanos,
     mut is_over: impl FnMut(&mut Process) -> bool,
 ) -> wasmtime::Result<SyscallResult> {
     let (before, mut result) = (caller.data().kernel.clock.now, Ok(()));
@@ -43,7 +44,7 @@ pub(super) async fn wait_until(
 }
 
 /// Lets other programs run until a time, or the next input.
-pub(super) async fn end_turn(caller: &mut Caller<'_>, until: u64) -> SyscallResult {
+pub(super) async fn end_turn(caller: &mut Caller<'_>, until: Nanos) -> SyscallResult {
     let (mut memory, process) = memory_and_process(caller);
     process.write_back_if_due(&mut memory)?;
     if let Some(witness) = &process.witness

@@ -39,6 +39,9 @@ use std::path::PathBuf;
 
 /// A microsecond in nanoseconds.
 const MICROSECOND: u64 = 1_000;
+/// The start of each run. This simulator keeps its times as plain numbers of nanoseconds.
+const START: u64 = crate::clock::START.as_nanos();
+
 /// The version of the format.
 const FORMAT: u32 = 1;
 /// The most bytes after the first line, unpacked.

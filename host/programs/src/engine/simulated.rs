@@ -6,16 +6,17 @@
 use super::addresses::Addresses;
 use super::lines::Lines;
 use super::storage::Storage;
-use crate::clock::{Clock, START, Skew};
+use crate::clock::{Clock, NEVER, START, Skew};
 use crate::ending::Ending;
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::kernel::Kernel;
 use crate::kernel::machine::Machine;
+use crate::nanos::Nanos;
 use crate::net::tcp;
 use crate::net::{Network, Stack};
-use raftbox_event::{Connection, Signal};
+use raftbox_event::{Connection, Micros, Signal};
 use raftbox_observe::facts;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::DiskRules;
@@ -26,11 +27,11 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// A microsecond in nanoseconds.
-const MICROSECOND: u64 = 1_000;
+const MICROSECOND: i64 = 1_000;
 /// The time after which a program that works gives others their turn.
-const TURN: u64 = 1_000 * MICROSECOND;
+const TURN: Nanos = Nanos::from_millis(1);
 /// The time until a connection to an unused address fails: three unanswered ARP requests.
-const NOBODY: u64 = 3_000_000 * MICROSECOND;
+const NOBODY: Nanos = Nanos::from_secs(3);
 
 /// The reason for a turn.
 #[derive(Debug)]
@@ -78,7 +79,7 @@ pub(crate) struct Simulated {
     turn: Option<Box<Turn>>,
     addresses: Addresses,
     /// The addresses that no machine has, each with the time at which connections to it fail.
-    nobody: BTreeMap<u32, u64>,
+    nobody: BTreeMap<u32, Nanos>,
     stack: Stack,
     /// A signal that has arrived, and that the program has not got yet.
     signal: Option<Signal>,
@@ -88,9 +89,9 @@ pub(crate) struct Simulated {
     /// The answers of the disk that the program has not taken yet.
     answers: BTreeMap<u64, bool>,
     /// The time of the alarm, as the simulator knows it.
-    alarm: Option<u64>,
+    alarm: Option<Micros>,
     /// The time at which the turn began.
-    began: u64,
+    began: Nanos,
     lines: Lines,
     /// Whether a line with `@raft` is a fact.
     reads_facts: bool,
@@ -126,7 +127,7 @@ impl Simulated {
             later: later.saturating_add(schedule.date_offset()),
             answers: BTreeMap::new(),
             alarm: None,
-            began: 0,
+            began: Nanos::ZERO,
             lines: Lines::new(!quirks.lines_need_newline),
             reads_facts: facts.is_some(),
             unwraps_facts: !quirks.only_plain_facts,
@@ -140,16 +141,16 @@ impl Simulated {
     }
 
     /// Begins a turn at the time of the simulator. The clock never goes back.
-    fn begin(&mut self, clock: &mut Clock) -> u64 {
+    fn begin(&mut self, clock: &mut Clock) -> Nanos {
         let (steady, date) = (self.turn().steady(), self.turn().now());
         let ahead = i64::try_from(i128::from(date) - i128::from(steady)).unwrap_or_default();
-        clock.skew = Skew::of_date(ahead.saturating_mul(MICROSECOND.cast_signed()).saturating_add(self.later));
-        self.began = clock.now.max(START + steady * MICROSECOND);
+        clock.skew = Skew::of_date(ahead.saturating_mul(MICROSECOND).saturating_add(self.later));
+        self.began = clock.now.max(START + Nanos::from_micros(steady));
         self.began
     }
 
     /// Passes what the sockets have done to the simulator.
-    fn flush(&mut self, now: u64) -> Result<(), engine::Stop> {
+    fn flush(&mut self, now: Nanos) -> Result<(), engine::Stop> {
         for (ip, datagram) in self.stack.tcp.take_datagrams(now).into_iter().chain(self.stack.udp.take_datagrams()) {
             match self.addresses.machine_at(ip) {
                 Some(to) => {
@@ -174,14 +175,14 @@ impl Simulated {
     }
 
     /// Ends a turn: the alarm rings at `until`, or when the sockets need it.
-    fn end(&mut self, now: u64, until: u64) -> Result<(), engine::Stop> {
+    fn end(&mut self, now: Nanos, until: Nanos) -> Result<(), engine::Stop> {
         assert!(now >= self.began, "the clock does not run backward in a turn");
         self.flush(now)?;
         let timers = self.nobody.values().copied().chain(self.stack.tcp.next_timer());
-        let next = timers.fold(until, u64::min);
-        let alarm = (next != u64::MAX).then(|| next.saturating_sub(START).div_ceil(MICROSECOND));
+        let next = timers.fold(until, Nanos::min);
+        let alarm = (next != NEVER).then(|| next.saturating_sub(START).as_micros_ceil());
         if alarm != self.alarm {
-            self.turn().wake_at(alarm.unwrap_or(u64::MAX))?;
+            self.turn().wake_at(alarm.unwrap_or(Micros::MAX))?;
             self.alarm = alarm;
         }
         Ok(())
@@ -207,24 +208,24 @@ impl Simulated {
     }
 
     /// The program has ended by itself. Its connections are closed, and the machine goes on.
-    pub(crate) fn exit(&mut self, code: u32, printed: &[u8], now: u64) -> Result<(), engine::Stop> {
+    pub(crate) fn exit(&mut self, code: u32, printed: &[u8], now: Nanos) -> Result<(), engine::Stop> {
         self.lines(printed)?;
         if let Some(line) = self.lines.rest() {
             if self.unwraps_facts { self.record(&line) } else { self.turn().print(&line) }?;
         }
         self.stack.close_all(now);
-        self.end(now, u64::MAX)?;
+        self.end(now, NEVER)?;
         self.turn().exit(code)
     }
 
     /// Takes a turn of a machine without a program.
     pub(crate) fn idle(&mut self, clock: &mut Clock) -> Result<(), engine::Stop> {
         clock.now = self.take_input(clock);
-        self.end(clock.now, u64::MAX)
+        self.end(clock.now, NEVER)
     }
 
     /// Takes the turn and the input from the node.
-    fn take_input(&mut self, clock: &mut Clock) -> u64 {
+    fn take_input(&mut self, clock: &mut Clock) -> Nanos {
         let Exchange { turn, input } = std::mem::take(&mut *self.exchange.lock());
         assert!(self.turn.is_none() && turn.is_some(), "a machine gets a turn only after it has returned the last one");
         turn.iter().for_each(|turn| self.addresses.update(turn.roster()));
@@ -268,14 +269,14 @@ fn running(turn: &mut Option<Box<Turn>>) -> &mut Turn {
 }
 
 impl Machine for Simulated {
-    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> SyscallResult {
+    fn suspend(&mut self, now: Nanos, until: Nanos, printed: Vec<u8>) -> SyscallResult {
         self.lines(&printed)?;
         self.end(now, until)?;
         self.return_turn();
         Ok(())
     }
 
-    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<u64> {
+    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<Nanos> {
         Ok(self.take_input(clock))
     }
 

@@ -14,6 +14,7 @@ use crate::compat::Quirks;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::{Mapping, saturating_usize};
 use crate::files::{Content, DirectoryChange, Files, FreedFile, InodeId, Journal, ROOT, SyncRequest};
+use crate::nanos::Nanos;
 use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
 use raftbox_sim::world::metadata::ByteRanges;
@@ -82,11 +83,11 @@ impl Storage {
             // A crash can leave the file shorter than it was.
             about.holes.remove(&(size..u64::MAX));
             used += size - about.holes.within(&(0..size));
-            about.modified.into_iter().for_each(|time| files.touch(inode, time));
+            about.modified.into_iter().for_each(|time| files.touch(inode, Nanos::new(time)));
         }
         for (path, time) in &turn.metadata().folders {
             let folder = files.find(ROOT, path, false).ok().and_then(|place| place.inode);
-            folder.into_iter().for_each(|folder| files.touch(folder, *time));
+            folder.into_iter().for_each(|folder| files.touch(folder, Nanos::new(*time)));
         }
         for (path, inode) in files.paths_below(ROOT, "") {
             if let Some(file) = files.disk_file(inode).filter(|_| !quirks.no_path_notes) {
@@ -215,7 +216,7 @@ impl Storage {
 
     /// Keeps the time of a file or a folder for later boots.
     pub(crate) fn keep_time(&self, turn: &mut Turn, files: &Files, inode: InodeId) {
-        let time = files.inode(inode).modified;
+        let time = files.inode(inode).modified.as_nanos();
         match files.disk_file(inode) {
             _ if self.quirks.restart_loses_file_times => {}
             Some(file) => {

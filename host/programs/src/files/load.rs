@@ -3,12 +3,13 @@
 use super::disk::Entry;
 use super::{Content, Device, Files, InodeId, ROOT, ResolvedPath};
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 use std::collections::BTreeMap;
 use std::path::Path;
 
 impl Files {
     /// Creates all folders of an absolute path, and returns the last one.
-    pub(crate) fn folders(&mut self, path: &str, now: u64) -> SyscallResult<InodeId> {
+    pub(crate) fn folders(&mut self, path: &str, now: Nanos) -> SyscallResult<InodeId> {
         let mut at = ROOT;
         for name in path.split('/').filter(|name| !name.is_empty()) {
             let resolved = self.find(at, name, true)?;
@@ -21,7 +22,7 @@ impl Files {
     }
 
     /// Shows a folder or a file of the machine at a path.
-    pub(crate) fn mount(&mut self, path: &str, source: &Path, now: u64) -> SyscallResult {
+    pub(crate) fn mount(&mut self, path: &str, source: &Path, now: Nanos) -> SyscallResult {
         let entry = self.disk.entry(source).ok_or(Errno::NoEntry)?;
         if entry.is_folder {
             self.mount_folder(path, source, now)
@@ -30,7 +31,7 @@ impl Files {
         }
     }
 
-    fn mount_folder(&mut self, path: &str, folder: &Path, now: u64) -> SyscallResult {
+    fn mount_folder(&mut self, path: &str, folder: &Path, now: Nanos) -> SyscallResult {
         let inode = self.folders(path, now)?;
         match &mut self.inodes[inode].content {
             Content::Folder { source, .. } => *source = Some(folder.to_owned()),
@@ -39,7 +40,7 @@ impl Files {
         Ok(())
     }
 
-    fn mount_file(&mut self, path: &str, file: &Path, size: u64, now: u64) -> SyscallResult {
+    fn mount_file(&mut self, path: &str, file: &Path, size: u64, now: Nanos) -> SyscallResult {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
         let resolved = ResolvedPath { folder: self.folders(folder, now)?, name: name.to_owned(), inode: None };
         self.create(&resolved, Content::File { bytes: Vec::new(), source: Some((file.to_owned(), size)) }, now)?;
@@ -47,7 +48,7 @@ impl Files {
     }
 
     /// Creates a file in memory, with its folders.
-    pub(crate) fn provide(&mut self, path: &str, bytes: &[u8], now: u64) -> SyscallResult {
+    pub(crate) fn provide(&mut self, path: &str, bytes: &[u8], now: Nanos) -> SyscallResult {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
         let folder = self.folders(folder, now)?;
         let resolved = self.find(folder, name, true)?;
@@ -58,7 +59,7 @@ impl Files {
     }
 
     /// Replaces the end of a file that the machine provides, unless the user or the program has changed it.
-    pub(crate) fn replace_provided(&mut self, path: &str, old: &str, new: &str, now: u64) {
+    pub(crate) fn replace_provided(&mut self, path: &str, old: &str, new: &str, now: Nanos) {
         let Ok(ResolvedPath { inode: Some(inode), .. }) = self.find(ROOT, path.trim_start_matches('/'), true) else {
             return;
         };
@@ -70,7 +71,7 @@ impl Files {
         }
     }
 
-    pub(crate) fn provide_device(&mut self, name: &str, device: Device, now: u64) -> SyscallResult {
+    pub(crate) fn provide_device(&mut self, name: &str, device: Device, now: Nanos) -> SyscallResult {
         let folder = self.folders("/dev", now)?;
         let resolved = self.find(folder, name, true)?;
         if resolved.inode.is_none() {

@@ -2,10 +2,11 @@
 
 use super::{Files, InodeId};
 use crate::memory::Buffer;
+use crate::nanos::Nanos;
 use std::ops::Range;
 
-/// The time after which dirty pages are written back, in nanoseconds. Linux usually waits longer, but does not have to.
-const INTERVAL: u64 = 200_000_000;
+/// The time after which dirty pages are written back. Linux usually waits longer, but does not have to.
+const INTERVAL: Nanos = Nanos::from_millis(200);
 
 /// A part of a file in the memory of a process.
 #[derive(Clone, Debug)]
@@ -78,7 +79,7 @@ impl Mapping {
 pub(crate) struct Mappings {
     all: Vec<Mapping>,
     /// The time of the last periodic write-back.
-    written: u64,
+    written: Nanos,
 }
 
 impl Mappings {
@@ -118,7 +119,7 @@ impl Mappings {
     }
 
     /// Whether the periodic write-back is due. The next period then begins.
-    pub(crate) fn take_due(&mut self, now: u64) -> bool {
+    pub(crate) fn take_due(&mut self, now: Nanos) -> bool {
         let is_due = !self.all.is_empty() && now >= self.written + INTERVAL;
         if is_due {
             self.written = now;

@@ -5,6 +5,7 @@
 
 use super::{Content, Files, FreedFile, InodeId, ROOT, ResolvedPath};
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
@@ -62,7 +63,7 @@ pub(crate) struct Journal {
 
 impl Journal {
     /// Reads the journal after a boot, and applies it to the program's files. `rights` overrides the mode that a line sets, by line number.
-    pub(crate) fn read(boot: u32, bytes: &[u8], rights: &BTreeMap<u64, u16>, files: &mut Files, now: u64) -> Self {
+    pub(crate) fn read(boot: u32, bytes: &[u8], rights: &BTreeMap<u64, u16>, files: &mut Files, now: Nanos) -> Self {
         let (mut journal, mut replaced) = (Self { boot, ..Self::default() }, BTreeMap::new());
         let (mut last, mut rest) = (0, bytes);
         while let Some(end) = memchr::memchr(b'\n', rest) {
@@ -198,7 +199,7 @@ impl Files {
     }
 
     /// Does a recorded change again.
-    fn rename_again(&mut self, change: &DirectoryChange, now: u64) -> SyscallResult {
+    fn rename_again(&mut self, change: &DirectoryChange, now: Nanos) -> SyscallResult {
         let mut place = |path: &str| self.find(ROOT, path, false);
         match change {
             DirectoryChange::Folder(path) => {
@@ -281,8 +282,8 @@ mod tests {
             let mut bytes = lines[..count].concat();
             // The next line is torn.
             bytes.extend(lines.get(count).map_or(&b""[..], |line| &line[..line.len() / 2]));
-            let mut files = Files::new(Disk::default(), 0);
-            let journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, 5);
+            let mut files = Files::new(Disk::default(), Nanos::ZERO);
+            let journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, Nanos::new(5));
             assert_eq!(names(&mut files), expected);
             assert_eq!((journal.lines, journal.end), (count as u64, lines[..count].concat().len() as u64));
             assert_eq!(files.on_disk().len(), usize::from(count > 1));
@@ -297,15 +298,15 @@ mod tests {
         let mut bytes = lines.concat();
         let lost = lines[0].len();
         bytes[lost..lost + lines[1].len()].fill(0);
-        let mut files = Files::new(Disk::default(), 0);
-        let mut journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, 5);
+        let mut files = Files::new(Disk::default(), Nanos::ZERO);
+        let mut journal = Journal::read(2, &bytes, &BTreeMap::new(), &mut files, Nanos::new(5));
         assert_eq!(names(&mut files), ["/data"]);
         // The new line fits exactly into the gap.
         let (at, line) = journal.line(&DirectoryChange::File("/data/old".into(), 1));
         assert_eq!((at, line.len()), (lost as u64, lines[1].len()));
         bytes[lost..lost + line.len()].copy_from_slice(&line);
-        let mut files = Files::new(Disk::default(), 0);
-        Journal::read(3, &bytes, &BTreeMap::new(), &mut files, 5);
+        let mut files = Files::new(Disk::default(), Nanos::ZERO);
+        Journal::read(3, &bytes, &BTreeMap::new(), &mut files, Nanos::new(5));
         assert_eq!(names(&mut files), ["/data"]);
         assert!(files.find(ROOT, "/data/old", false).unwrap().inode.is_some());
     }

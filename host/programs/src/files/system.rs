@@ -2,6 +2,7 @@
 
 use super::{Device, Files, ROOT};
 use crate::errno::SyscallResult;
+use crate::nanos::Nanos;
 
 const MACHINE: [(&str, &str); 20] = [
     ("/proc/cpuinfo", "processor\t: 0\nmodel name\t: raftbox\ncpu MHz\t\t: 1000.000\ncpu cores\t: 1\n\n"),
@@ -49,7 +50,7 @@ const PROCESS: [(&str, &str); 7] = [
 
 impl Files {
     /// Creates the link from a process to the file of its program.
-    pub(crate) fn provide_executable(&mut self, pid: u32, path: &str, now: u64) -> SyscallResult {
+    pub(crate) fn provide_executable(&mut self, pid: u32, path: &str, now: Nanos) -> SyscallResult {
         let folder = self.folders(&format!("/proc/{pid}"), now)?;
         let link = self.find(folder, "exe", false)?;
         self.create_link(&link, path, now).map(drop)
@@ -57,7 +58,7 @@ impl Files {
 
     /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine. `has_more` adds
     /// `/dev/tty`, `/bin` and a few other paths, which runs saved before release 0.1.4 lack.
-    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], has_more: bool, now: u64) -> SyscallResult {
+    pub(crate) fn provide_system(&mut self, pid: u32, args: &[Vec<u8>], has_more: bool, now: Nanos) -> SyscallResult {
         let program = String::from_utf8_lossy(args.first().map(Vec::as_slice).unwrap_or_default());
         let name = program.trim_end_matches('\0').rsplit('/').next().unwrap_or_default();
         let stat = format!(

@@ -4,6 +4,7 @@ use crate::clock::NEVER;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
 use crate::files::{Descriptor, Descriptors};
+use crate::nanos::Nanos;
 use crate::settings::Arguments;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -61,14 +62,14 @@ impl Member {
 pub(crate) struct Round {
     pub(crate) spawns: Vec<Spawn>,
     /// The earliest time for which a process waits.
-    until: u64,
+    until: Nanos,
     /// Whether a process has done more than to wait.
     has_progress: bool,
 }
 
 impl Round {
     /// Returns the time until which the machine sleeps, if no process can go on.
-    pub(crate) fn idle_until(&self) -> Option<u64> {
+    pub(crate) fn idle_until(&self) -> Option<Nanos> {
         (!self.has_progress && self.spawns.is_empty()).then_some(self.until)
     }
 }
@@ -207,7 +208,7 @@ impl Family {
     }
 
     /// A process waits, until a time at most.
-    pub(crate) fn note_wait(&mut self, until: u64) {
+    pub(crate) fn note_wait(&mut self, until: Nanos) {
         self.round.until = self.round.until.min(until);
     }
 

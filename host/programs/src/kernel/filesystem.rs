@@ -4,6 +4,7 @@ use super::Kernel;
 use crate::errno::SyscallResult;
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, InodeId, ResolvedPath, SyncRequest, event};
+use crate::nanos::Nanos;
 use std::ops::Range;
 
 impl Kernel {
@@ -74,7 +75,7 @@ impl Kernel {
     }
 
     /// Sets the time of the last change, also on the disk of the machine.
-    pub(crate) fn touch(&mut self, inode: InodeId, time: u64) {
+    pub(crate) fn touch(&mut self, inode: InodeId, time: Nanos) {
         self.files.touch(inode, time);
         self.machine.iter_mut().for_each(|machine| machine.record_mtime(&self.files, inode));
     }

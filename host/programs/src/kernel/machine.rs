@@ -9,6 +9,7 @@ use crate::clock::Clock;
 use crate::errno::SyscallResult;
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
+use crate::nanos::Nanos;
 use crate::net::Network;
 use raftbox_event::Signal;
 use raftbox_observe::roster::Roster;
@@ -18,9 +19,9 @@ use std::ops::Range;
 /// The machine of a program.
 pub(crate) trait Machine: Any + Send {
     /// Ends a turn. The program continues at `until`, or at the next input.
-    fn suspend(&mut self, now: u64, until: u64, printed: Vec<u8>) -> SyscallResult;
+    fn suspend(&mut self, now: Nanos, until: Nanos, printed: Vec<u8>) -> SyscallResult;
     /// Begins a turn, and returns its time.
-    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<u64>;
+    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<Nanos>;
     /// Whether the program has worked so long that others must have their turn.
     fn is_turn_over(&self, _clock: &Clock) -> bool {
         false

@@ -17,6 +17,7 @@ use super::tcp::{Address, LOCALHOST, SocketId};
 use super::unix::{Unix, UnixId};
 use crate::clock::Clock;
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 use options::Key;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -26,7 +27,7 @@ const FIRST: u32 = 1 << 30;
 /// The bit in the number of a socket that is not one of TCP.
 const NOT_TCP: u32 = 1 << 29;
 /// The virtual time that a test takes to send a byte.
-const BYTE_NANOSECONDS: u64 = 1;
+const TIME_PER_BYTE: Nanos = Nanos::new(1);
 
 /// The family of a socket, with its number on Linux.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -221,7 +222,7 @@ impl Stack {
         id: SocketId,
         most: usize,
         peeks: bool,
-        now: u64,
+        now: Nanos,
     ) -> SyscallResult<(Option<Name>, Vec<u8>)> {
         let socket = self.socket(id)?;
         match socket.state {
@@ -252,7 +253,7 @@ impl Stack {
         let count = self.pass_on(id, to, bytes, parcel, clock.now)?;
         // Without a cluster nothing else takes time, so an endless stream would never meet its deadline.
         if self.own == LOCALHOST {
-            clock.now += count as u64 * BYTE_NANOSECONDS;
+            clock.now += count as u64 * TIME_PER_BYTE;
         }
         Ok(count)
     }
@@ -263,7 +264,7 @@ impl Stack {
         to: Option<&Name>,
         bytes: &[u8],
         parcel: Option<u64>,
-        now: u64,
+        now: Nanos,
     ) -> SyscallResult<usize> {
         let socket = self.socket(id)?;
         match (socket.state, to) {
@@ -286,7 +287,7 @@ impl Stack {
     }
 
     /// Ends one direction, or both. Fails with `NotSupported` for UDP and for listeners of TCP.
-    pub(crate) fn stop(&mut self, id: SocketId, reading: bool, writing: bool, now: u64) -> SyscallResult {
+    pub(crate) fn stop(&mut self, id: SocketId, reading: bool, writing: bool, now: Nanos) -> SyscallResult {
         match self.socket(id)?.state {
             State::New | State::Bound(_) => Err(Errno::NotConnected.into()),
             State::Listening(_) | State::Udp(_) => Err(Errno::NotSupported.into()),
@@ -299,7 +300,7 @@ impl Stack {
     }
 
     /// Closes the socket below one of this table.
-    fn end(&mut self, state: State, now: u64) {
+    fn end(&mut self, state: State, now: Nanos) {
         match state {
             State::New | State::Bound(_) => {}
             State::Udp(udp) => self.udp.close(udp),
@@ -311,7 +312,7 @@ impl Stack {
         }
     }
 
-    pub(super) fn release(&mut self, id: SocketId, now: u64) {
+    pub(super) fn release(&mut self, id: SocketId, now: Nanos) {
         if let Some(socket) = self.table.sockets.remove(&id) {
             self.end(socket.state, now);
         }

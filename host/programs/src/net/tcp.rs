@@ -38,8 +38,9 @@ mod tests;
 mod timers;
 
 pub(crate) use super::ip::{Ip, LOCALHOST};
-pub(crate) use options::SocketOption;
 #[cfg(test)]
+use crate::nanos::Nanos;
+pub(crate) use options::SocketOption;
 use segment::describe;
 
 use crate::errno::{Errno, SyscallResult};
@@ -107,7 +108,7 @@ struct Entry {
     /// The listener that it belongs to until it is open.
     listener: Option<SocketId>,
     /// Its time in `Sockets::timers`.
-    timer: Option<u64>,
+    timer: Option<Nanos>,
     /// Whether it is in `Sockets::busy` or `Sockets::busy_inside`.
     is_busy: bool,
 }
@@ -130,8 +131,8 @@ pub(crate) struct Sockets {
     routes: BTreeMap<Route, SocketId>,
     /// The connections that were closed lately, and when they are forgotten.
     remnants: BTreeMap<Route, Remnant>,
-    expiries: VecDeque<(u64, Route)>,
-    timers: BTreeSet<(u64, SocketId)>,
+    expiries: VecDeque<(Nanos, Route)>,
+    timers: BTreeSet<(Nanos, SocketId)>,
     /// The connections that may have something to send: to other machines, and to this one.
     busy: Vec<SocketId>,
     busy_inside: Vec<SocketId>,
@@ -191,13 +192,13 @@ impl Sockets {
     }
 
     /// Begins to connect, from a free port unless `from` has one. [`Sockets::connected`] returns the result.
-    pub(crate) fn dial(&mut self, from: Option<Address>, to: Address, now: u64) -> SyscallResult<SocketId> {
+    pub(crate) fn dial(&mut self, from: Option<Address>, to: Address, now: Nanos) -> SyscallResult<SocketId> {
         let route = self.route(from.unwrap_or_default(), to)?;
         Ok(self.start(route, now))
     }
 
     /// Does the same from an address that [`Sockets::free_address`] has returned. Connections to others may have it too.
-    pub(super) fn dial_bound(&mut self, from: Address, to: Address, now: u64) -> SyscallResult<SocketId> {
+    pub(super) fn dial_bound(&mut self, from: Address, to: Address, now: Nanos) -> SyscallResult<SocketId> {
         let route = self.ends(from, to)?;
         if self.routes.contains_key(&route) {
             return Err(Errno::AddressNotAvailable.into());
@@ -205,7 +206,7 @@ impl Sockets {
         Ok(self.start(route, now))
     }
 
-    fn start(&mut self, route: Route, now: u64) -> SocketId {
+    fn start(&mut self, route: Route, now: Nanos) -> SocketId {
         let id = self.next_id();
         let start = self.first_sequence(id);
         let is_local = self.is_own(route.other.ip);
@@ -266,26 +267,26 @@ impl Sockets {
     }
 
     /// Takes up to `most` bytes that have arrived. None are left at the end of the stream.
-    pub(crate) fn read(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
+    pub(crate) fn read(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
         let bytes = self.connection(socket)?.read(most, now);
         self.settle(socket, now);
         bytes
     }
 
     /// Does the same, and leaves the bytes there.
-    pub(super) fn peek(&mut self, socket: SocketId, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
+    pub(super) fn peek(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
         self.connection(socket)?.peek(most).map_or_else(|| self.read(socket, most, now), Ok)
     }
 
     /// Sends bytes. Returns how many of them fit.
-    pub(crate) fn write(&mut self, socket: SocketId, bytes: &[u8], now: u64) -> SyscallResult<usize> {
+    pub(crate) fn write(&mut self, socket: SocketId, bytes: &[u8], now: Nanos) -> SyscallResult<usize> {
         let count = self.connection(socket)?.write(bytes);
         self.settle(socket, now);
         count
     }
 
     /// Closes one or both directions of a connection.
-    pub(crate) fn shut_down(&mut self, socket: SocketId, reading: bool, writing: bool, now: u64) -> SyscallResult {
+    pub(crate) fn shut_down(&mut self, socket: SocketId, reading: bool, writing: bool, now: Nanos) -> SyscallResult {
         let done = self.connection(socket)?.shut_down(reading, writing);
         self.settle(socket, now);
         done
@@ -304,7 +305,7 @@ impl Sockets {
     }
 
     /// Closes a listener or a connection. What the program has written is still sent, as on Linux.
-    pub(crate) fn close(&mut self, socket: SocketId, now: u64) {
+    pub(crate) fn close(&mut self, socket: SocketId, now: Nanos) {
         if let Some(listener) = self.listeners.remove(&socket) {
             self.listening.remove(&listener.at);
             self.freed.add(listener.at.port);
@@ -327,7 +328,7 @@ impl Sockets {
     }
 
     /// Closes everything: the program has ended, and the machine goes on.
-    pub(crate) fn close_all(&mut self, now: u64) {
+    pub(crate) fn close_all(&mut self, now: Nanos) {
         let held = self.connections.iter().filter(|(_, entry)| !entry.connection.is_released);
         let sockets: Vec<_> = self.listeners.keys().chain(held.map(|(id, _)| id)).copied().collect();
         for socket in sockets {

@@ -3,6 +3,7 @@
 use crate::clock::WALL;
 use crate::errno::Errno;
 use crate::kernel::Kernel;
+use crate::nanos::Nanos;
 
 #[derive(Default)]
 pub(crate) struct Runtime {
@@ -23,7 +24,7 @@ impl Runtime {
     }
 
     /// Returns the time that a clock shows.
-    pub(crate) fn read_clock(&mut self, kernel: &mut Kernel, clock: u32) -> u64 {
+    pub(crate) fn read_clock(&mut self, kernel: &mut Kernel, clock: u32) -> Nanos {
         let peeked = if self.has_free_date && clock == WALL { kernel.clock.peek(false) } else { None };
         let now = match peeked {
             Some(now) => now,

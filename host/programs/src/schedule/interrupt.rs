@@ -18,6 +18,7 @@ mod table;
 pub use raftbox_scenario::schedule::{Choice, PointId, Strategy};
 pub use story::{Step, StepKind};
 
+use crate::nanos::Nanos;
 use crate::random::{Purpose, RandomStream};
 use late::Late;
 use raftbox_event::covered::Covered;
@@ -79,7 +80,7 @@ pub(crate) struct Point<'a> {
     /// Whether an interruption would let anything else run.
     pub(crate) is_contended: bool,
     /// The current time, or `None` if the goroutine must not be delayed here while time passes.
-    pub(crate) now: Option<u64>,
+    pub(crate) now: Option<Nanos>,
 }
 
 /// The answer to a goroutine at a point. `host/toolchain/go/points.go` has the same numbers.
@@ -154,14 +155,14 @@ pub(crate) struct Interrupter {
     visits: Table<u64>,
     described: Option<Description>,
     late: Late,
-    /// The nanoseconds for which the last interrupted goroutine stands still.
-    pub(crate) delay: u64,
+    /// The time for which the last interrupted goroutine stands still.
+    pub(crate) delay: Nanos,
     story: Option<Story>,
     report: Report,
 }
 
 impl Interrupter {
-    pub(crate) fn new(plan: &Plan, drawn: Strategy, late: u64, seed: u64) -> Self {
+    pub(crate) fn new(plan: &Plan, drawn: Strategy, late: Nanos, seed: u64) -> Self {
         let (strategy, wanted) = match &plan.choice {
             None => (drawn, BTreeSet::new()),
             Some(Choice::Drawn(strategy)) => (*strategy, BTreeSet::new()),
@@ -186,7 +187,7 @@ impl Interrupter {
             visits: Table::default(),
             described: None,
             late: Late::new(late, seed),
-            delay: 0,
+            delay: Nanos::ZERO,
             story: plan.tells.then(Story::default),
             report: Report::default(),
         }
@@ -265,7 +266,7 @@ impl Interrupter {
         let now = point.now.filter(|_| is_wanted || self.wanted.is_empty());
         let late = now.and_then(|now| Some((now, self.late.draw(id, keyed.site, now)?)));
         late.into_iter().for_each(|(now, delay)| self.late.spend(keyed.site, now, delay));
-        self.delay = late.map_or(0, |(_, delay)| delay);
+        self.delay = late.map_or(Nanos::ZERO, |(_, delay)| delay);
         let interrupts = late.is_some() || point.is_contended && (is_wanted || self.draw(&keyed, last));
         if self.covers {
             let covered = &mut self.report.covered;
@@ -351,7 +352,7 @@ mod tests {
     /// The interruptions of one goroutine that passes 40 call sites, each with the object that `object` gives it.
     fn interrupted(choice: &str, seed: u64, is_contended: bool, object: fn(u64) -> u64) -> Vec<u64> {
         let plan = Plan { choice: choice.parse().ok(), lists: true, ..Plan::default() };
-        let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), 0, seed);
+        let mut interrupter = Interrupter::new(&plan, Strategy::of(seed), Nanos::ZERO, seed);
         for site in 1..=40 {
             let point = Point {
                 task: 7,

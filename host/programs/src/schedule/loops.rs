@@ -6,13 +6,14 @@
 
 use super::Schedule;
 use crate::compat::v0_1_4;
+use crate::nanos::Nanos;
 use crate::unwind::go::is_standard;
 
 /// The most nanoseconds that a round costs. A longer one is a calculation, such as a cipher, for which a real processor needs far fewer
 /// instructions than WebAssembly.
-const ROUND_MAX: u64 = 100_000;
+const ROUND_MAX: Nanos = Nanos::from_micros(100);
 /// The same for a thread's slice of time, which has thousands of atomic operations.
-const SLICE_MAX: u64 = 4_000_000;
+const SLICE_MAX: Nanos = Nanos::from_millis(4);
 /// The fewest instructions between two pauses. So an event loop can handle several events.
 const QUANTUM: u64 = 300_000;
 /// The most calls that a warning shows for a loop, and the most calls of its stack from which those are chosen.
@@ -24,15 +25,15 @@ const CALLS_MAX: usize = 32;
 pub(crate) struct Round {
     pub(crate) is_slice: bool,
     /// For schedule 4: the time until something can happen without the loop, and whether it reads the clock.
-    pub(crate) until_event: u64,
+    pub(crate) until_event: Nanos,
     pub(crate) reads_clock: bool,
 }
 
 /// The time that a round adds to the debt.
 struct Cost {
-    nanos: u64,
+    nanos: Nanos,
     /// The debt up to which the loop is not paused.
-    free: u64,
+    free: Nanos,
     /// Whether users learn of a pause.
     is_reported: bool,
 }
@@ -40,7 +41,7 @@ struct Cost {
 /// The consequence of a round.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Pause {
-    pub(crate) nanos: u64,
+    pub(crate) nanos: Nanos,
     /// Whether the caller must report the loop's source lines to the user. A process reports only its first paused loop.
     pub(crate) wants_place: bool,
 }
@@ -60,9 +61,9 @@ pub(crate) fn place(calls: &[String]) -> String {
 /// The loops of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Loops {
-    /// The nanoseconds that the process owed at the time `at`.
-    debt: u64,
-    at: u64,
+    /// The time that the process owed at the time `at`.
+    debt: Nanos,
+    at: Nanos,
     /// The instructions since the last pause.
     work: u64,
     guess: v0_1_4::Guess,
@@ -75,20 +76,31 @@ pub(crate) struct Loops {
 
 impl Loops {
     /// Returns the pause after a round with `work` instructions.
-    pub(crate) fn pause(&mut self, round: Round, work: u64, now: u64, schedule: &Schedule) -> Pause {
+    pub(crate) fn pause(&mut self, round: Round, work: u64, now: Nanos, schedule: &Schedule) -> Pause {
         let cost = if schedule.guesses_waiting_loops {
-            let guessed = self.guess.cost(round.until_event, round.reads_clock, work, schedule.free_work);
-            guessed.map(|cost| Cost { nanos: cost.nanos, free: cost.free, is_reported: cost.waits })
+            let guessed = self.guess.cost(round.until_event.as_nanos(), round.reads_clock, work, schedule.free_work);
+            guessed.map(|cost| Cost {
+                nanos: Nanos::new(cost.nanos),
+                free: Nanos::new(cost.free),
+                is_reported: cost.waits,
+            })
         } else {
-            let nanos = work.min(if round.is_slice { SLICE_MAX } else { ROUND_MAX });
-            Some(Cost { nanos, free: schedule.head_start, is_reported: true })
+            let nanos = Nanos::new(work).min(if round.is_slice { SLICE_MAX } else { ROUND_MAX });
+            Some(Cost { nanos, free: Nanos::new(schedule.head_start), is_reported: true })
         };
-        let Some(cost) = cost else { return Pause { nanos: 0, wants_place: false } };
+        let Some(cost) = cost else { return Pause { nanos: Nanos::ZERO, wants_place: false } };
         let rest = self.debt.saturating_sub(now - self.at);
         (self.debt, self.at) = ((rest + cost.nanos).min(2 * cost.free), now);
         self.work += work;
-        let nanos = if self.work < QUANTUM { 0 } else { self.debt.saturating_sub(cost.free).min(schedule.loop_pause) };
-        Pause { nanos, wants_place: nanos > 0 && cost.is_reported && !std::mem::replace(&mut self.is_named, true) }
+        let nanos = if self.work < QUANTUM {
+            Nanos::ZERO
+        } else {
+            self.debt.saturating_sub(cost.free).min(Nanos::new(schedule.loop_pause))
+        };
+        Pause {
+            nanos,
+            wants_place: nanos > Nanos::ZERO && cost.is_reported && !std::mem::replace(&mut self.is_named, true),
+        }
     }
 
     /// A pause begins or ends.
@@ -129,10 +141,10 @@ mod tests {
     /// Returns the milliseconds of the pauses of a loop with these millions of instructions, `work` in each round, and a timer in some seconds.
     fn paused(schedule: Schedule, millions: u64, work: u64, timer: u64, reads_clock: bool) -> u64 {
         let (mut loops, mut now) = (Loops::default(), 0);
-        let round = Round { is_slice: false, until_event: timer * 1_000_000_000, reads_clock };
+        let round = Round { is_slice: false, until_event: Nanos::from_secs(timer), reads_clock };
         for _ in 0..millions * 1_000_000 / work {
-            let pause = loops.pause(round, work, now, &schedule).nanos;
-            assert!(pause <= schedule.loop_pause);
+            let pause = loops.pause(round, work, Nanos::new(now), &schedule).nanos.as_nanos();
+            assert!(pause <= Nanos::new(schedule.loop_pause));
             if pause > 0 {
                 now += pause;
                 loops.start_anew();

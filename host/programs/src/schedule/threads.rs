@@ -6,6 +6,7 @@ use super::choices::Choices;
 use crate::clock::NEVER;
 use crate::files::Interest;
 use crate::memory::GuestPtr;
+use crate::nanos::Nanos;
 use crate::rewrite::call_sites::CallSites;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
@@ -39,7 +40,7 @@ enum State {
     Held,
     Waiting {
         event: WaitFor,
-        until: u64,
+        until: Nanos,
     },
 }
 
@@ -71,7 +72,7 @@ pub(crate) struct Thread {
     /// Whether raftbox has chosen its last wait, and not the program.
     is_paused: bool,
     /// The start and the stack of its last wait, if the run records stacks.
-    pub(crate) last_wait: Option<(u64, wasmtime::WasmBacktrace)>,
+    pub(crate) last_wait: Option<(Nanos, wasmtime::WasmBacktrace)>,
 }
 
 impl Thread {
@@ -105,7 +106,7 @@ pub(crate) struct Threads {
     /// The threads that wait for each address.
     futexes: BTreeMap<GuestPtr, Vec<u32>>,
     /// The times at which waits end, each with its thread.
-    alarms: BTreeSet<(u64, u32)>,
+    alarms: BTreeSet<(Nanos, u32)>,
     /// The threads that wait for descriptors or the disk.
     polling: BTreeSet<u32>,
     /// Whether a descriptor can have become ready since the last check.
@@ -156,12 +157,12 @@ impl Threads {
     }
 
     /// Returns the time of the next alarm.
-    pub(crate) fn alarm(&self) -> u64 {
+    pub(crate) fn alarm(&self) -> Nanos {
         self.alarms.first().map_or(NEVER, |(until, _)| *until)
     }
 
     /// Returns the time of the next alarm that the program has set.
-    pub(crate) fn own_alarm(&self) -> u64 {
+    pub(crate) fn own_alarm(&self) -> Nanos {
         self.alarms.iter().find(|(_, thread)| !self.all[thread].is_paused).map_or(NEVER, |(until, _)| *until)
     }
 
@@ -190,18 +191,18 @@ impl Threads {
     }
 
     /// Lets the running thread wait, because it asks for that.
-    pub(crate) fn block(&mut self, event: WaitFor, until: u64) {
+    pub(crate) fn block(&mut self, event: WaitFor, until: Nanos) {
         (self.current_mut().slices, self.current_mut().is_paused) = (0, false);
         self.park(event, until);
     }
 
     /// Lets the running thread stand still until a time.
-    pub(crate) fn pause(&mut self, until: u64) {
+    pub(crate) fn pause(&mut self, until: Nanos) {
         self.current_mut().is_paused = true;
         self.park(WaitFor::Time, until);
     }
 
-    fn park(&mut self, event: WaitFor, until: u64) {
+    fn park(&mut self, event: WaitFor, until: Nanos) {
         match event {
             WaitFor::Time => {}
             WaitFor::Futex(address) => self.futexes.entry(address).or_default().push(self.running),
@@ -260,7 +261,7 @@ impl Threads {
     }
 
     /// Wakes the threads whose descriptor or sync `is_ready`, or whose time is over.
-    pub(crate) fn wake_due(&mut self, now: u64, choices: &mut Choices, mut is_ready: impl FnMut(&WaitFor) -> bool) {
+    pub(crate) fn wake_due(&mut self, now: Nanos, choices: &mut Choices, mut is_ready: impl FnMut(&WaitFor) -> bool) {
         let mut from = if std::mem::take(&mut self.is_stale) { 0 } else { u32::MAX };
         while let Some(&number) = self.polling.range(from..).next() {
             let State::Waiting { event, .. } = &self.all[&number].state else {

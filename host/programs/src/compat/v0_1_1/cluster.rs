@@ -2,6 +2,7 @@
 //!
 //! Only one program runs at a time, until it waits. The seed determines when each packet arrives, and so the whole run.
 
+use super::START;
 use super::context::DiskFault;
 use super::context::Input;
 use super::log::Event;
@@ -10,7 +11,6 @@ use super::machine::{Machine, TurnResult};
 use super::network::Latencies;
 use super::network::Network;
 use super::sockets::{MachineId, Packet};
-use crate::clock::START;
 use crate::schedule::Schedule;
 use crate::{Ending, Failure, Program, Settings};
 use serde::{Deserialize, Serialize};

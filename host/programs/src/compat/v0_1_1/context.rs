@@ -7,6 +7,7 @@ use crate::ending::Ending;
 use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::{Files, InodeId, SyncRequest};
 use crate::kernel::machine::Machine;
+use crate::nanos::Nanos;
 use crate::net::Network;
 use crate::net::tcp::{Address, SocketId};
 use crate::random::{Purpose, RandomStream};
@@ -143,7 +144,7 @@ impl Released {
             Effect::Write if std::mem::take(&mut self.write_fails) => Err(Errno::Io.into()),
             Effect::Write if self.is_full => Err(Errno::NoSpace.into()),
             Effect::Sync => {
-                clock.now += self.disk.within(self.sync);
+                clock.now += Nanos::new(self.disk.within(self.sync));
                 if std::mem::take(&mut self.sync_fails) { Err(Errno::Io.into()) } else { Ok(()) }
             }
             Effect::Write | Effect::Other => Ok(()),
@@ -158,14 +159,15 @@ fn is_own(ip: u32) -> bool {
 
 impl Machine for Released {
     /// Passes the packets and the output of the program to the cluster.
-    fn suspend(&mut self, now: u64, wakes_at: u64, printed: Vec<u8>) -> SyscallResult {
+    fn suspend(&mut self, now: Nanos, wakes_at: Nanos, printed: Vec<u8>) -> SyscallResult {
         let sent = std::mem::take(&mut self.sockets.outbox);
-        *self.exchange.lock() = Exchange { sent, printed, now, wakes_at, inputs: Vec::new() };
+        *self.exchange.lock() =
+            Exchange { sent, printed, now: now.as_nanos(), wakes_at: wakes_at.as_nanos(), inputs: Vec::new() };
         Ok(())
     }
 
     /// Processes the inputs, and returns the current time.
-    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<u64> {
+    fn resume(&mut self, clock: &mut Clock) -> SyscallResult<Nanos> {
         let (now, inputs) = {
             let mut exchange = self.exchange.lock();
             (exchange.now, std::mem::take(&mut exchange.inputs))
@@ -175,14 +177,14 @@ impl Machine for Released {
                 Input::Packet(packet) => self.sockets.receive(packet, now),
                 Input::Crash(None) => return Err(SyscallError::Ended(Ending::Crash)),
                 Input::Crash(effect) => self.crash_after = effect,
-                Input::Clock { jump, drift } => clock.skew.set(now, jump, drift),
+                Input::Clock { jump, drift } => clock.skew.set(Nanos::new(now), jump, drift),
                 Input::Disk(DiskFault::Sync) => self.sync_fails = true,
                 Input::Disk(DiskFault::Write) => self.write_fails = true,
                 Input::Disk(DiskFault::Full) => self.is_full = true,
                 Input::Disk(DiskFault::Room) => self.is_full = false,
             }
         }
-        Ok(now)
+        Ok(Nanos::new(now))
     }
 
     fn write(&mut self, _: &mut Files, _: InodeId, _: u64, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize> {
@@ -219,11 +221,11 @@ impl Network for Released {
         self.number(Socket::Listener(port))
     }
 
-    fn dial(&mut self, _: Address, to: Address, now: u64) -> SyscallResult<SocketId> {
+    fn dial(&mut self, _: Address, to: Address, now: Nanos) -> SyscallResult<SocketId> {
         let own = self.sockets.id();
         let id = if is_own(to.ip) { Some(own) } else { self.hosts.iter().position(|host| *host == to.ip) };
         let to = sockets::Address { machine: id.ok_or(Errno::Unreachable)?, port: to.port };
-        let end = self.sockets.dial(to, now);
+        let end = self.sockets.dial(to, now.as_nanos());
         self.number(Socket::Stream(end))
     }
 
@@ -257,7 +259,7 @@ impl Network for Released {
         }
     }
 
-    fn receive(&mut self, socket: SocketId, most: usize, _: u64) -> SyscallResult<Vec<u8>> {
+    fn receive(&mut self, socket: SocketId, most: usize, _: Nanos) -> SyscallResult<Vec<u8>> {
         let end = self.end(socket)?;
         self.sockets.read(end, most)
     }
@@ -265,18 +267,18 @@ impl Network for Released {
     fn send(&mut self, socket: SocketId, bytes: &[u8], clock: &mut Clock) -> SyscallResult<usize> {
         let end = self.end(socket)?;
         self.before(Effect::Other, clock)?;
-        self.sockets.write(end, bytes, clock.now)
+        self.sockets.write(end, bytes, clock.now.as_nanos())
     }
 
-    fn shut_down(&mut self, socket: SocketId, _: bool, writes: bool, now: u64) -> SyscallResult {
+    fn shut_down(&mut self, socket: SocketId, _: bool, writes: bool, now: Nanos) -> SyscallResult {
         let end = self.end(socket)?;
-        if writes { self.sockets.finish(end, now) } else { Ok(()) }
+        if writes { self.sockets.finish(end, now.as_nanos()) } else { Ok(()) }
     }
 
-    fn close(&mut self, socket: SocketId, now: u64) {
+    fn close(&mut self, socket: SocketId, now: Nanos) {
         match self.socket(socket) {
-            Ok(Socket::Listener(port)) => self.sockets.close_listener(port, now),
-            Ok(Socket::Stream(end)) => self.sockets.close(end, now),
+            Ok(Socket::Listener(port)) => self.sockets.close_listener(port, now.as_nanos()),
+            Ok(Socket::Stream(end)) => self.sockets.close(end, now.as_nanos()),
             Err(_) => {}
         }
     }

@@ -1,7 +1,7 @@
 //! The events of a run: output, connections, steps, and the ends of programs.
 
+use super::START;
 use super::sockets::{End, MachineId, Packet, Segment};
-use crate::clock::START;
 use crate::ending::Ending;
 use std::collections::BTreeMap;
 

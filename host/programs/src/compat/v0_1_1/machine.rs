@@ -5,6 +5,7 @@ use super::context::{Input, Released, SharedExchange};
 use super::sockets::{MachineId, Packet, Sockets};
 use crate::clock::{Clock, Skew};
 use crate::files::Files;
+use crate::nanos::Nanos;
 use crate::process::{Ended, Execution, Process, run_turn};
 use crate::random::{Purpose, RandomStream};
 use crate::{Ending, Failure};
@@ -88,7 +89,7 @@ impl Machine {
         self.seed = RandomStream::keyed(run.seed, Purpose::Member, key).number();
         let mut process = Process::new(&member.settings, self.seed, run.schedule)
             .map_err(|stop| Failure(format!("cannot provide the files of {}: {stop:?}", member.name)))?;
-        process.kernel.clock = Clock::new(now, self.skew, self.seed);
+        process.kernel.clock = Clock::new(Nanos::new(now), self.skew, self.seed);
         if let Some(files) = self.files.take() {
             process.kernel.files = files;
         }
@@ -128,7 +129,7 @@ impl Machine {
                 Ok(TurnResult { sent: std::mem::take(&mut sockets.outbox), now, ..TurnResult::default() })
             }
             (Input::Clock { jump, drift }, _) => {
-                self.skew.set(now, jump, drift);
+                self.skew.set(Nanos::new(now), jump, drift);
                 Ok(TurnResult::default())
             }
             _ => Ok(TurnResult::default()),
@@ -159,7 +160,7 @@ impl Machine {
         let mut kernel = kernel.into_inner();
         self.execution = None;
         self.missed = None;
-        let now = kernel.clock.now.max(now);
+        let now = kernel.clock.now.as_nanos().max(now);
         self.skew = kernel.clock.skew;
         let mut sockets = kernel.take_machine::<Released>().sockets;
         if ending == Ending::Crash {

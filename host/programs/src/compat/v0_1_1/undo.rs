@@ -61,6 +61,7 @@ impl Files {
 mod tests {
     use super::*;
     use crate::files::{Disk, ROOT};
+    use crate::nanos::Nanos;
     use crate::random::Purpose;
     use std::collections::BTreeSet;
 
@@ -68,15 +69,15 @@ mod tests {
     fn a_crash_keeps_what_was_synced_and_a_first_part_of_the_rest() {
         let mut seen = BTreeSet::new();
         for seed in 0..40 {
-            let mut files = Files::new(Disk::default(), 0);
+            let mut files = Files::new(Disk::default(), Nanos::ZERO);
             files.can_crash();
             let place = files.find(ROOT, "/file", true).unwrap();
-            let file = files.create_file(&place, 1).unwrap();
-            files.write(file, 0, b"durable", 2).unwrap();
+            let file = files.create_file(&place, Nanos::new(1)).unwrap();
+            files.write(file, 0, b"durable", Nanos::new(2)).unwrap();
             files.sync(file);
-            files.write(file, 0, b"DUR", 3).unwrap();
-            files.resize(file, 4, 4).unwrap();
-            files.write(file, 6, b"!", 5).unwrap();
+            files.write(file, 0, b"DUR", Nanos::new(3)).unwrap();
+            files.resize(file, 4, Nanos::new(4)).unwrap();
+            files.write(file, 6, b"!", Nanos::new(5)).unwrap();
             files.crash(&mut RandomStream::new(seed, Purpose::Disk));
             seen.insert(String::from_utf8(files.bytes(file).unwrap().clone()).unwrap());
         }

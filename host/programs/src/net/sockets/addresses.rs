@@ -3,6 +3,7 @@
 use super::options::{IPV6_ONLY, LISTENS, REUSES_ADDRESS, REUSES_PORT};
 use super::{Family, Kind, Name, Socket, State};
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 use crate::net::ip::{self, ALL_4, ALL_6, is_wildcard, localhost_of, overlap};
 use crate::net::tcp::{Address, BACKLOG, SocketId};
 use crate::net::{Network, Stack};
@@ -142,7 +143,7 @@ impl Stack {
     }
 
     /// Connects a socket. For TCP the first call fails with `InProgress`, and a later one has the result.
-    pub(crate) fn connect(&mut self, id: SocketId, name: &Name, now: u64) -> SyscallResult {
+    pub(crate) fn connect(&mut self, id: SocketId, name: &Name, now: Nanos) -> SyscallResult {
         let Socket { state, kind, .. } = *self.socket(id)?;
         let tcp = match (state, name) {
             (State::Unix(unix), Name::Unix(path)) => return self.table.unix.connect(unix, path),
@@ -172,7 +173,7 @@ impl Stack {
     }
 
     /// Fails with the error that the program has not heard of. After a failed `connect`, the socket can try again.
-    pub(super) fn take_failure(&mut self, id: SocketId, now: u64) -> SyscallResult {
+    pub(super) fn take_failure(&mut self, id: SocketId, now: Nanos) -> SyscallResult {
         match self.socket(id)?.state {
             State::New | State::Bound(_) | State::Listening(_) => Ok(()),
             State::Connected(tcp) => self.tcp.connected(tcp),

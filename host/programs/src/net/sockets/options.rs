@@ -2,6 +2,7 @@
 
 use super::{Family, Kind, Socket, State};
 use crate::errno::{Errno, SyscallError, SyscallResult};
+use crate::nanos::Nanos;
 use crate::net::Stack;
 use crate::net::tcp::{SocketId, SocketOption};
 use crate::net::unix::BUFFER_BYTES;
@@ -45,7 +46,6 @@ const UNSUPPORTED: [Key; 8] =
     [(IP, 35), (IP, 39), (IP, 42), (IPV6, 20), (IPV6, 42), (SOCKET, 16), (IP, 20), (IPV6, 74)];
 /// The user and the group of each process.
 const USER: u32 = 1000;
-const SECOND: u64 = 1_000_000_000;
 
 /// Returns the number at a place of a value.
 fn word(value: &[u8], place: usize) -> u32 {
@@ -99,12 +99,12 @@ impl Socket {
         let number = word(&value, 0);
         Some(match key {
             KEEPALIVE => SocketOption::Keepalive(number != 0),
-            IDLE => SocketOption::KeepaliveIdle(u64::from(number) * SECOND),
-            INTERVAL => SocketOption::KeepaliveInterval(u64::from(number) * SECOND),
+            IDLE => SocketOption::KeepaliveIdle(Nanos::from_secs(number.into())),
+            INTERVAL => SocketOption::KeepaliveInterval(Nanos::from_secs(number.into())),
             COUNT => SocketOption::KeepaliveCount(number),
             LINGER => SocketOption::Linger((number != 0).then(|| word(&value, 1))),
             NO_DELAY => SocketOption::NoDelay(number != 0),
-            USER_TIMEOUT => SocketOption::UserTimeout(u64::from(number) * 1_000_000),
+            USER_TIMEOUT => SocketOption::UserTimeout(Nanos::from_millis(number.into())),
             READ_BUFFER => SocketOption::ReadBuffer(number as usize / 2),
             WRITE_BUFFER => SocketOption::WriteBuffer(number as usize / 2),
             _ => return None,
@@ -163,7 +163,7 @@ impl Stack {
     }
 
     /// Returns the value of an option.
-    pub(crate) fn get(&mut self, id: SocketId, key: Key, now: u64) -> SyscallResult<Vec<u8>> {
+    pub(crate) fn get(&mut self, id: SocketId, key: Key, now: Nanos) -> SyscallResult<Vec<u8>> {
         let socket = self.socket(id)?;
         match (key, socket.state) {
             ((level, _), _) if !socket.has_level(level) => Err(Errno::WrongOperation.into()),

@@ -12,6 +12,7 @@ use super::segment::{ACK, END, PROBE, RESET, SYN, Segment};
 use super::timers::{ACKNOWLEDGE, MILLISECOND, Pace};
 use super::{News, Route};
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 
 /// How far a connection is.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -64,23 +65,23 @@ pub(super) struct Connection {
     lost_until: u64,
     /// The place and the time of the last retransmission for a gap that the other end has reported.
     repaired: u64,
-    repaired_at: u64,
+    repaired_at: Nanos,
 
     pace: Pace,
-    repeat_at: Option<u64>,
+    repeat_at: Option<Nanos>,
     /// Since when the other end has confirmed nothing.
-    silent_since: Option<u64>,
+    silent_since: Option<Nanos>,
     /// When bytes that have arrived are acknowledged at the latest.
-    acknowledge_at: Option<u64>,
+    acknowledge_at: Option<Nanos>,
     /// When the other end hears of a gap. Most gaps close soon, because a segment has overtaken another one.
-    gap_at: Option<u64>,
+    gap_at: Option<Nanos>,
     /// The place up to which everything has been acknowledged.
     acknowledged: u64,
     /// When the other end last gave a sign of life.
-    heard: u64,
+    heard: Nanos,
     /// The probes since then, and the time of the latest one.
     probes: u32,
-    probed: u64,
+    probed: Nanos,
     /// The clock of the other end at that sign of life.
     peer_clock: u32,
 }
@@ -93,7 +94,7 @@ impl Connection {
         syn: Option<&Segment>,
         start: u64,
         options: Options,
-        now: u64,
+        now: Nanos,
     ) -> Self {
         let mut connection = Self {
             route,
@@ -172,7 +173,7 @@ impl Connection {
         (!self.incoming.unread.is_empty()).then(|| self.incoming.unread.iter().take(most).copied().collect())
     }
 
-    pub(super) fn read(&mut self, most: usize, now: u64) -> SyscallResult<Vec<u8>> {
+    pub(super) fn read(&mut self, most: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
         if !self.incoming.unread.is_empty() {
             let bytes = self.incoming.read(most, self.pace.round_trip(), now);
             self.must_answer |= self.stage == Stage::Open && self.incoming.has_reopened();
@@ -229,7 +230,7 @@ impl Connection {
     }
 
     /// Takes a segment of the other end. Returns whether it is answered with a reset.
-    pub(super) fn receive(&mut self, segment: &Segment, now: u64) -> bool {
+    pub(super) fn receive(&mut self, segment: &Segment, now: Nanos) -> bool {
         match self.stage {
             Stage::Dialling => self.receive_answer(segment, now),
             Stage::Answering | Stage::Open => self.receive_more(segment, now),
@@ -237,7 +238,7 @@ impl Connection {
         }
     }
 
-    fn receive_answer(&mut self, segment: &Segment, now: u64) -> bool {
+    fn receive_answer(&mut self, segment: &Segment, now: Nanos) -> bool {
         if segment.has(ACK) && segment.expected.wrapping_sub(self.outgoing.start) != 1 {
             return !segment.has(RESET);
         }
@@ -251,7 +252,7 @@ impl Connection {
         false
     }
 
-    fn open(&mut self, segment: &Segment, now: u64) {
+    fn open(&mut self, segment: &Segment, now: Nanos) {
         assert!(!self.was_open, "a connection opens once");
         (self.stage, self.was_open) = (Stage::Open, true);
         self.news = self.is_dialled.then_some(News::Connected);
@@ -260,12 +261,12 @@ impl Connection {
     }
 
     /// The other end has given a sign of life.
-    fn hear(&mut self, segment: &Segment, now: u64) {
+    fn hear(&mut self, segment: &Segment, now: Nanos) {
         (self.heard, self.probes) = (now, 0);
         self.peer_clock = segment.clock;
     }
 
-    fn receive_more(&mut self, segment: &Segment, now: u64) -> bool {
+    fn receive_more(&mut self, segment: &Segment, now: Nanos) -> bool {
         let place = segment.sequence.wrapping_sub(self.incoming.start);
         let needs_answer = segment.length() > 0 || segment.has(PROBE);
         if segment.has(RESET) {
@@ -310,7 +311,7 @@ impl Connection {
 
     /// Takes a reset, with the last bytes before it. If it has overtaken other bytes, it waits for them. They can be lost,
     /// though: then an acknowledgement brings another reset, which does not wait.
-    fn receive_reset(&mut self, segment: &Segment, place: u64, now: u64) {
+    fn receive_reset(&mut self, segment: &Segment, place: u64, now: Nanos) {
         if (self.incoming.next..=self.incoming.next + self.incoming.window()).contains(&place) {
             self.incoming.insert(place, &segment.bytes, false);
             self.reset_at = Some(place + segment.bytes.len() as u64);
@@ -326,11 +327,11 @@ impl Connection {
     }
 
     /// Returns how long to wait for bytes that others have overtaken.
-    fn reordering_window(&self) -> u64 {
+    fn reordering_window(&self) -> Nanos {
         self.pace.round_trip().clamp(MILLISECOND, ACKNOWLEDGE)
     }
 
-    fn take_bytes(&mut self, segment: &Segment, place: u64, now: u64) {
+    fn take_bytes(&mut self, segment: &Segment, place: u64, now: Nanos) {
         let before = self.incoming.next;
         let had_gap = self.incoming.missing() > 0;
         let knows_gap = had_gap && self.gap_at.is_none();
@@ -356,11 +357,11 @@ impl Connection {
     }
 
     /// The other end has everything before a place.
-    fn confirm(&mut self, segment: &Segment, place: u64, now: u64) {
+    fn confirm(&mut self, segment: &Segment, place: u64, now: Nanos) {
         if self.outgoing.confirm(place, segment.window) {
             let round_trip = microseconds(now).wrapping_sub(segment.echo);
             if round_trip < 1 << 31 {
-                self.pace.measure(u64::from(round_trip) * 1000);
+                self.pace.measure(Nanos::from_micros(round_trip.into()));
             }
             (self.pace.tries, self.pace.doubled) = (0, 0);
             (self.repeat_at, self.silent_since) = (None, None);
@@ -381,6 +382,6 @@ impl Connection {
 }
 
 /// Converts a time to the unit of the clock in segments, which starts again after 71 minutes.
-fn microseconds(time: u64) -> u32 {
-    u32::try_from((time / 1000) & u64::from(u32::MAX)).unwrap_or_default()
+fn microseconds(time: Nanos) -> u32 {
+    u32::try_from(time.as_micros() & u64::from(u32::MAX)).unwrap_or_default()
 }

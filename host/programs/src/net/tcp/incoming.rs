@@ -3,6 +3,7 @@
 //! A place in the stream is counted from the sequence number of the other end's `SYN`, which has place 0. The first byte
 //! has place 1.
 
+use crate::nanos::Nanos;
 use std::collections::{BTreeMap, VecDeque};
 
 /// The size of the buffer at the start: what Linux offers with the default `tcp_rmem`.
@@ -32,7 +33,7 @@ pub(super) struct Incoming {
     grows: bool,
     /// The number of bytes that the program has read within a round trip, and when that began.
     taken: usize,
-    taken_since: u64,
+    taken_since: Nanos,
 }
 
 impl Incoming {
@@ -116,7 +117,7 @@ impl Incoming {
 
     /// Takes up to `most` bytes for the program. The buffer grows if the program reads that much within a round trip: then it
     /// reads faster than the buffer lets the sender write.
-    pub(super) fn read(&mut self, most: usize, round_trip: u64, now: u64) -> Vec<u8> {
+    pub(super) fn read(&mut self, most: usize, round_trip: Nanos, now: Nanos) -> Vec<u8> {
         self.check();
         let count = most.min(self.unread.len());
         if now.saturating_sub(self.taken_since) > round_trip {

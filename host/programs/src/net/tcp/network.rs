@@ -5,6 +5,7 @@ use super::remnant::Remnant;
 use super::segment::{ACK, RESET, SYN, Segment};
 use super::{Address, Change, Entry, Ip, Route, SocketId, Sockets};
 use crate::errno::Errno;
+use crate::nanos::Nanos;
 use crate::net::ip::wildcard_of;
 
 /// The most closed connections that are remembered.
@@ -12,14 +13,14 @@ const REMNANTS: usize = 4096;
 
 impl Sockets {
     /// Takes a datagram of another machine. It is dropped if it is damaged, or makes no sense.
-    pub(crate) fn receive(&mut self, from: Ip, datagram: &[u8], now: u64) {
+    pub(crate) fn receive(&mut self, from: Ip, datagram: &[u8], now: Nanos) {
         if let Some(segment) = Segment::decode(datagram).filter(|_| !self.is_own(from)) {
             self.deliver(from, self.own, &segment, now);
         }
     }
 
     /// The network says that an address does not exist. Connections that are being opened fail, and others go on trying.
-    pub(crate) fn unreachable(&mut self, to: Ip, now: u64) {
+    pub(crate) fn unreachable(&mut self, to: Ip, now: Nanos) {
         let is_dialling = |entry: &Entry| entry.connection.stage == Stage::Dialling;
         let entries = self.connections.iter_mut().filter(|(_, entry)| entry.connection.route.other.ip == to);
         let mut failed = Vec::new();
@@ -34,12 +35,12 @@ impl Sockets {
 
     /// Returns when [`Sockets::tick`] must be called, if nothing else happens before. Ask after
     /// [`Sockets::take_datagrams`], which starts the timers of what it sends.
-    pub(crate) fn next_timer(&self) -> Option<u64> {
+    pub(crate) fn next_timer(&self) -> Option<Nanos> {
         self.timers.first().map(|(time, _)| *time)
     }
 
     /// Does what is due.
-    pub(crate) fn tick(&mut self, now: u64) {
+    pub(crate) fn tick(&mut self, now: Nanos) {
         let due: Vec<_> = self.timers.range(..=(now, SocketId(u32::MAX))).map(|(_, id)| *id).collect();
         for id in due {
             if let Some(entry) = self.connections.get_mut(&id) {
@@ -52,7 +53,7 @@ impl Sockets {
 
     /// Returns the datagrams to send, in order, with the addresses of their receivers. Call it at the end of each turn, so that
     /// one acknowledgement can cover several segments and travel with data.
-    pub(crate) fn take_datagrams(&mut self, now: u64) -> Vec<(Ip, Vec<u8>)> {
+    pub(crate) fn take_datagrams(&mut self, now: Nanos) -> Vec<(Ip, Vec<u8>)> {
         self.run_inside(now);
         for id in std::mem::take(&mut self.busy) {
             self.flush(id, now);
@@ -78,13 +79,13 @@ impl Sockets {
     }
 
     /// A connection has changed. If both of its ends are here, the other one learns of it at once, as on Linux.
-    pub(super) fn settle(&mut self, id: SocketId, now: u64) {
+    pub(super) fn settle(&mut self, id: SocketId, now: Nanos) {
         self.touch(id, now);
         self.run_inside(now);
     }
 
     /// Remembers that a connection may have something to send.
-    fn touch(&mut self, id: SocketId, now: u64) {
+    fn touch(&mut self, id: SocketId, now: Nanos) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
         self.changed.insert(id);
         if let Some(news) = entry.connection.news.take().filter(|_| !entry.connection.is_local) {
@@ -100,7 +101,7 @@ impl Sockets {
     }
 
     /// Delivers the segments of this machine to itself, until there are none.
-    fn run_inside(&mut self, now: u64) {
+    fn run_inside(&mut self, now: Nanos) {
         loop {
             if let Some((from, to, segment)) = self.inside.pop_front() {
                 self.deliver(from, to, &segment, now);
@@ -112,7 +113,7 @@ impl Sockets {
         }
     }
 
-    fn flush(&mut self, id: SocketId, now: u64) {
+    fn flush(&mut self, id: SocketId, now: Nanos) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
         entry.is_busy = false;
         let route = entry.connection.route;
@@ -146,7 +147,7 @@ impl Sockets {
     }
 
     /// Forgets a connection that is over, as far as the program has closed it.
-    fn retire(&mut self, id: SocketId, now: u64) {
+    fn retire(&mut self, id: SocketId, now: Nanos) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
         let Some(remnant) = entry.connection.ended(now) else { return };
         let route = entry.connection.route;
@@ -167,14 +168,14 @@ impl Sockets {
         }
     }
 
-    fn remember(&mut self, route: Route, remnant: Remnant, now: u64) {
+    fn remember(&mut self, route: Route, remnant: Remnant, now: Nanos) {
         self.expiries.push_back((remnant.expires, route));
         self.remnants.insert(route, remnant);
         self.forget(now);
     }
 
     /// Forgets closed connections after a minute, and the oldest ones if there are too many.
-    fn forget(&mut self, now: u64) {
+    fn forget(&mut self, now: Nanos) {
         while let Some((time, route)) = self.expiries.front().copied()
             && (time <= now || self.expiries.len() > REMNANTS)
         {
@@ -185,7 +186,7 @@ impl Sockets {
         }
     }
 
-    fn deliver(&mut self, from: Ip, to: Ip, segment: &Segment, now: u64) {
+    fn deliver(&mut self, from: Ip, to: Ip, segment: &Segment, now: Nanos) {
         let route =
             Route { own: Address { port: segment.to, ip: to }, other: Address { port: segment.from, ip: from } };
         let is_first = segment.has(SYN) && !segment.has(ACK) && !segment.has(RESET);
@@ -213,7 +214,7 @@ impl Sockets {
     }
 
     /// Answers the first segment of a connection to a listener.
-    fn answer(&mut self, id: SocketId, route: Route, segment: &Segment, now: u64) {
+    fn answer(&mut self, id: SocketId, route: Route, segment: &Segment, now: Nanos) {
         let Some(listener) = self.listeners.get(&id).filter(|listener| listener.waiting.len() <= listener.backlog)
         else {
             return;
@@ -226,7 +227,7 @@ impl Sockets {
         self.touch(connection, now);
     }
 
-    fn deliver_to(&mut self, id: SocketId, segment: &Segment, now: u64) {
+    fn deliver_to(&mut self, id: SocketId, segment: &Segment, now: Nanos) {
         let entry = self.connections.get_mut(&id).expect("a route leads to a connection");
         let was_answering = entry.connection.stage == Stage::Answering;
         let listener = entry.listener.and_then(|listener| self.listeners.get_mut(&listener));

@@ -1,17 +1,18 @@
 //! The settings of a socket.
 
 use super::timers::{Keepalive, MILLISECOND};
+use crate::nanos::Nanos;
 use crate::random::unusual::SegmentSizes;
 
-/// A setting of a socket. A listener passes its settings on to the connections that it accepts. Times are in nanoseconds.
+/// A setting of a socket. A listener passes its settings on to the connections that it accepts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum SocketOption {
     /// Whether an idle connection probes if the other end still exists. Go turns this on by default.
     Keepalive(bool),
     /// The time without a sign of life before the first probe: 15 s.
-    KeepaliveIdle(u64),
+    KeepaliveIdle(Nanos),
     /// The time between two probes: 15 s.
-    KeepaliveInterval(u64),
+    KeepaliveInterval(Nanos),
     /// The number of probes without an answer after which the connection is broken: 9.
     KeepaliveCount(u32),
     /// `Some(0)`: closing resets the connection and drops what was not sent. Else it is sent in the background.
@@ -19,7 +20,7 @@ pub(crate) enum SocketOption {
     /// Whether small writes are sent at once (`TCP_NODELAY`). This is on by default, as in Go.
     NoDelay(bool),
     /// The time without an answer after which a connection with unconfirmed bytes is broken, or 0 for the default.
-    UserTimeout(u64),
+    UserTimeout(Nanos),
     /// The size of the buffer for bytes that the program has not read.
     ReadBuffer(usize),
     /// The size of the buffer for bytes that the other end has not confirmed.
@@ -35,7 +36,7 @@ pub(super) struct Options {
     /// Whether small writes wait while earlier bytes are unacknowledged (Nagle's algorithm).
     pub(super) collects: bool,
     /// The time without an answer after which the connection is broken, or 0 for the default.
-    pub(super) user_timeout: u64,
+    pub(super) user_timeout: Nanos,
     pub(super) segment_sizes: SegmentSizes,
     pub(super) read_buffer: Option<usize>,
     pub(super) write_buffer: Option<usize>,

@@ -2,6 +2,7 @@
 
 use super::segment::{ACK, END, PROBE, SYN, Segment};
 use super::timers::REMEMBER;
+use crate::nanos::Nanos;
 
 /// The remains of a closed connection, to answer late segments of the other end.
 #[derive(Debug)]
@@ -15,12 +16,12 @@ pub(super) struct Remnant {
     /// Whether the other end has sent everything.
     pub(super) has_ended: bool,
     pub(super) is_dialled: bool,
-    pub(super) expires: u64,
+    pub(super) expires: Nanos,
 }
 
 impl Remnant {
     /// Answers a segment of the other end, if it needs an answer. New bytes are answered with a reset.
-    pub(super) fn receive(&mut self, segment: &Segment, now: u64) -> Option<Segment> {
+    pub(super) fn receive(&mut self, segment: &Segment, now: Nanos) -> Option<Segment> {
         if segment.has(SYN) {
             let is_late = segment.sequence == self.start || !segment.has(ACK);
             return (!is_late).then(|| segment.reset());

@@ -10,7 +10,7 @@ use super::timers::{MILLISECOND, SECOND};
 use super::*;
 use crate::errno::SyscallError;
 
-const MINUTE: u64 = 60 * SECOND;
+const MINUTE: Nanos = Nanos::from_secs(60);
 const SERVER: Ip = 0x0a00_0001;
 const CLIENT: Ip = 0x0a00_0002;
 
@@ -35,17 +35,17 @@ impl Random {
 /// The server, the client, and the network between them.
 struct Network {
     machines: [Sockets; 2],
-    now: u64,
+    now: Nanos,
     random: Random,
     /// The datagrams on their way, by the time of their arrival and their number: the receiver's index, and the bytes.
-    on_way: BTreeMap<(u64, usize), (usize, Vec<u8>)>,
+    on_way: BTreeMap<(Nanos, usize), (usize, Vec<u8>)>,
     /// Everything that was sent: the time, the sender's index, and the description.
-    log: Vec<(u64, usize, String)>,
+    log: Vec<(Nanos, usize, String)>,
     is_cut: bool,
     /// The chance that something happens to a datagram, in percent.
     trouble: u64,
     /// The least and the most time that a datagram needs.
-    latency: (u64, u64),
+    latency: (Nanos, Nanos),
 }
 
 impl Network {
@@ -78,8 +78,8 @@ impl Network {
                         datagram[usize::try_from(place).unwrap()] ^= 1 << self.random.below(8);
                     }
                     let (least, most) = self.latency;
-                    let late = if fate == 3 { 50 * most } else { 0 };
-                    let time = self.now + least + self.random.below(most - least + 1) + late;
+                    let late = if fate == 3 { 50 * most } else { Nanos::ZERO };
+                    let time = self.now + least + Nanos::new(self.random.below((most - least).as_nanos() + 1)) + late;
                     self.on_way.insert((time, 2 * self.log.len() + copy), (receiver, datagram));
                 }
             }
@@ -87,7 +87,7 @@ impl Network {
     }
 
     /// Lets time pass.
-    fn run(&mut self, time: u64) {
+    fn run(&mut self, time: Nanos) {
         let end = self.now + time;
         self.send();
         loop {
@@ -132,9 +132,9 @@ impl Network {
     }
 
     /// Returns the times and texts of what a machine has sent since the last call, in milliseconds from `since`.
-    fn sent(&mut self, machine: usize, since: u64) -> Vec<(u64, String)> {
+    fn sent(&mut self, machine: usize, since: Nanos) -> Vec<(u64, String)> {
         let log = std::mem::take(&mut self.log).into_iter().filter(|(_, sender, _)| *sender == machine);
-        log.map(|(time, _, text)| ((time - since) / MILLISECOND, text)).collect()
+        log.map(|(time, _, text)| ((time - since).as_nanos() / MILLISECOND.as_nanos(), text)).collect()
     }
 
     fn texts(&mut self) -> Vec<String> {

@@ -1,14 +1,16 @@
 //! When a connection sends again, and when it gives up. The numbers are the defaults of Linux, and Go's for keepalive.
 
-pub(super) const MILLISECOND: u64 = 1_000_000;
-pub(super) const SECOND: u64 = 1000 * MILLISECOND;
+use crate::nanos::Nanos;
+
+pub(super) const MILLISECOND: Nanos = Nanos::from_millis(1);
+pub(super) const SECOND: Nanos = Nanos::from_secs(1);
 
 /// The time until the first repetition, before the round trip is known.
-const FIRST: u64 = SECOND;
+const FIRST: Nanos = Nanos::from_secs(1);
 /// The least time until a repetition, beyond the round trip.
-const LEAST: u64 = 200 * MILLISECOND;
+const LEAST: Nanos = Nanos::from_millis(200);
 /// The most time between two repetitions.
-const MOST: u64 = 120 * SECOND;
+const MOST: Nanos = Nanos::from_secs(120);
 
 /// The repetitions of a `SYN` (`tcp_syn_retries`): it gives up after 127 s.
 pub(super) const DIAL_TRIES: u32 = 6;
@@ -21,14 +23,14 @@ pub(super) const CLOSED_TRIES: u32 = 8;
 
 /// An acknowledgement waits this time for data that it can travel with. Linux waits from 40 to 200 ms. In this time two
 /// heartbeats of a usual cluster arrive, and the other end repeats nothing yet: see [`LEAST`].
-pub(super) const ACKNOWLEDGE: u64 = 150 * MILLISECOND;
+pub(super) const ACKNOWLEDGE: Nanos = Nanos::from_millis(150);
 /// A closed connection is remembered for this time (`TCP_TIMEWAIT_LEN`, `tcp_fin_timeout`).
-pub(super) const REMEMBER: u64 = 60 * SECOND;
+pub(super) const REMEMBER: Nanos = Nanos::from_secs(60);
 
 #[derive(Clone, Copy, Debug)]
 struct RoundTrip {
-    mean: u64,
-    deviation: u64,
+    mean: Nanos,
+    deviation: Nanos,
 }
 
 /// The round trip of a connection, and the tries since the other end last answered (RFC 6298).
@@ -43,7 +45,7 @@ pub(super) struct Pace {
 
 impl Pace {
     /// Takes a measured round trip.
-    pub(super) fn measure(&mut self, time: u64) {
+    pub(super) fn measure(&mut self, time: Nanos) {
         self.measured = Some(match self.measured {
             None => RoundTrip { mean: time, deviation: time / 2 },
             Some(RoundTrip { mean, deviation }) => {
@@ -53,12 +55,12 @@ impl Pace {
     }
 
     /// Returns the mean round trip, or 0 if it is unknown.
-    pub(super) fn round_trip(&self) -> u64 {
-        self.measured.map_or(0, |measured| measured.mean)
+    pub(super) fn round_trip(&self) -> Nanos {
+        self.measured.map_or(Nanos::ZERO, |measured| measured.mean)
     }
 
     /// Returns the time until the next repetition.
-    pub(super) fn pause(&self) -> u64 {
+    pub(super) fn pause(&self) -> Nanos {
         let pause = self.measured.map_or(FIRST, |RoundTrip { mean, deviation }| mean + LEAST.max(4 * deviation));
         pause.saturating_mul(1 << self.doubled.min(20)).min(MOST)
     }
@@ -75,9 +77,9 @@ impl Pace {
 pub(super) struct Keepalive {
     pub(super) is_on: bool,
     /// The time without a sign of life before the first probe.
-    pub(super) idle: u64,
+    pub(super) idle: Nanos,
     /// The time between two probes.
-    pub(super) interval: u64,
+    pub(super) interval: Nanos,
     /// The number of probes without an answer after which the connection is broken.
     pub(super) count: u32,
 }

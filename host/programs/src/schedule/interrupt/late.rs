@@ -2,6 +2,7 @@
 
 use super::PointId;
 use crate::clock::DelayBudget;
+use crate::nanos::Nanos;
 use crate::random::{Purpose, RandomStream};
 use std::collections::BTreeMap;
 
@@ -9,21 +10,23 @@ use std::collections::BTreeMap;
 const SITE_SHARE: u64 = 16;
 /// The number of longest delays that a program can have in a row.
 const BURST: u64 = 2;
+/// The shortest delay.
+const SHORTEST: Nanos = Nanos::new(1);
 
 #[derive(Debug, Default)]
 pub(super) struct Late {
-    /// The longest delay, in nanoseconds.
-    most: u64,
+    /// The longest delay.
+    most: Nanos,
     seed: u64,
     /// One of this many call sites can be late.
     sites: u64,
     /// The time until which each call site gets no new delay.
-    cooldowns: BTreeMap<u64, u64>,
+    cooldowns: BTreeMap<u64, Nanos>,
     all_sites: DelayBudget,
 }
 
 impl Late {
-    pub(super) fn new(most: u64, seed: u64) -> Self {
+    pub(super) fn new(most: Nanos, seed: u64) -> Self {
         let mut late = Self { most, ..Self::default() };
         late.reseed(seed);
         late
@@ -35,9 +38,9 @@ impl Late {
     }
 
     /// Returns the delay that a point would have. Each seed has its own call sites: half of them, an eighth, or fewer.
-    pub(super) fn draw(&self, (task, number): PointId, site: u64, now: u64) -> Option<u64> {
+    pub(super) fn draw(&self, (task, number): PointId, site: u64, now: Nanos) -> Option<Nanos> {
         let rng = |key| RandomStream::keyed(self.seed, Purpose::Late, key);
-        if self.most == 0
+        if self.most == Nanos::ZERO
             || self.all_sites.is_spent(now, self.most.saturating_mul(BURST))
             || rng([0, site, 0]).below(self.sites) != 0
             || self.cooldowns.get(&site).is_some_and(|until| now < *until)
@@ -46,12 +49,12 @@ impl Late {
         }
         let mut own = rng([1, task, number]);
         let most = self.most >> own.below(4);
-        (own.below(2) == 0).then(|| 1 + own.below(most.max(1)))
+        (own.below(2) == 0).then(|| SHORTEST + own.duration_below(most.max(SHORTEST)))
     }
 
     /// A goroutine is late at a call site.
-    pub(super) fn spend(&mut self, site: u64, now: u64, delay: u64) {
-        assert!((1..=self.most).contains(&delay), "a goroutine is not later than its schedule allows");
+    pub(super) fn spend(&mut self, site: u64, now: Nanos, delay: Nanos) {
+        assert!((SHORTEST..=self.most).contains(&delay), "a goroutine is not later than its schedule allows");
         self.cooldowns.insert(site, now.saturating_add(delay.saturating_mul(SITE_SHARE)));
         self.all_sites.spend(now, delay);
     }
@@ -64,12 +67,12 @@ mod tests {
     #[test]
     fn a_busy_program_is_late_for_about_a_quarter_of_the_time_at_most() {
         let total = |most, seed| {
-            let (mut late, mut total) = (Late::new(most, seed), 0);
+            let (mut late, mut total) = (Late::new(Nanos::new(most), seed), 0);
             for now in 0..20_000 {
-                let Some(delay) = late.draw((1, now), now % 997, now) else { continue };
-                assert!(delay <= most);
-                late.spend(now % 997, now, delay);
-                total += delay;
+                let Some(delay) = late.draw((1, now), now % 997, Nanos::new(now)) else { continue };
+                assert!(delay.as_nanos() <= most);
+                late.spend(now % 997, Nanos::new(now), delay);
+                total += delay.as_nanos();
             }
             total
         };

@@ -1,6 +1,7 @@
 //! Records the *story* of a run: the steps of goroutines around each interruption. The other steps are only counted.
 
 use super::Point;
+use crate::nanos::Nanos;
 use serde::Serialize;
 use std::collections::{BTreeMap, VecDeque};
 
@@ -57,10 +58,10 @@ pub(super) struct Story {
 }
 
 impl Story {
-    /// Adds a step. If it is interrupted, it has a `delay` in nanoseconds, which can be 0.
-    pub(super) fn add(&mut self, point: &Point<'_>, place: String, delay: Option<u64>) {
+    /// Adds a step. If it is interrupted, it has a `delay`, which can be 0.
+    pub(super) fn add(&mut self, point: &Point<'_>, place: String, delay: Option<Nanos>) {
         let (interrupts, late_us) =
-            (delay.is_some(), delay.filter(|delay| *delay > 0).map(|delay| delay.div_ceil(1_000)));
+            (delay.is_some(), delay.filter(|delay| *delay > Nanos::ZERO).map(|delay| delay.as_micros_ceil()));
         // A task of tokio reaches its point again after an interruption.
         let kind = match (self.pending.remove(&point.task), interrupts) {
             (_, true) => StepKind::Interrupted,

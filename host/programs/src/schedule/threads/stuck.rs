@@ -54,7 +54,11 @@ impl Threads {
         let waiters = waiting.filter_map(|(number, thread)| {
             let (since, stack) = thread.last_wait.as_ref()?;
             let call = call_sites.own_call(stack).map(|site| call_sites.text(site.action).into());
-            Some(Waiter { wait: [(*number).into(), *since], call, frames: unwind::of_thread(call_sites, stack) })
+            Some(Waiter {
+                wait: [(*number).into(), since.as_nanos()],
+                call,
+                frames: unwind::of_thread(call_sites, stack),
+            })
         });
         Some(waiters.collect())
     }

@@ -2,6 +2,7 @@
 
 use super::{Connection, Stage, microseconds};
 use crate::errno::Errno;
+use crate::nanos::Nanos;
 use crate::net::tcp::outgoing::Chunk;
 use crate::net::tcp::remnant::Remnant;
 use crate::net::tcp::segment::{ACK, END, PROBE, RESET, SYN, Segment};
@@ -10,14 +11,14 @@ use crate::random::unusual::SegmentSizes;
 
 impl Connection {
     /// Returns when [`Connection::tick`] must be called.
-    pub(in crate::net::tcp) fn next_timer(&self) -> Option<u64> {
+    pub(in crate::net::tcp) fn next_timer(&self) -> Option<Nanos> {
         if self.stage == Stage::Over {
             return None;
         }
         [self.repeat_at, self.acknowledge_at, self.gap_at, self.probe_at()].into_iter().flatten().min()
     }
 
-    fn probe_at(&self) -> Option<u64> {
+    fn probe_at(&self) -> Option<Nanos> {
         let keepalive = self.options.keepalive;
         let is_idle = !self.outgoing.is_in_flight() && !self.outgoing.is_waiting();
         let is_on = keepalive.is_on && self.stage == Stage::Open && is_idle && !self.is_local && !self.is_released;
@@ -28,13 +29,14 @@ impl Connection {
     }
 
     /// Does what is due.
-    pub(in crate::net::tcp) fn tick(&mut self, now: u64) {
-        let is_due = |time: Option<u64>| time.is_some_and(|time| time <= now);
+    pub(in crate::net::tcp) fn tick(&mut self, now: Nanos) {
+        let is_due = |time: Option<Nanos>| time.is_some_and(|time| time <= now);
         self.must_answer |= is_due(self.acknowledge_at) || is_due(self.gap_at);
         self.acknowledge_at.take_if(|time| *time <= now);
         self.gap_at.take_if(|time| *time <= now);
         if is_due(self.probe_at()) {
-            let is_late = self.options.user_timeout > 0 && now.saturating_sub(self.heard) >= self.options.user_timeout;
+            let is_late =
+                self.options.user_timeout > Nanos::ZERO && now.saturating_sub(self.heard) >= self.options.user_timeout;
             if self.probes >= self.options.keepalive.count || (is_late && self.probes > 0) {
                 self.abort();
                 return self.fail(Errno::TimedOut);
@@ -57,7 +59,7 @@ impl Connection {
         }
     }
 
-    fn gives_up(&self, now: u64) -> bool {
+    fn gives_up(&self, now: Nanos) -> bool {
         let tries = match self.stage {
             Stage::Dialling => DIAL_TRIES,
             Stage::Answering => ANSWER_TRIES,
@@ -65,13 +67,13 @@ impl Connection {
             _ => DATA_TRIES,
         };
         match self.options.user_timeout {
-            0 => self.pace.tries >= tries,
+            Nanos::ZERO => self.pace.tries >= tries,
             limit => self.silent_since.is_some_and(|since| now.saturating_sub(since) >= limit),
         }
     }
 
     /// Creates a segment with the present state.
-    fn segment(&mut self, flags: u8, place: u64, bytes: Vec<u8>, now: u64) -> Segment {
+    fn segment(&mut self, flags: u8, place: u64, bytes: Vec<u8>, now: Nanos) -> Segment {
         let has_told_gap = self.gap_at.is_none();
         Segment {
             flags,
@@ -87,12 +89,12 @@ impl Connection {
         }
     }
 
-    fn data(&mut self, chunk: Chunk, now: u64) -> Segment {
+    fn data(&mut self, chunk: Chunk, now: Nanos) -> Segment {
         self.segment(if chunk.ends { ACK | END } else { ACK }, chunk.place, chunk.bytes, now)
     }
 
     /// Returns the segments to send.
-    pub(in crate::net::tcp) fn take_segments(&mut self, now: u64) -> Vec<Segment> {
+    pub(in crate::net::tcp) fn take_segments(&mut self, now: Nanos) -> Vec<Segment> {
         let mut segments = Vec::new();
         let repeats = self.repeats.take();
         match self.stage {
@@ -142,7 +144,7 @@ impl Connection {
     }
 
     /// Sends what the program has written. While the other end does not answer, only old bytes are repeated.
-    fn send_new(&mut self, segments: &mut Vec<Segment>, now: u64) {
+    fn send_new(&mut self, segments: &mut Vec<Segment>, now: Nanos) {
         if self.outgoing.is_in_flight() && self.pace.tries > 0 {
             return;
         }
@@ -157,7 +159,7 @@ impl Connection {
         }
     }
 
-    fn schedule_repeat(&mut self, now: u64) {
+    fn schedule_repeat(&mut self, now: Nanos) {
         let waits_for_room = self.outgoing.is_waiting() && !self.is_local;
         if !self.outgoing.is_in_flight() && !waits_for_room {
             (self.repeat_at, self.silent_since) = (None, None);
@@ -165,14 +167,14 @@ impl Connection {
         }
         let since = *self.silent_since.get_or_insert(now);
         let mut at = now.saturating_add(self.pace.pause());
-        if self.options.user_timeout > 0 {
+        if self.options.user_timeout > Nanos::ZERO {
             at = at.min(since.saturating_add(self.options.user_timeout));
         }
         self.repeat_at.get_or_insert(at);
     }
 
     /// Returns `Some` if the connection is over, and has nothing left to send. It holds a remnant if late segments still need answers.
-    pub(in crate::net::tcp) fn ended(&self, now: u64) -> Option<Option<Remnant>> {
+    pub(in crate::net::tcp) fn ended(&self, now: Nanos) -> Option<Option<Remnant>> {
         if self.stage == Stage::Over {
             return (!self.must_reset).then_some(None);
         }
