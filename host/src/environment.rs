@@ -65,11 +65,19 @@ impl Environment {
         let _shown =
             self.show_progress(&format!("compiling {name} to machine code, {} MB", module.len().div_ceil(1_000_000)));
         let cache = self.cache.as_deref();
-        let compiled = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
-            "" => Program::new(module, cache),
-            "optimizing" => Program::with_compiler(module, cache, Compiler::Optimizing),
-            "baseline" => Program::with_compiler(module, cache, Compiler::Baseline),
+        let compiler = match &*std::env::var_os(COMPILER).unwrap_or_default().to_string_lossy() {
+            "" => None,
+            "optimizing" => Some(Compiler::Optimizing),
+            "baseline" => Some(Compiler::Baseline),
             other => return Err(wrong(format!("{COMPILER} is {other:?}; expected baseline or optimizing"))),
+        };
+
+        if let Some(client) = raftbox_client::load(module) {
+            return Ok(client);
+        }
+        let compiled = match compiler {
+            Some(compiler) => Program::with_compiler(module, cache, compiler),
+            None => Program::new(module, cache),
         };
         compiled.map_err(|failure| wrong(format!("{name}: {failure}")))
     }

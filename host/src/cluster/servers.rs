@@ -4,7 +4,7 @@ use super::source;
 use crate::Error;
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_event::{names, printable};
-use raftbox_programs::corrections::Version;
+use raftbox_programs::compat::Version;
 use raftbox_programs::engine::{Kind, Programs};
 use raftbox_programs::{Disk, Recording, Settings};
 use raftbox_scenario::placeholder::fill_node;

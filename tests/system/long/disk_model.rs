@@ -20,7 +20,7 @@ mod script;
 
 use case::Case;
 use model::Loss;
-use raftbox_programs::corrections::Version;
+use raftbox_programs::compat::Version;
 use raftbox_test_support::on_all_cores;
 use std::collections::BTreeMap;
 

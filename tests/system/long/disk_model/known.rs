@@ -7,7 +7,7 @@ use super::case::Call::{
 use super::case::{Boot, Call, Case, FILES, Flag, PAGE, SPARSE};
 use super::model::{Loss, Promise};
 use super::run::judge;
-use raftbox_programs::corrections::Version;
+use raftbox_programs::compat::Version;
 
 /// The number of seeds in which a crash keeps some unsynced writes.
 const SEEDS: usize = 12;

@@ -11,7 +11,7 @@ use raftbox::scenario::plan::{Header, Plan};
 use raftbox::sim::engine::programs::{Kind, Programs};
 use raftbox::sim::simulation::Simulation;
 use raftbox_programs::Settings;
-use raftbox_programs::corrections::Version;
+use raftbox_programs::compat::Version;
 use std::rc::Rc;
 
 /// Returns the calls of each boot, with one more boot at the end. Each begins with a look at all paths and at the room.
