@@ -21,7 +21,7 @@ fn named(header: &Header) -> Option<String> {
     while simulation.step(|_| ()).unwrap() {}
     let rulings = simulation.record().rulings();
     let faults = rulings.iter().filter_map(|ruling| ruling.breach()).map(|breach| match breach.caveats.first() {
-        Some(Caveat::Assumption(fault)) => (breach.event, fault.clone()),
+        Some(Caveat::Assumption(fault)) => (breach.event.get(), fault.clone()),
         _ => panic!("seed {}: {breach}", header.plan.seed),
     });
     faults.min().map(|(_, fault)| fault)

@@ -19,7 +19,7 @@
 use super::{Breach, Missing, Ruling, Status};
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_event::sorted::Map;
-use raftbox_event::{ClientId, Effect, Event, Input};
+use raftbox_event::{ClientId, Effect, Event, EventNumber, Input};
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -51,7 +51,7 @@ struct AuditedWrite {
     token: Range<usize>,
     by: i64,
     /// The event of its first `Ok`.
-    acknowledged: Option<u64>,
+    acknowledged: Option<EventNumber>,
 }
 
 /// A key and the writes to it, which are all of one kind.
@@ -66,7 +66,7 @@ struct AuditedKey {
 /// The auditor's last read of a key.
 #[derive(Clone, Debug, Default)]
 struct AuditorRead {
-    asked: u64,
+    asked: EventNumber,
     answered: EventRef,
     value: Vec<u8>,
 }
@@ -77,7 +77,7 @@ enum TrackedRequest {
     /// A write, with its place in the `writes` of its key.
     Write(KeyId, usize),
     /// A read by the auditor, requested in that event.
-    Read(KeyId, u64),
+    Read(KeyId, EventNumber),
     Other,
 }
 
@@ -89,7 +89,7 @@ impl AcknowledgedWrites {
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
             Event::Cause(cause) if let Input::Request { client, operation, body, .. } = cause.input() => {
-                self.request(observed.index, client, operation, body);
+                self.request(observed.number(), client, operation, body);
             }
             Event::Effect(Effect::Received { client, operation, body }) => {
                 let operation = Attempt::unpack(*operation).operation;
@@ -113,7 +113,7 @@ impl AcknowledgedWrites {
         Some((client, place))
     }
 
-    fn request(&mut self, event: u64, client: ClientId, operation: u64, body: &[u8]) {
+    fn request(&mut self, event: EventNumber, client: ClientId, operation: u64, body: &[u8]) {
         let Some((place, Err(slot))) = self.place(client, operation) else {
             return;
         };
@@ -191,7 +191,7 @@ impl AcknowledgedWrites {
         let given_up = self.before_audit.get(place).is_some_and(|count| slot < *count);
         match self.clients[place][slot].1 {
             TrackedRequest::Write(key, place) if outcome != Outcome::Undefined && !given_up => {
-                self.keys[key].writes[place].acknowledged.get_or_insert(observed.index);
+                self.keys[key].writes[place].acknowledged.get_or_insert(observed.number());
             }
             TrackedRequest::Read(key, asked) => {
                 if let Outcome::Value(value) = outcome {
@@ -293,7 +293,7 @@ impl AuditorRead {
 
 impl AuditedKey {
     /// The event in which a write was last acknowledged.
-    fn last_acknowledged(&self) -> Option<u64> {
+    fn last_acknowledged(&self) -> Option<EventNumber> {
         self.writes.iter().filter_map(|write| write.acknowledged).max()
     }
 }
@@ -331,12 +331,12 @@ fn unread(name: &str) -> Status {
 }
 
 /// Orders verdicts, the most serious first.
-fn rank(status: &Status) -> (u8, u64) {
+fn rank(status: &Status) -> (u8, EventNumber) {
     match status {
         Status::Violated(breach) => (0, breach.event),
-        Status::Unknown(_) => (1, 0),
-        Status::Unobserved(_) => (2, 0),
-        Status::Held => (3, 0),
+        Status::Unknown(_) => (1, EventNumber::FIRST),
+        Status::Unobserved(_) => (2, EventNumber::FIRST),
+        Status::Held => (3, EventNumber::FIRST),
     }
 }
 

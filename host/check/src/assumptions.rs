@@ -10,7 +10,7 @@ use super::model::{Model, NodeStep};
 use super::{Breach, Caveat};
 use numbers::Numbers;
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Decision, DiskFault, Endpoint, Event, Micros, NodeId, node_index};
+use raftbox_event::{Cause, Decision, DiskFault, Endpoint, Event, EventNumber, Micros, NodeId, node_index};
 use raftbox_observe::Observed;
 use raftbox_observe::unsynced::{self, Unsynced};
 
@@ -105,7 +105,7 @@ const TIMEOUTS: Assumption = Assumption {
 /// The first event that broke an assumption.
 #[derive(Clone, Debug)]
 struct BrokenAssumption {
-    event: u64,
+    event: EventNumber,
     machines: Vec<Endpoint>,
     what: String,
 }
@@ -158,7 +158,7 @@ impl Assumptions {
             {
                 let what = format!("message {message} was changed at {}", seconds(observed.at));
                 self.altered.get_or_insert(BrokenAssumption {
-                    event: observed.index,
+                    event: observed.number(),
                     machines: vec![message.from, message.to],
                     what,
                 });
@@ -196,7 +196,7 @@ impl Assumptions {
                 _ => None,
             };
             let machines = observed.event.node().into_iter().chain(other).map(Endpoint::Node).collect();
-            self.lost = Some(BrokenAssumption { event: observed.index, machines, what });
+            self.lost = Some(BrokenAssumption { event: observed.number(), machines, what });
         }
     }
 

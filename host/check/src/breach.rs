@@ -2,7 +2,7 @@
 
 use crate::Clue;
 use crate::mentions::Mentions;
-use raftbox_event::{Endpoint, Micros, NodeId};
+use raftbox_event::{Endpoint, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
 use serde::{Deserialize, Serialize};
 use std::borrow::Cow;
@@ -17,7 +17,7 @@ pub struct Breach {
     /// The name of the property.
     pub property: Cow<'static, str>,
     /// The number of the event that showed it, from 0.
-    pub event: u64,
+    pub event: EventNumber,
     /// The time of that event.
     pub at: Micros,
     /// The machine that showed it, if the checker knows that.
@@ -99,7 +99,7 @@ impl Breach {
         Self {
             is_wrong_step: crate::is_step_rule(&property),
             property,
-            event: moment.event,
+            event: moment.number(),
             at: moment.at,
             sentence,
             ..Self::default()
@@ -193,7 +193,7 @@ impl Breach {
     /// Returns the event that showed it.
     #[must_use]
     pub fn moment(&self) -> EventRef {
-        EventRef { event: self.event, at: self.at }
+        EventRef::new(self.event, self.at)
     }
 
     /// Returns the culprit, and then the other machines.

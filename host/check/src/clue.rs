@@ -3,7 +3,7 @@
 //! The account of a failure follows each clue back to the events that made it. For example, a violation of Log Matching has a
 //! [`Clue::Entry`] for each of the two nodes, and the account shows how each got its entry.
 
-use raftbox_event::{ClientId, NodeId};
+use raftbox_event::{ClientId, EventNumber, NodeId};
 use serde::{Deserialize, Serialize};
 
 /// A piece of the state of a cluster.
@@ -41,16 +41,16 @@ pub enum Clue {
     Progress(NodeId, NodeId),
     /// The line that a program has printed in an event. The page passes only the clues of guests between its modules.
     #[serde(skip)]
-    Printed(NodeId, u64),
+    Printed(NodeId, EventNumber),
     /// The last line of a server with a state hash that another server has printed too.
     #[serde(skip)]
-    Confirmed(NodeId, u64),
+    Confirmed(NodeId, EventNumber),
     /// The fact that a program has reported in an event, or the departure of its reply.
     #[serde(skip)]
-    Fact(NodeId, u64),
+    Fact(NodeId, EventNumber),
     /// The start of a sync that has come too late for a reply.
     #[serde(skip)]
-    LateSync(NodeId, u64),
+    LateSync(NodeId, EventNumber),
     /// The removed entries that the start of a server has brought back.
     #[serde(skip)]
     ReturnedEntries,

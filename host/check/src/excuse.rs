@@ -11,7 +11,7 @@ pub struct Excuse {
     /// The machine that failed.
     pub node: NodeId,
     /// The event that showed the failure.
-    pub event: u64,
+    pub event: EventNumber,
     /// The kind of failure, and its explanation.
     pub ground: Ground,
 }
@@ -88,7 +88,13 @@ pub(crate) struct Excuses {
 
 impl Excuses {
     /// Excuses a failure if it has a ground and excuses are on. Returns whether it did.
-    pub(crate) fn grant(&mut self, property: &'static str, node: NodeId, event: u64, ground: Option<Ground>) -> bool {
+    pub(crate) fn grant(
+        &mut self,
+        property: &'static str,
+        node: NodeId,
+        event: EventNumber,
+        ground: Option<Ground>,
+    ) -> bool {
         if self.are_off {
             return false;
         }

@@ -33,7 +33,7 @@ mod twins;
 use crate::{Ruling, Status};
 pub(crate) use leaders::QuietTime;
 use machines::Machines;
-use raftbox_event::{NodeId, SERVERS_MAX, printable};
+use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::{EventRef, Observed, facts};
 
 /// Each fact is readable. Otherwise the run has no result; this property never fails it.
@@ -138,7 +138,7 @@ impl RaftFacts {
     }
 
     /// Whether a machine may lose what it has saved: its syncs are not judged, or one of these events has damaged its disk.
-    fn may_forget(&self, machine: NodeId, events: std::ops::Range<u64>) -> bool {
+    fn may_forget(&self, machine: NodeId, events: std::ops::Range<EventNumber>) -> bool {
         self.without_durability(machine).is_some() || self.machines.of(machine).is_damaged(events)
     }
 

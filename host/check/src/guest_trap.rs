@@ -50,7 +50,7 @@ impl GuestTrap {
             ) => self.faulty.push(node),
             Event::Effect(Effect::Halted { node, code, .. }) => {
                 let ground = if self.faulty.contains(&node) { Ground::DiskHalt } else { Ground::Halt };
-                if !excuses.grant(NAME, node, observed.index, Some(ground)) {
+                if !excuses.grant(NAME, node, observed.number(), Some(ground)) {
                     let what = format!("S{node} halted with code {code}");
                     self.finding.violated(|| Breach::new(NAME, observed.moment(), what).by(node));
                 }

@@ -171,8 +171,8 @@ impl RaftJudge {
     }
 
     /// Judges a change that the source has made to the model itself.
-    pub(crate) fn judge_step(&mut self, EventRef { event, at }: EventRef, node: NodeId, transition: Transition) {
-        self.judge(&NodeStep { event, at, node, transition, error: None });
+    pub(crate) fn judge_step(&mut self, moment: EventRef, node: NodeId, transition: Transition) {
+        self.judge(&NodeStep { event: moment.number(), at: moment.at, node, transition, error: None });
     }
 
     /// Forgets the volatile state of a node, for a source that sees only its starts.

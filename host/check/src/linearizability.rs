@@ -12,6 +12,7 @@ use crate::history::contrast::Contrast;
 use crate::history::judgement::{Doubt, missing};
 use crate::history::linearizability::{self, Counterexample, Options, check, explain, in_one_line};
 use crate::history::recorder::Recorder;
+use raftbox_event::EventNumber;
 use raftbox_event::units::seconds;
 use raftbox_observe::EventRef;
 
@@ -32,6 +33,19 @@ pub struct Contradiction {
 }
 
 impl Contradiction {
+    /// Returns the event of the request whose answer no order explains.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn culprit_request(&self) -> EventNumber {
+        EventNumber::new(self.culprit)
+    }
+
+    /// Returns the events of the requests that contradict that answer together.
+    #[doc(hidden)]
+    pub fn conflicting_requests(&self) -> impl Iterator<Item = EventNumber> {
+        self.conflict.iter().copied().map(EventNumber::new)
+    }
+
     /// The contradiction that a check has found. `event` returns the event of a place of the history.
     pub(super) fn new(history: &History, found: &Counterexample, event: impl Fn(u64) -> u64) -> Self {
         let asked = |place: &usize| event(history.operations[*place].asked);

@@ -31,7 +31,7 @@ use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, OWN_KINDS, Role};
 use raftbox_event::clock::Clock;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Cause, Decision, Effect, Event, NodeId};
+use raftbox_event::{Cause, Decision, Effect, Event, EventNumber, NodeId};
 use raftbox_observe::{EventRef, Observed};
 
 /// A durable term, and the vote in it (0: none).
@@ -53,7 +53,7 @@ pub(super) struct Node {
     /// The current term, durable or not.
     pub(super) term: u64,
     /// The event of the last line of a log that has named its term.
-    term_event: u64,
+    term_event: EventNumber,
     pub(super) hard: HardState,
     /// All durable votes of all boots, by term.
     votes: Vec<(u64, NodeId)>,
@@ -168,7 +168,7 @@ pub(super) struct Leadership {
     pub(super) tip: Id,
     /// The highest index that it has heard from each follower, if it notes that.
     pub(super) acknowledged: Option<Map<NodeId, u64>>,
-    pub(super) event: u64,
+    pub(super) event: EventNumber,
 }
 
 /// The state of all nodes according to their notes.
@@ -338,7 +338,7 @@ impl Model {
         let Node { term, clock, .. } = &self.nodes[node as usize - 1];
         let state = || (*term, clock.local(observed.at));
         self.leases.observe(observed.at, node, &transition, state);
-        Some(NodeStep { event: observed.index, at: observed.at, node, transition, error })
+        Some(NodeStep { event: observed.number(), at: observed.at, node, transition, error })
     }
 
     /// Returns `None` for a note of the guest's own, or about another group.
@@ -347,7 +347,7 @@ impl Model {
         let change = match observed.note {
             Some(note) if note.group != self.group => return None,
             Some(_) if !self.node(node).up => (Transition::Other, Some(NoteError::WhileDown)),
-            Some(note) => self.noted(observed.index, node, &note.body),
+            Some(note) => self.noted(observed.number(), node, &note.body),
             None if kind >= OWN_KINDS => return None,
             None => match RpcNote::decode(kind, bytes) {
                 Some(note) if note.group != self.group => return None,
@@ -399,17 +399,12 @@ impl Model {
 
     /// Ends the open turn.
     pub(super) fn end_turn(&mut self) -> Option<NodeStep> {
-        let (EventRef { event, at }, node) = self.open_turn.take()?;
-        Some(NodeStep { event, at, node, transition: Transition::TurnEnded, error: None })
+        let (moment, node) = self.open_turn.take()?;
+        Some(NodeStep { event: moment.number(), at: moment.at, node, transition: Transition::TurnEnded, error: None })
     }
 
     /// Processes information about a node for which there is no note.
-    pub(super) fn sighted(
-        &mut self,
-        EventRef { event, at }: EventRef,
-        id: NodeId,
-        sighting: Sighting,
-    ) -> Option<NodeStep> {
+    pub(super) fn sighted(&mut self, moment: EventRef, id: NodeId, sighting: Sighting) -> Option<NodeStep> {
         self.find(id)?;
         let (transition, error) = match sighting {
             Sighting::Term(term) => {
@@ -420,17 +415,17 @@ impl Model {
                     to: term,
                     since: node.term_event,
                 });
-                (node.term, node.term_event) = (term, event);
+                (node.term, node.term_event) = (term, moment.number());
                 (Transition::Other, fell)
             }
-            Sighting::Leads(term) => (self.elect(event, id, term, true), None),
+            Sighting::Leads(term) => (self.elect(moment.number(), id, term, true), None),
             Sighting::Acknowledged { follower, term, index } => {
                 self.acknowledged(id, follower, term, index);
                 NO_CHANGE
             }
             Sighting::Votes(ballot) => (Transition::Ballot(ballot), None),
         };
-        Some(NodeStep { event, at, node: id, transition, error })
+        Some(NodeStep { event: moment.number(), at: moment.at, node: id, transition, error })
     }
 
     /// Stops a node if it is up, and starts it.
@@ -472,7 +467,7 @@ impl Model {
     }
 
     #[inline]
-    fn noted(&mut self, event: u64, node: NodeId, body: &Body) -> NoteResult {
+    fn noted(&mut self, event: EventNumber, node: NodeId, body: &Body) -> NoteResult {
         match *body {
             Body::Recovered { term, vote, snapshot, last, prefix } => {
                 let change = self.recovered(node, HardState { term, vote }, snapshot, last, prefix);
@@ -533,7 +528,7 @@ impl Model {
     }
 
     #[cold]
-    fn role(&mut self, event: u64, id: NodeId, role: Role, term: u64) -> NoteResult {
+    fn role(&mut self, event: EventNumber, id: NodeId, role: Role, term: u64) -> NoteResult {
         self.compared_terms += usize::from(self.node(id).role.is_some());
         let node = self.node_mut(id);
         let (before, current) = (node.role.replace((role, term)), node.term);
@@ -554,7 +549,7 @@ impl Model {
         }
     }
 
-    fn elect(&mut self, event: u64, id: NodeId, term: u64, has_campaigned: bool) -> Transition {
+    fn elect(&mut self, event: EventNumber, id: NodeId, term: u64, has_campaigned: bool) -> Transition {
         let place = self.leaderships.partition_point(|leadership| leadership.term <= term);
         let again = self.leaderships[..place].iter().rev().take_while(|led| led.term == term).any(|led| led.node == id);
         let log = self.node(id).end();

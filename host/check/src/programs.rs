@@ -329,7 +329,7 @@ impl Programs {
                 self.loops.insert(place.to_owned());
                 return;
             }
-            Some(HostLine::Unsupported(call)) => self.calls.add(self.last.event, node, call),
+            Some(HostLine::Unsupported(call)) => self.calls.add(self.last.number(), node, call),
             _ => {}
         }
         self.assertions.printed(self.last, node, line, &self.disks, &mut self.excuses);

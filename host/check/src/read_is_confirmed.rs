@@ -10,7 +10,7 @@ use super::{Clue, Status};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::ReadMode;
 use raftbox_event::sorted::Map;
-use raftbox_event::{ClientId, Endpoint, MessageName, NodeId, SERVERS_MAX, node_index};
+use raftbox_event::{ClientId, Endpoint, EventNumber, MessageName, NodeId, SERVERS_MAX, node_index};
 
 pub(super) const NAME: &str = "read-is-confirmed";
 pub(super) const CLAIM: &str = "A majority confirms the leader before a read by index";
@@ -22,7 +22,7 @@ type Counts = [[u64; SERVERS_MAX as usize]; SERVERS_MAX as usize];
 #[derive(Clone, Debug)]
 struct UnconfirmedRead {
     attempt: Attempt,
-    event: u64,
+    event: EventNumber,
     sent: Counts,
 }
 
@@ -35,7 +35,7 @@ pub(super) struct ReadIsConfirmed {
     arrived: Counts,
     asked: Map<ClientId, UnconfirmedRead>,
     /// Each note of members, with its event and its node.
-    configurations: Vec<(u64, NodeId, Configuration)>,
+    configurations: Vec<(EventNumber, NodeId, Configuration)>,
 }
 
 /// Counts a message between nodes, and all earlier ones on its link.
@@ -60,7 +60,7 @@ impl ReadIsConfirmed {
     }
 
     /// A client asks for a read.
-    pub(super) fn request(&mut self, event: u64, client: ClientId, attempt: Attempt) {
+    pub(super) fn request(&mut self, event: EventNumber, client: ClientId, attempt: Attempt) {
         if self.asked.get(&client).is_none_or(|asked| asked.attempt != attempt) {
             self.asked.insert(client, UnconfirmedRead { attempt, event, sent: self.sent });
         }

@@ -95,7 +95,7 @@ impl Ruling {
         let verdict = match &self.status {
             Status::Held => Verdict::Pass,
             Status::Violated(breach) => {
-                Verdict::Violated { event: breach.event, at: breach.at, what: breach.to_string() }
+                Verdict::Violated { event: breach.event.get(), at: breach.at, what: breach.to_string() }
             }
             Status::Unobserved(Missing::Any(noun)) => {
                 let article = if noun.starts_with(['a', 'e', 'i', 'o', 'u']) { "an" } else { "a" };

@@ -46,7 +46,7 @@ pub struct Line {
     pub source: Vec<Source>,
     /// The actions whose places are not known yet, each with its event.
     #[serde(skip)]
-    pub(crate) actions: Vec<(ActionKind, u64)>,
+    pub(crate) actions: Vec<(ActionKind, EventNumber)>,
 }
 
 impl Line {
@@ -55,6 +55,14 @@ impl Line {
     pub fn new(EventRef { event, at }: EventRef, mark: char, text: &str) -> Self {
         let (text, source, actions) = (printable(text).into_owned(), Vec::new(), Vec::new());
         Self { event, at, mark, text, label: None, lane: None, is_harm: false, excerpt: None, source, actions }
+    }
+
+    /// Returns the number of its event.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn event_number(&self) -> EventNumber {
+        EventNumber::new(self.event)
     }
 
     /// Sets the part of the sentence that the picture shows.
@@ -110,12 +118,12 @@ impl Line {
 
     /// Asks for the stack of its own event, which is this kind of action.
     pub(crate) fn by(mut self, action: ActionKind) -> Self {
-        self.actions.push((action, self.event));
+        self.actions.push((action, self.event_number()));
         self
     }
 
     /// Asks for the stacks of other events that the sentence describes.
-    pub(crate) fn with_actions(mut self, actions: impl IntoIterator<Item = (ActionKind, u64)>) -> Self {
+    pub(crate) fn with_actions(mut self, actions: impl IntoIterator<Item = (ActionKind, EventNumber)>) -> Self {
         self.actions.extend(actions);
         self
     }

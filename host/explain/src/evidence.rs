@@ -25,7 +25,7 @@ use faults::LastingFaults;
 use raftbox_check::history::recorder::Recorder;
 use raftbox_check::programs::{JudgedHistory, Programs};
 use raftbox_check::{Breach, BreachKind, Clue, Contradiction, LINEARIZABILITY};
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, MessageName, Micros, NodeId};
 use raftbox_observe::facts::{self, Change, RaftFact};
 use raftbox_observe::files::{Files, Restart};
 use raftbox_observe::source::FileRead;
@@ -80,7 +80,7 @@ pub struct Evidence {
     /// The facts up to the failure in which a node starts, takes a snapshot or installs one.
     pub(crate) state_facts: Vec<Output>,
     /// The reads of files, if the caller has [added](Self::add_reads) them.
-    pub(crate) reads: Vec<(u64, NodeId, FileRead)>,
+    pub(crate) reads: Vec<(EventNumber, NodeId, FileRead)>,
     /// The machine of each node ID in the facts up to the failure.
     pub(crate) machines: BTreeMap<String, NodeId>,
     pub(crate) restarts: Vec<Restart>,
@@ -102,28 +102,28 @@ pub struct Evidence {
     pub(crate) end: EventRef,
     pub(crate) last_machine: Option<NodeId>,
     /// See [`GuestReplies::received`].
-    answerers: BTreeMap<u64, (NodeId, u64)>,
+    answerers: BTreeMap<EventNumber, (NodeId, EventNumber)>,
 }
 
 /// Follows the replies of guests to their clients. Each is its sender and the event in which that sent it.
 #[derive(Default)]
 struct GuestReplies {
-    sent: BTreeMap<MessageName, (NodeId, u64)>,
+    sent: BTreeMap<MessageName, (NodeId, EventNumber)>,
     /// The reply that the last delivery has brought.
-    delivered: Option<(NodeId, u64)>,
+    delivered: Option<(NodeId, EventNumber)>,
     /// The reply behind each event in which a client gets an answer.
-    received: BTreeMap<u64, (NodeId, u64)>,
+    received: BTreeMap<EventNumber, (NodeId, EventNumber)>,
 }
 
 impl GuestReplies {
     fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
             Event::Effect(Effect::Sent { message, .. }) if matches!(message.to, Endpoint::Client(_)) => {
-                self.sent.insert(*message, (message.from.program(), observed.index));
+                self.sent.insert(*message, (message.from.program(), observed.number()));
             }
             Event::Cause(Cause::Deliver { message, .. }) => self.delivered = self.sent.get(message).copied(),
             Event::Effect(Effect::Received { .. }) if let Some(reply) = self.delivered => {
-                self.received.insert(observed.index, reply);
+                self.received.insert(observed.number(), reply);
             }
             _ => {}
         }
@@ -188,7 +188,7 @@ impl Evidence {
             all.wrong_answer_text.clone_from(answer);
         }
         all.answerers = replies.received;
-        all.incidents.sort_by_key(|incident| incident.entry.event);
+        all.incidents.sort_by_key(Incident::event_number);
         all.add_history(programs.as_ref().and_then(Programs::judge_history), recorder.as_ref());
         if let (Some(turns), Some(breach)) = (turns, breach) {
             all.trail = match all.wrong_answer().and_then(|op| all.reply_of_guest(op)) {
@@ -226,7 +226,7 @@ impl Evidence {
     fn observe(&mut self, observed: &Observed<'_>, breach: Option<&Breach>) {
         let moment = observed.moment();
         if let Some(breach) = breach {
-            if moment.event <= breach.event {
+            if moment.number() <= breach.event {
                 (self.end, self.last_machine) = (moment, observed.event.node());
             }
             if self.has_programs {
@@ -247,13 +247,12 @@ impl Evidence {
     }
 
     fn follow_facts(&mut self, observed: &Observed<'_>, breach: &Breach) {
-        let is_it =
-            |clue: &Clue| matches!(*clue, Clue::Fact(_, event) | Clue::LateSync(_, event) if event == observed.index);
+        let is_it = |clue: &Clue| matches!(*clue, Clue::Fact(_, event) | Clue::LateSync(_, event) if event == observed.number());
         if breach.clues.iter().any(is_it) {
             let (node, text) = facts::text(observed.event).unwrap_or_default();
             self.facts.push(Output { moment: observed.moment(), node, text: text.into() });
         }
-        if observed.index > breach.event {
+        if observed.number() > breach.event {
             return;
         }
 
@@ -274,25 +273,25 @@ impl Evidence {
     }
 
     /// Returns the operation that begins in an event.
-    pub(crate) fn operation(&self, began: u64) -> Option<&TimedOperation> {
-        self.operations.get(self.operations.binary_search_by_key(&began, |op| op.began.event).ok()?)
+    pub(crate) fn operation(&self, began: EventNumber) -> Option<&TimedOperation> {
+        self.operations.get(self.operations.binary_search_by_key(&began, |op| op.began.number()).ok()?)
     }
 
     /// Returns the operation whose answer no order of the operations explains.
     pub(crate) fn wrong_answer(&self) -> Option<&TimedOperation> {
-        self.operation(self.contradiction.as_ref()?.culprit)
+        self.operation(self.contradiction.as_ref()?.culprit_request())
     }
 
     /// Returns the guest that has answered an operation, and the event in which it sent the answer.
-    fn reply_of_guest(&self, op: &TimedOperation) -> Option<(NodeId, u64)> {
-        self.answerers.get(&op.ended?.event).copied()
+    fn reply_of_guest(&self, op: &TimedOperation) -> Option<(NodeId, EventNumber)> {
+        self.answerers.get(&op.ended?.number()).copied()
     }
 
     fn add_history(&mut self, judged: Option<JudgedHistory>, recorder: Option<&Recorder>) {
         if let Some(JudgedHistory { operations, failed, contradiction, .. }) = judged {
             for (list, has_failed) in [(operations, false), (failed, true)] {
                 for operation in list {
-                    if let Some((began, ended)) = self.traffic.span(operation.asked) {
+                    if let Some((began, ended)) = self.traffic.span(EventNumber::new(operation.asked)) {
                         self.operations.push(TimedOperation { operation, has_failed, began, ended });
                     }
                 }
@@ -311,7 +310,7 @@ impl Evidence {
             }
             self.contradiction = recorder.contradiction();
         }
-        self.operations.sort_by_key(|op| op.began.event);
+        self.operations.sort_by_key(|op| op.began.number());
     }
 
     /// Adds a line that a guest has logged right after an event. The lines must come in order.
@@ -326,20 +325,20 @@ impl Evidence {
         let can_be_exit = matches!(breach.kind, BreachKind::Exit { .. } | BreachKind::Standstill);
         let exits = self.incidents.iter().filter(|incident| can_be_exit && incident.topic == Topic::Exits);
         let is_start = |fact: RaftFact<'_>| matches!(fact.change, Change::Start(_));
-        let own = self.state_facts.last().filter(|fact| fact.moment.event == breach.event);
+        let own = self.state_facts.last().filter(|fact| fact.moment.number() == breach.event);
         let start = own.filter(|fact| RaftFact::read(&fact.text).is_ok_and(is_start));
         let mut failures =
-            exits.map(|exit| (exit.node, exit.entry.event)).chain(start.map(|fact| (fact.node, breach.event)));
+            exits.map(|exit| (exit.node, exit.event_number())).chain(start.map(|fact| (fact.node, breach.event)));
         failures.any(|(node, event)| {
             self.restarts
                 .iter()
-                .any(|restart| restart.node == node && restart.event.0 < event && !restart.losses.is_empty())
+                .any(|restart| restart.node == node && restart.event_number() < event && !restart.losses.is_empty())
         })
     }
 
     /// Adds the reads that a repetition of the run has recorded.
     #[doc(hidden)]
-    pub fn add_reads(&mut self, reads: Vec<(u64, NodeId, FileRead)>) {
+    pub fn add_reads(&mut self, reads: Vec<(EventNumber, NodeId, FileRead)>) {
         self.reads = reads;
     }
 

@@ -3,7 +3,7 @@
 use crate::account_line::{LABEL_MAX, Line};
 use crate::phrases::shortened;
 use crate::timeline::{Entry, Sentence, Topic};
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
 
 /// A group of topics that accounts treat alike.
@@ -38,6 +38,10 @@ pub(crate) struct Incident {
 }
 
 impl Incident {
+    pub(crate) fn event_number(&self) -> EventNumber {
+        self.entry.event_number()
+    }
+
     pub(crate) fn line(&self) -> Line {
         let Entry { event, at, mark, ref text, .. } = self.entry;
         Line::new(EventRef { event, at }, mark, text).labelled(&self.label)

@@ -21,7 +21,7 @@ use crate::view::film::narration::Narration;
 use raftbox_check::history::Operation;
 use raftbox_check::programs::{LOG_RULES, PROGRAMS};
 use raftbox_check::{Breach, Contradiction, Ruling, Status};
-use raftbox_event::{ClientId, Event, Micros, NodeId, printable};
+use raftbox_event::{ClientId, Event, EventNumber, Micros, NodeId, printable};
 use raftbox_observe::{EventRef, Observed};
 use raftbox_scenario::plan::Plan;
 use std::collections::BTreeMap;
@@ -43,7 +43,7 @@ pub struct JudgedRun {
     /// Why the history is not linearizable, if it is not.
     pub contradiction: Option<Contradiction>,
     /// The server that the account of the failure blames, and the event from which it does.
-    pub suspect: Option<(NodeId, u64)>,
+    pub suspect: Option<(NodeId, EventNumber)>,
 }
 
 /// An operation in a printed history.
@@ -224,7 +224,7 @@ impl JudgedRun {
                     answer: text(5).into(),
                 });
             }
-            "b" => self.suspect = NodeId::try_from(number(2)).ok().map(|node| (node, event)),
+            "b" => self.suspect = NodeId::try_from(number(2)).ok().map(|node| (node, EventNumber::new(event))),
             "c" => {
                 let (instead, conflict, seen) = (Vec::new(), Vec::new(), Vec::new());
                 self.contradiction = Some(Contradiction { culprit: event, instead, conflict, seen });

@@ -5,7 +5,7 @@
 use crate::failure::{FailureAccount, LabHints, Line};
 use raftbox_abi::note::OWN_KINDS;
 use raftbox_check::Breach;
-use raftbox_event::{Effect, Endpoint, Event, Micros, NodeId};
+use raftbox_event::{Effect, Endpoint, Event, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_scenario::plan::Header;
 use serde::{Deserialize, Serialize};
@@ -33,7 +33,7 @@ struct Finding {
     server: NodeId,
     #[serde(flatten)]
     lab: LabHints,
-    event: u64,
+    event: EventNumber,
     at_us: Micros,
     chain: Vec<Line>,
 }
@@ -47,7 +47,7 @@ impl Finding {
 
     fn load(self) -> FailureAccount {
         let Self { property, promise, broken, server, lab, event, at_us, chain } = self;
-        let breach = Breach::new(property, EventRef { event, at: at_us }, broken);
+        let breach = Breach::new(property, EventRef::new(event, at_us), broken);
         FailureAccount::of_lines(if server == 0 { breach } else { breach.by(server) }, &promise, chain, Some(lab))
     }
 }
@@ -89,7 +89,7 @@ mod tests {
         let note = note.to_string();
         let event = Event::Effect(Effect::Note { node: 1, kind: RESULT, body: note.as_bytes() });
         let account = result([(0, event)].into_iter()).unwrap().1.unwrap();
-        assert_eq!((account.breach.culprit, account.breach.event), (Some(Endpoint::Node(2)), 7));
+        assert_eq!((account.breach.culprit, account.breach.event.get()), (Some(Endpoint::Node(2)), 7));
         assert_eq!(account.summary(), "stale-term: S2 accepts one (raft.go:9)");
         assert_eq!(result_note(&["stale-term"], Some(&account)), note);
     }

@@ -2,7 +2,7 @@
 
 use crate::timeline::{Entry, Timeline};
 use raftbox_check::needs::NoteKinds;
-use raftbox_event::{Cause, Effect, Event, NodeId};
+use raftbox_event::{Cause, Effect, Event, EventNumber, NodeId};
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
 
@@ -12,7 +12,7 @@ pub struct Summary {
     /// The story, with the state of the nodes and the outcomes of operations.
     pub timeline: Timeline,
     /// The sentences that the caller has not taken yet, each with the number of the event that completed it.
-    pub entries: Vec<(u64, Entry)>,
+    pub entries: Vec<(EventNumber, Entry)>,
     /// The main events so far, in a few words each.
     #[doc(hidden)]
     pub outline: Vec<Entry>,
@@ -23,7 +23,7 @@ pub struct Summary {
     /// The number of steps of the simulation.
     pub steps: usize,
     /// The number of the current event.
-    event: u64,
+    event: EventNumber,
     kept: KeptStory,
 }
 
@@ -56,14 +56,14 @@ impl Summary {
             notes: NoteKinds::default(),
             halted: None,
             steps: 0,
-            event: 0,
+            event: EventNumber::FIRST,
             kept,
         }
     }
 
     /// Processes the next event.
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        self.event = observed.index;
+        self.event = observed.number();
         self.timeline.observe(observed);
         self.notes.observe(observed);
         match observed.event {

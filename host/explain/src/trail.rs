@@ -27,7 +27,7 @@ use crate::account_line::Line;
 use crate::incident::{Category, Incident};
 use crate::phrases::Describe;
 use raftbox_check::{Breach, Clue};
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;
 use tracer::Tracer;
 use turns::{Act, Input, Turn};
@@ -45,7 +45,7 @@ pub(crate) struct Trail {
 pub(crate) struct LastTurn {
     pub(crate) node: NodeId,
     /// The events of its turn.
-    pub(crate) events: Range<u64>,
+    pub(crate) events: Range<EventNumber>,
     pub(crate) line: Line,
 }
 
@@ -58,7 +58,7 @@ impl Trail {
         let is_standstill = clues.iter().any(|clue| matches!(clue, Clue::Progress(..)));
         if !is_standstill
             && let Some(last) = turns.actions.last()
-            && last.moment.event == breach.event
+            && last.moment.number() == breach.event
         {
             let step = tracer.add_violation(last);
             if last.act == Act::Trap && last.before.role.is_some() {
@@ -70,9 +70,9 @@ impl Trail {
     }
 
     /// Returns the turn that has sent a wrong answer in an event.
-    pub(crate) fn of_answer(turns: &Turns<'_>, breach: &Breach, sent: u64, describe: Describe<'_>) -> Self {
+    pub(crate) fn of_answer(turns: &Turns<'_>, breach: &Breach, sent: EventNumber, describe: Describe<'_>) -> Self {
         let mut tracer = Tracer { turns, breach, steps: Vec::new(), last: None };
-        if let Some(answer) = turns.actions.iter().rfind(|action| action.moment.event == sent) {
+        if let Some(answer) = turns.actions.iter().rfind(|action| action.moment.number() == sent) {
             tracer.add(answer).remark(answer.before.to_string());
         }
         tracer.finish(&[], describe)
@@ -108,7 +108,8 @@ impl Tracer<'_> {
             let Turn { node, began, input, .. } = turns.all[step.turn];
             let line = words::line(turns, step, is_last, incidents, describe);
             if is_last {
-                let events = began.event..turns.all.get(step.turn + 1).map_or(u64::MAX, |next| next.began.event);
+                let events =
+                    began.number()..turns.all.get(step.turn + 1).map_or(EventNumber::MAX, |next| next.began.number());
                 trail.last = Some(LastTurn { node, events, line });
             } else {
                 trail.lines.push(line);
@@ -124,10 +125,10 @@ impl Tracer<'_> {
 /// Returns the stop before a start of a node, and the last two faults of its disk since its previous start.
 fn faults_before(turns: &Turns<'_>, boot: usize, incidents: &[Incident]) -> impl Iterator<Item = Line> {
     let node = turns.all[boot].node;
-    let event = |turn: usize| turns.all[turn].began.event;
-    let life = turns.boot(node, boot).map_or(0, event)..event(boot);
+    let event = |turn: usize| turns.all[turn].began.number();
+    let life = turns.boot(node, boot).map_or(EventNumber::FIRST, event)..event(boot);
     let own =
-        incidents.iter().rev().filter(move |incident| incident.node == node && life.contains(&incident.entry.event));
+        incidents.iter().rev().filter(move |incident| incident.node == node && life.contains(&incident.event_number()));
     let stop = own.clone().find(|incident| incident.category == Category::Stop);
     own.filter(|incident| incident.category == Category::Disk).take(2).chain(stop).map(Incident::line)
 }

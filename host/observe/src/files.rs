@@ -54,6 +54,14 @@ pub struct Restart {
 }
 
 impl Restart {
+    /// Returns the number of the event in which the machine booted.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn event_number(&self) -> EventNumber {
+        EventNumber::new(self.event.0)
+    }
+
     /// Returns the first change of a path that was not durable.
     #[doc(hidden)]
     #[must_use]

@@ -60,9 +60,9 @@ pub enum FileRead {
 #[derive(Clone, Debug, Default)]
 pub struct Sources {
     /// The stack of each effect that has one.
-    pub stacks: BTreeMap<u64, Stack>,
+    pub stacks: BTreeMap<EventNumber, Stack>,
     /// The goroutines or threads that are blocked after the turn of a cause, by the number of that cause.
-    pub waiters: BTreeMap<u64, Vec<Waiter>>,
+    pub waiters: BTreeMap<EventNumber, Vec<Waiter>>,
     /// The reads up to the last of those events, in order. Each has the cause of its turn, and its machine.
-    pub reads: Vec<(u64, NodeId, FileRead)>,
+    pub reads: Vec<(EventNumber, NodeId, FileRead)>,
 }

@@ -6,6 +6,7 @@ use super::{Environment, Error, interrupts};
 use crate::Summary;
 use crate::cluster::{Built, Nodes};
 use raftbox_check::Breach;
+use raftbox_event::EventNumber;
 use raftbox_explain::failure::{FailureAccount, WRONG};
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
@@ -29,7 +30,7 @@ pub(super) struct Explained {
     /// The seed.
     pub(super) seed: u64,
     /// The event of the failure.
-    pub(super) event: u64,
+    pub(super) event: EventNumber,
     #[serde(flatten)]
     pub(super) account: FailureAccount,
     /// With `--likelihood`: `samples`, `runs`, and the `points` of the curve, with `rare` and `certain` among them. A point has

@@ -4,7 +4,7 @@
 use super::paint::{self, FAINT};
 use super::{Environment, number_range, quantity};
 use raftbox_event::units::Span;
-use raftbox_event::{Cause, Effect, Endpoint, Event, Input, MessageName, NodeId};
+use raftbox_event::{Cause, Effect, Endpoint, Event, EventNumber, Input, MessageName, NodeId};
 use raftbox_explain::event_lines::Line;
 use raftbox_explain::view::lane;
 use raftbox_observe::Observed;
@@ -88,7 +88,12 @@ fn concerns(event: &Event<'_>, name: Endpoint) -> bool {
 }
 
 /// Writes an event as a line that starts with its number.
-pub(super) fn print(number: u64, line: &Line, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+pub(super) fn print(
+    number: EventNumber,
+    line: &Line,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> io::Result<()> {
     let style = paint::tone(line.tone);
     let room = environment.width.map(|width| width.saturating_sub(10));
     writeln!(out, "{FAINT}{number:>8}{FAINT:#}  {style}{}{style:#}", paint::cut(&line.to_string(), room))
@@ -102,7 +107,7 @@ pub(super) struct List {
 
 impl List {
     /// Writes an event.
-    pub(super) fn add(&mut self, number: u64, line: &Line, out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn add(&mut self, number: EventNumber, line: &Line, out: &mut dyn Write) -> io::Result<()> {
         let Line { at, who, what, detail, .. } = line;
         let event = json!({ "event": number, "at_us": at, "who": who, "what": what, "detail": detail });
         out.write_all(if self.events == 0 { b"{\n  \"event_list\": [\n    " } else { b",\n    " })?;

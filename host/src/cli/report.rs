@@ -10,7 +10,7 @@ use anstyle::Style;
 use raftbox_check::needs::Need;
 use raftbox_check::{Breach, Ruling, Status, TRAP, is_seen_by_clients};
 use raftbox_event::trace::Digest;
-use raftbox_event::{Endpoint, names, one_line};
+use raftbox_event::{Endpoint, EventNumber, names, one_line};
 use raftbox_explain::event_lines::printable;
 use raftbox_explain::summary::Summary;
 use raftbox_explain::timeline::{Tally, seconds};
@@ -253,7 +253,7 @@ impl Report<'_> {
     /// Sorts the rulings, violations first, into those to print in full and those to print only by name. One bug breaks many rules, so a
     /// violation is printed in full only if it is the first, is expected, is seen by clients, is a trap, or comes from a program's output.
     fn order<'r>(&self, mut rulings: Vec<&'r Ruling>) -> (Vec<&'r Ruling>, Vec<&'r Ruling>) {
-        rulings.sort_by_key(|ruling| ruling.breach().map_or(u64::MAX, |breach| breach.event));
+        rulings.sort_by_key(|ruling| ruling.breach().map_or(EventNumber::MAX, |breach| breach.event));
         let (scenario, first) = (&self.header.plan.scenario, rulings.first().map(|first| first.property));
         let is_expected = |name| scenario.expected_violations().iter().any(|one| one == name);
         rulings.into_iter().partition(|ruling @ Ruling { property, .. }| {

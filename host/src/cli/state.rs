@@ -3,7 +3,7 @@
 use super::paint::{BOLD, FAINT, cut};
 use super::{Environment, Error};
 use raftbox_event::trace::Keep;
-use raftbox_event::{Cause, Decoder, Micros, NodeId};
+use raftbox_event::{Cause, Decoder, EventNumber, Micros, NodeId};
 use raftbox_explain::event_lines::printable;
 use raftbox_explain::timeline::seconds;
 use raftbox_scenario::plan::Header;
@@ -25,7 +25,7 @@ pub(super) struct Place {
     /// The number of steps up to this place.
     pub(super) steps: usize,
     /// The last event before this place, and its time.
-    pub(super) event: u64,
+    pub(super) event: EventNumber,
     pub(super) at: Micros,
 }
 
@@ -39,13 +39,13 @@ impl Place {
         let (event, world) = (violation.event, simulation.world());
         let step = world.step();
         let first = events - step.ends().len() as u64;
-        let place = usize::try_from(event.checked_sub(first)?).ok()?;
+        let place = usize::try_from(event.get().checked_sub(first)?).ok()?;
         let node = Decoder::new(step.bytes(), 0).nth(place)?.ok()?.1.node()?;
         let nodes = vec![node];
         if world.state(node) == Power::Down {
-            Some(Self { nodes, steps: steps - 1, event: first.saturating_sub(1), at })
+            Some(Self { nodes, steps: steps - 1, event: EventNumber::new(first.saturating_sub(1)), at })
         } else {
-            Some(Self { nodes, steps, event: events - 1, at })
+            Some(Self { nodes, steps, event: EventNumber::new(events - 1), at })
         }
     }
 
@@ -86,7 +86,7 @@ impl Place {
 #[derive(Clone, Debug)]
 pub(super) struct State {
     node: NodeId,
-    event: u64,
+    event: EventNumber,
     at: Micros,
     text: String,
 }

@@ -7,6 +7,7 @@ use super::state::{Place, State};
 use super::{Environment, Error, Show, brief};
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, with_engine};
+use raftbox_event::EventNumber;
 use raftbox_event::trace::{self, Keep};
 use raftbox_explain::event_lines::{Line, Text, printable};
 use raftbox_explain::summary::{KeptStory, Summary};
@@ -85,7 +86,7 @@ impl<'a, 'h> Watch<'a, 'h> {
             remarks: None,
             script: None,
             counts: Tally::for_plan(&header.plan),
-            asked: Place { nodes: show.filter.nodes(), steps: 0, event: 0, at: 0 },
+            asked: Place { nodes: show.filter.nodes(), steps: 0, event: EventNumber::FIRST, at: 0 },
             has_own_guest: nodes.guests().is_some_and(Guests::has_own),
             states: Vec::new(),
             failed: None,
@@ -229,22 +230,22 @@ impl<'a, 'h> Watch<'a, 'h> {
             return;
         }
         if self.show.filter.is_in_range(observed) {
-            (self.asked.steps, self.asked.event, self.asked.at) = (self.summary.steps, observed.index, observed.at);
+            (self.asked.steps, self.asked.event, self.asked.at) = (self.summary.steps, observed.number(), observed.at);
         }
         // `text` describes a message when a node sends it, so it must see every event.
         let line = text.line(observed);
         if self.show.filter.takes(observed) {
-            self.list(observed.index, &line);
+            self.list(observed.number(), &line);
         }
         for LogLine { node, level, line } in lines {
             if self.show.filter.takes_lines(observed, *node) {
-                self.list(observed.index, &Line::logged(observed.at, *node, *level, line));
+                self.list(observed.number(), &Line::logged(observed.at, *node, *level, line));
             }
         }
     }
 
     /// Writes an event, or a log line after it.
-    fn list(&mut self, event: u64, line: &Line) {
+    fn list(&mut self, event: EventNumber, line: &Line) {
         if self.failed.is_none() {
             let written = match &mut self.list {
                 Some(list) => list.add(event, line, self.out),

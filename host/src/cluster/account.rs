@@ -4,8 +4,8 @@ use super::inquiry::unless_ended;
 use super::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_check::{Breach, LINEARIZABILITY};
-use raftbox_event::NodeId;
 use raftbox_event::trace::Keep;
+use raftbox_event::{EventNumber, NodeId};
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
@@ -81,17 +81,17 @@ impl Nodes {
     ) -> Result<Option<FailureAccount>, Abort> {
         // Later answers can show that an operation took effect.
         let last = if breach.property == LINEARIZABILITY {
-            u64::MAX
+            EventNumber::MAX
         } else {
             FailureAccount::harm_of(breach, failures).unwrap_or(breach).event
         };
         let mut logged = std::collections::VecDeque::new();
         let record: Record = with_engine!(self.engine()?, |engine| {
             let mut run = Simulation::start(engine, header, Keep::All)?;
-            while run.record().trace.events() <= last
+            while run.record().trace.events() <= last.get()
                 && run.step_with_log(|seen, lines| {
-                    let moment = EventRef { event: seen.index, at: seen.at };
-                    let lines = lines.iter().filter(|_| seen.index <= breach.event);
+                    let moment = seen.moment();
+                    let lines = lines.iter().filter(|_| seen.number() <= breach.event);
                     logged.extend(lines.map(|line| (moment, line.node, line.line.clone())));
                     logged.drain(..logged.len().saturating_sub(LOGGED_MAX));
                 })?

@@ -279,7 +279,7 @@ pub fn find<E: Engine<Turn> + 'static>(
     scenario.step.retain(|step| {
         is_kept = match step.when {
             When::At(time) => time < at,
-            When::After(events) => events <= wrong.event,
+            When::After(events) => events <= wrong.event.get(),
             When::Then(_) | When::Once(_) => is_kept,
         };
         is_kept

@@ -143,13 +143,13 @@ pub fn story<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<String, 
     while simulation.step_with_log(|observed, lines| {
         timeline.observe(observed);
         lines.iter().for_each(|line| timeline.log(line.node, line.level, &line.line));
-        told.extend(timeline.take().into_iter().map(|entry| (observed.index, entry)));
+        told.extend(timeline.take().into_iter().map(|entry| (observed.number(), entry)));
     })? {}
     timeline.finish();
     let record = simulation.record();
     let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
     let rulings = record.rulings();
-    told.extend(timeline.take().into_iter().map(|entry| (last.event, entry)));
+    told.extend(timeline.take().into_iter().map(|entry| (last.number(), entry)));
     let told = with_violations(told, &record.checkers, &rulings, last).into_iter().map(|entry| {
         let (at, mark) = (seconds(entry.at), entry.mark);
         format!("{at:>10}  {mark} {}\n", entry.text)

@@ -103,7 +103,7 @@ pub fn measure<E: Engine<Turn> + 'static>(
     // A run can fork between two steps.
     let (mut run, mut forks) = (Simulation::start(engine()?, header, Keep::Nothing)?, vec![Fork { events: 0, at: 0 }]);
     let mut is_input = false;
-    while run.record().trace.events() <= breach.event
+    while run.record().trace.events() <= breach.event.get()
         && run.step(|seen| {
             is_input |= matches!(seen.event, Event::Cause(cause) if !matches!(cause, Cause::Link { .. }));
         })?

@@ -256,12 +256,12 @@ pub fn materialized(plan: &Plan) -> Plan {
 }
 
 /// Returns the random large steps of a run up to an event, and whether that event is part of a large step.
-fn walk<E: Engine<Turn>>(engine: Rc<E>, header: &Header, event: u64) -> Result<(Vec<Step>, bool), Abort> {
+fn walk<E: Engine<Turn>>(engine: Rc<E>, header: &Header, event: EventNumber) -> Result<(Vec<Step>, bool), Abort> {
     if !header.plan.scenario.has_large_steps() {
         return Ok((Vec::new(), false));
     }
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
-    while simulation.record().trace.events() <= event && simulation.step(|_| ())? {}
+    while simulation.record().trace.events() <= event.get() && simulation.step(|_| ())? {}
     let is_reported = simulation.record().checkers.first_breach().is_some_and(|first| first.event == event);
     let is_row = header.plan.scenario.step.iter().all(Step::follows_at_once);
     Ok((simulation.walked().to_vec(), is_row && is_reported && simulation.step_in_chain().is_some()))

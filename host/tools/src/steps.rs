@@ -104,7 +104,7 @@ pub fn follow<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Vec<Row
             })));
         };
         add(ended, before);
-        while let Some(violation) = coming.next_if(|next| next.event < simulation.record().trace.events()) {
+        while let Some(violation) = coming.next_if(|next| next.event.get() < simulation.record().trace.events()) {
             violations_by_step.push((ended, violation));
         }
         let is_violated = simulation.record().checkers.first_breach().is_some();

@@ -84,7 +84,7 @@ impl Inquiry {
     /// If it is no account.
     pub fn adopt(&mut self, findings: &[u8]) -> Result<bool, JsError> {
         let (found, seed): (Value, _) = (serde_json::from_slice(findings)?, self.file.header().plan.seed);
-        let is_it = |own: &&mut FailureAccount| found["seed"] == seed && found["event"] == own.breach.event;
+        let is_it = |own: &&mut FailureAccount| found["seed"] == seed && found["event"] == own.breach.event.get();
         let Some(own) = self.account.as_mut().filter(is_it) else { return Ok(false) };
         own.breach = std::mem::replace(own, serde_json::from_value(found)?).breach;
         Ok(true)

@@ -28,7 +28,7 @@ fn can_change_members(change: &Change<'_>) -> bool {
 
 /// Returns the facts of a violation, its own first. If data was not durable, the first sync that came too late follows.
 pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> Vec<Clue> {
-    let steps = &group.steps[..group.steps.partition_point(|step| step.moment.event <= breach.event)];
+    let steps = &group.steps[..group.steps.partition_point(|step| step.moment.number() <= breach.event)];
     let number = |step: &FactStep<'_>| group.nodes[step.life.id];
     let facts = || steps.iter().filter(|step| step.decided.is_none());
     let last = |node: NodeId, is_it: &dyn Fn(&Change<'_>) -> bool| {
@@ -40,8 +40,8 @@ pub(super) fn find(breach: &Breach, all: &RaftFacts, group: &FactGroup<'_>) -> V
     let replies = |is_it: &dyn Fn(&Change<'_>) -> bool| {
         Vec::from_iter(group.nodes.values().filter_map(|node| last(*node, is_it)))
     };
-    let own = steps.last().filter(|step| step.moment.event == breach.event);
-    let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.event) == own.and_then(|own| own.decided)));
+    let own = steps.last().filter(|step| step.moment.number() == breach.event);
+    let mut found = Vec::from_iter(facts().rfind(|step| Some(step.moment.number()) == own.and_then(|own| own.decided)));
     for clue in &breach.clues {
         match *clue {
             // A start that lacks a promised entry can have another one at its index.
@@ -99,16 +99,16 @@ fn returned_entries<'s, 'a>(steps: &'s [FactStep<'a>]) -> Vec<&'s FactStep<'a>> 
 
 /// Returns the clues for the `own` step of a violation, and for the facts behind it.
 fn to_clues(breach: &Breach, all: &RaftFacts, own: Option<&FactStep<'_>>, found: &[&FactStep<'_>]) -> Vec<Clue> {
-    let mut clues = Vec::from_iter(found.iter().map(|step| Clue::Fact(step.life.machine, step.moment.event)));
+    let mut clues = Vec::from_iter(found.iter().map(|step| Clue::Fact(step.life.machine, step.moment.number())));
     if let Some(FactStep { life, .. }) = own {
         clues.insert(0, Clue::Fact(life.machine, breach.event));
     }
     // The first fact found that is no reply has the unsaved data. The next sync after it came too late.
     if let (Some(FactStep { life, .. }), "saved-before-reply") = (own, &*breach.property) {
         let data = found.iter().find(|step| !matches!(step.change, Change::Vote { .. } | Change::Ack { .. }));
-        let sync = data.and_then(|data| all.machines.of(life.machine).sync_after(data.moment.event));
+        let sync = data.and_then(|data| all.machines.of(life.machine).sync_after(data.moment.number()));
         clues.extend(
-            sync.filter(|sync| sync.boot == life.boot).map(|sync| Clue::LateSync(life.machine, sync.began.event)),
+            sync.filter(|sync| sync.boot == life.boot).map(|sync| Clue::LateSync(life.machine, sync.began.number())),
         );
     }
     clues

@@ -6,7 +6,7 @@
 use super::step::{FactStep, Life, lives};
 use super::{FactLine, RaftFacts, past, replies, twins};
 use crate::quorum::Configuration;
-use raftbox_event::{NodeId, SERVERS_MAX, node_index};
+use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, node_index};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, ids};
 use std::collections::BTreeMap;
@@ -88,7 +88,7 @@ struct SpaceFacts<'a> {
 impl<'a> SpaceFacts<'a> {
     fn add(&mut self, moment: EventRef, place: usize, mut change: Change<'a>) {
         let life = &mut self.lives[place];
-        life.last = moment.event;
+        life.last = moment.number();
         match &mut change {
             Change::Role { term, alias, .. } => {
                 life.term = *term;
@@ -182,7 +182,15 @@ pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, S
         let key = (machine, boot, fact.group, fact.node);
         if let Change::Start(start) = fact.change {
             running.insert(key, facts.lives.len());
-            facts.lives.push(Life { id: fact.node, machine, boot, began: moment, start, last: 0, term: start.term });
+            facts.lives.push(Life {
+                id: fact.node,
+                machine,
+                boot,
+                began: moment,
+                start,
+                last: EventNumber::FIRST,
+                term: start.term,
+            });
         }
         let life = running.get(&key).ok_or_else(|| (line, "the node has not printed `start` since its boot".into()))?;
         facts.add(moment, *life, fact.change);

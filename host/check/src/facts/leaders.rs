@@ -69,7 +69,8 @@ impl<'a> GroupState<'a> {
 
         nodes.retain(|_, node| {
             let life = node.start.life;
-            quiet.servers.has(life.machine) && all.machines.of(life.machine).boots_until(quiet.end.event) == life.boot
+            quiet.servers.has(life.machine)
+                && all.machines.of(life.machine).boots_until(quiet.end.number()) == life.boot
         });
         Self { nodes, last_election }
     }

@@ -1,7 +1,10 @@
 //! Follows the syncs and the packets of each machine. No fact says that data is durable, or that a queued reply has left.
 
+use super::saved::FROM_DISK;
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Cause, DiskFault, Effect, Event, MessageName, NodeId, Operation, SERVERS_MAX, node_index};
+use raftbox_event::{
+    Cause, DiskFault, Effect, Event, EventNumber, MessageName, NodeId, Operation, SERVERS_MAX, node_index,
+};
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
 
@@ -9,23 +12,23 @@ use std::collections::BTreeMap;
 #[derive(Clone, Copy, Debug)]
 pub(super) struct FinishedSync {
     pub(super) began: EventRef,
-    pub(super) ended: u64,
+    pub(super) ended: EventNumber,
     pub(super) boot: usize,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct MachineHistory {
     /// The event of each boot.
-    boots: Vec<u64>,
+    boots: Vec<EventNumber>,
     pub(super) writes_files: bool,
     /// The syncs that have begun, by their numbers.
     pending: BTreeMap<u64, EventRef>,
     /// The successful syncs, in the order of their ends. One is left out if a sync that began later has ended before it.
     syncs: Vec<FinishedSync>,
     /// The arrivals of its packets with data at other servers, each with the event that sent it. Overtaken ones are left out.
-    packets: Vec<(u64, EventRef)>,
+    packets: Vec<(EventNumber, EventRef)>,
     /// The events in which raftbox has changed its disk.
-    damages: Vec<u64>,
+    damages: Vec<EventNumber>,
 }
 
 impl MachineHistory {
@@ -34,29 +37,29 @@ impl MachineHistory {
     }
 
     /// Counts the boots up to an event.
-    pub(super) fn boots_until(&self, event: u64) -> usize {
+    pub(super) fn boots_until(&self, event: EventNumber) -> usize {
         self.boots.partition_point(|boot| *boot <= event)
     }
 
     /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable. Without a sync it
-    /// returns 1, because `SavedTimes` gives the event 0 to data that came from the disk.
-    pub(super) fn synced_from(&self, event: u64) -> u64 {
+    /// returns the event after [`FROM_DISK`], so that data that came from the disk counts as durable.
+    pub(super) fn synced_from(&self, event: EventNumber) -> EventNumber {
         let ended = self.syncs.partition_point(|sync| sync.ended <= event);
-        self.syncs[..ended].last().map_or(1, |sync| sync.began.event)
+        self.syncs[..ended].last().map_or(FROM_DISK.next(), |sync| sync.began.number())
     }
 
     /// Returns the first sync that has begun after an event.
-    pub(super) fn sync_after(&self, event: u64) -> Option<FinishedSync> {
-        self.syncs.get(self.syncs.partition_point(|sync| sync.began.event <= event)).copied()
+    pub(super) fn sync_after(&self, event: EventNumber) -> Option<FinishedSync> {
+        self.syncs.get(self.syncs.partition_point(|sync| sync.began.number() <= event)).copied()
     }
 
     /// Returns the event that sent its newest packet that has arrived before an event.
-    pub(super) fn newest_packet(&self, event: u64) -> Option<EventRef> {
+    pub(super) fn newest_packet(&self, event: EventNumber) -> Option<EventRef> {
         self.packets[..self.packets.partition_point(|(arrived, _)| *arrived < event)].last().map(|(_, sent)| *sent)
     }
 
     /// Whether raftbox has changed its disk in one of these events.
-    pub(super) fn is_damaged(&self, events: std::ops::Range<u64>) -> bool {
+    pub(super) fn is_damaged(&self, events: std::ops::Range<EventNumber>) -> bool {
         self.damages.iter().any(|event| events.contains(event))
     }
 }
@@ -87,7 +90,7 @@ impl Machines {
                     && let packets = &mut self.all[node_index(message.from.program())].packets
                     && packets.last().is_none_or(|(_, newest)| *newest < sent)
                 {
-                    packets.push((observed.index, sent));
+                    packets.push((observed.number(), sent));
                 }
             }
             _ => self.observe_disk(observed),
@@ -98,12 +101,12 @@ impl Machines {
         if let Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) = *observed.event
             && let Some(other) = self.all.get_mut(node_index(with))
         {
-            other.damages.push(observed.index);
+            other.damages.push(observed.number());
         }
         let Some(machine) = observed.event.node().and_then(|node| self.all.get_mut(node_index(node))) else { return };
         match *observed.event {
             Event::Cause(Cause::Boot { .. }) => {
-                machine.boots.push(observed.index);
+                machine.boots.push(observed.number());
                 machine.pending.clear();
             }
             Event::Effect(Effect::Write { file, .. }) => machine.writes_files |= file != raftbox_event::NAMES_FILE,
@@ -115,14 +118,14 @@ impl Machines {
                     && status >= 0
                     && machine.syncs.last().is_none_or(|last| last.began < began)
                 {
-                    machine.syncs.push(FinishedSync { began, ended: observed.index, boot: machine.boots.len() });
+                    machine.syncs.push(FinishedSync { began, ended: observed.number(), boot: machine.boots.len() });
                 }
             }
             _ if let Some((_, Operation::Installs { .. })) = Operation::of(observed.event) => {
-                machine.damages.push(observed.index);
+                machine.damages.push(observed.number());
             }
             Event::Cause(Cause::Disk { fault, .. }) if fault != DiskFault::BackedUp => {
-                machine.damages.push(observed.index);
+                machine.damages.push(observed.number());
             }
             _ => {}
         }

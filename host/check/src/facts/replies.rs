@@ -59,7 +59,7 @@ pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines,
         if let Change::Start(_) = step.change {
             starts.entry(step.life.id).or_default().push(step.moment);
         } else if let Some(reply) = given(step) {
-            let departure = FactStep { decided: Some(step.moment.event), ..*step };
+            let departure = FactStep { decided: Some(step.moment.number()), ..*step };
             let is_ambiguous = has_twins && {
                 let giver = givers.entry(reply).or_insert(Some(step.life.began));
                 giver.take_if(|began| *began != step.life.began);
@@ -75,7 +75,7 @@ pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines,
         } else if let Some(reply) = heard(step).and_then(|reply| queued.remove(&reply)) {
             let just_before = |moment: EventRef| EventRef { event: moment.event - 1, ..moment };
             let is_other_machine = reply.life.machine != step.life.machine;
-            let left = match machines.of(reply.life.machine).newest_packet(step.moment.event) {
+            let left = match machines.of(reply.life.machine).newest_packet(step.moment.number()) {
                 Some(sent) if is_other_machine && sent > reply.moment => sent,
                 _ => just_before(step.moment),
             };
@@ -86,5 +86,5 @@ pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines,
         }
     }
     steps.extend(departures);
-    steps.sort_by_key(|step| step.moment.event);
+    steps.sort_by_key(|step| step.moment.number());
 }

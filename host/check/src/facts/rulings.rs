@@ -132,7 +132,7 @@ fn named(mut breach: Breach, all: &RaftFacts, group: &FactGroup<'_>) -> Breach {
     let event = breach.event;
     let machine_of = |node: Endpoint| {
         let id = id_of(node.program())?;
-        let last_step = group.steps.iter().rfind(|step| step.life.id == id && step.moment.event <= event)?;
+        let last_step = group.steps.iter().rfind(|step| step.life.id == id && step.moment.number() <= event)?;
         // The nodes of a test have no machines of their own.
         is_cluster.then_some(last_step.life.machine)
     };
@@ -155,7 +155,7 @@ fn named(mut breach: Breach, all: &RaftFacts, group: &FactGroup<'_>) -> Breach {
     if !names.is_empty() {
         breach.caveats.push(Caveat::Names(names.join(", ")));
     }
-    let is_start = |step: &FactStep<'_>| step.moment.event == event && matches!(step.change, Change::Start(_));
+    let is_start = |step: &FactStep<'_>| step.moment.number() == event && matches!(step.change, Change::Start(_));
     if breach.property == notes::NAME && group.steps.iter().any(is_start) {
         breach.caveats.push(Caveat::Override);
     }

@@ -1,11 +1,14 @@
 //! Answers whether a term, a vote or an entry of a node can be durable: only if a sync has begun after the node got it, and has ended.
 
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
+
+/// Stands for the event of data that a node has read from its disk. No sync begins before it.
+pub(super) const FROM_DISK: EventNumber = EventNumber::FIRST;
 
 /// A term with its vote. The vote is `None` if it is unknown, and 0 if there is none.
 #[derive(Clone, Copy, Debug)]
 struct TimedTerm {
-    since: u64,
+    since: EventNumber,
     term: u64,
     vote: Option<NodeId>,
 }
@@ -16,16 +19,16 @@ struct TimedTerm {
 pub(super) struct SavedTimes {
     terms: Vec<TimedTerm>,
     /// Pairs of an event and the last index of the log from that event on. Both rise from pair to pair.
-    log: Vec<(u64, u64)>,
+    log: Vec<(EventNumber, u64)>,
 }
 
 impl SavedTimes {
     /// The state at a start has come from the disk.
     pub(super) fn new(term: u64, vote: Option<NodeId>, last: u64) -> Self {
-        Self { terms: vec![TimedTerm { since: 0, term, vote }], log: vec![(0, last)] }
+        Self { terms: vec![TimedTerm { since: FROM_DISK, term, vote }], log: vec![(FROM_DISK, last)] }
     }
 
-    pub(super) fn add_term(&mut self, since: u64, term: u64, vote: NodeId) {
+    pub(super) fn add_term(&mut self, since: EventNumber, term: u64, vote: NodeId) {
         self.terms.push(TimedTerm { since, term, vote: Some(vote) });
     }
 
@@ -43,9 +46,9 @@ impl SavedTimes {
         }
     }
 
-    /// Adds the entries up to `last`, which the node got in the event `since`. With `since` 0, they are already on the disk.
-    pub(super) fn add_entries(&mut self, since: u64, last: u64) {
-        if since == 0 {
+    /// Adds the entries up to `last`, which the node got in the event `since`. With [`FROM_DISK`], they are already on the disk.
+    pub(super) fn add_entries(&mut self, since: EventNumber, last: u64) {
+        if since == FROM_DISK {
             self.log.clear();
         }
         if self.log.last().is_none_or(|(_, index)| *index < last) {
@@ -54,12 +57,12 @@ impl SavedTimes {
     }
 
     /// Returns the last index that can be durable.
-    pub(super) fn entries(&self, synced: u64) -> u64 {
+    pub(super) fn entries(&self, synced: EventNumber) -> u64 {
         self.log[..self.log.partition_point(|(since, _)| *since < synced)].last().map_or(0, |(_, last)| *last)
     }
 
     /// Whether a term can be durable, with a vote if one is given. A later term replaces both.
-    pub(super) fn has_term(&self, synced: u64, term: u64, vote: Option<NodeId>) -> bool {
+    pub(super) fn has_term(&self, synced: EventNumber, term: u64, vote: Option<NodeId>) -> bool {
         let has_vote = |one: &TimedTerm| vote.is_none() || one.vote.is_none() || one.vote == vote;
         let fits = |one: &TimedTerm| one.term > term || (one.term == term && has_vote(one));
         self.terms.iter().rev().any(|one| one.since < synced && fits(one))

@@ -6,7 +6,7 @@
 use super::RaftFacts;
 use super::groups::FactGroup;
 use super::past::OldLogs;
-use super::saved::SavedTimes;
+use super::saved::{FROM_DISK, SavedTimes};
 use super::step::{FactStep, Life};
 use crate::model::{HardState, NodeStep, Transition};
 use crate::quorum::Configuration;
@@ -21,7 +21,7 @@ use raftbox_observe::{EventRef, Observed};
 #[derive(Clone, Debug, Default)]
 struct FactNodeState {
     /// The event of its last start.
-    began: u64,
+    began: EventNumber,
     saved: SavedTimes,
     /// The commit index that it has reported. The model also counts a snapshot.
     commit: u64,
@@ -42,7 +42,7 @@ pub(super) struct FactSource<'a> {
     now: EventRef,
     node: NodeId,
     /// The event in which the newest finished sync of that node began.
-    synced: u64,
+    synced: EventNumber,
 }
 
 /// Returns the judge of a group after its steps.
@@ -59,7 +59,8 @@ pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, sight: Sight) -> Raf
     judge.rules.election_restriction.uncertain_end = old_logs.diverge.then_some(old_logs.end.0);
 
     let states = vec![FactNodeState::default(); count as usize + 1];
-    let mut source = FactSource { all, group, judge, states, now: EventRef::default(), node: 0, synced: 0 };
+    let mut source =
+        FactSource { all, group, judge, states, now: EventRef::default(), node: 0, synced: EventNumber::FIRST };
     for (position, step) in steps.iter().enumerate() {
         source.step(step, &steps[position..]);
     }
@@ -88,7 +89,7 @@ impl FactSource<'_> {
 
     fn end_of_step(&self) -> NodeStep {
         NodeStep {
-            event: self.now.event,
+            event: self.now.number(),
             at: self.now.at,
             node: self.node,
             transition: Transition::TurnEnded,
@@ -100,7 +101,8 @@ impl FactSource<'_> {
     fn step(&mut self, &FactStep { moment, life, change, decided }: &FactStep<'_>, rest: &[FactStep<'_>]) {
         (self.now, self.node) = (moment, self.group.number(life.id));
         let is_judged = self.all.without_durability(life.machine).is_none();
-        self.synced = if is_judged { self.all.machines.of(life.machine).synced_from(moment.event) } else { u64::MAX };
+        self.synced =
+            if is_judged { self.all.machines.of(life.machine).synced_from(moment.number()) } else { EventNumber::MAX };
         self.state().is_starting &= matches!(change, Change::Members { .. } | Change::Role { .. });
         match change {
             Change::Start(start) => self.start(life, start),
@@ -156,7 +158,7 @@ impl FactSource<'_> {
     fn start(&mut self, life: Life<'_>, Start { term, vote, last, snapshot, voters, .. }: Start<'_>) {
         let (node, began, vote) = (self.node, self.state().began, vote.map(|id| self.group.number(id)));
         *self.state() = FactNodeState {
-            began: self.now.event,
+            began: self.now.number(),
             saved: SavedTimes::new(term, vote, last.0),
             is_starting: true,
             ..FactNodeState::default()
@@ -165,7 +167,7 @@ impl FactSource<'_> {
         self.observe(&Event::Cause(Cause::Boot { node, survivors: Vec::new() }), None);
         // A log with one entry has the first members of its group there.
         let first = if last.0 == 1 { voters.map(|voters| self.group.configuration(voters, "")) } else { None };
-        let may_forget = self.all.may_forget(life.machine, began..self.now.event);
+        let may_forget = self.all.may_forget(life.machine, began..self.now.number());
         let model = &mut self.judge.model;
         let last = if last.0 <= model.tree.base() { model.tree.end(ROOT) } else { last };
         let log = model.find_recovered(last, first);
@@ -181,7 +183,7 @@ impl FactSource<'_> {
         let vote = vote.unwrap_or(if promised.term == term { promised.vote } else { 0 });
         let has_promised = model.node(node).voted(term).is_some();
         // At the node's first start, an unknown log is a copy of one that the judge has lost. That is no violation.
-        if log.is_none() && began == 0 {
+        if log.is_none() && began == EventNumber::FIRST {
             model.lose_recovered(node);
         } else {
             self.note(Body::Recovered { term, vote, snapshot, last, prefix });
@@ -208,8 +210,10 @@ impl FactSource<'_> {
         if !self.state().is_starting {
             return;
         }
-        let next =
-            later.iter().take_while(|step| step.moment.event <= life.last).find(|step| step.life.began == life.began);
+        let next = later
+            .iter()
+            .take_while(|step| step.moment.number() <= life.last)
+            .find(|step| step.life.began == life.began);
         if next.is_some_and(|step| !matches!(step.change, Change::Members { .. })) {
             self.state().is_starting = false;
             let step = self.end_of_step();
@@ -229,7 +233,7 @@ impl FactSource<'_> {
         }
 
         let vote = self.group.number(vote.unwrap_or_default());
-        self.states[self.node as usize].saved.add_term(self.now.event, term, vote);
+        self.states[self.node as usize].saved.add_term(self.now.number(), term, vote);
     }
 
     /// Tells the judge that a term is durable with a vote, if a sync can have saved them.
@@ -257,13 +261,13 @@ impl FactSource<'_> {
         }
         // A single voter can lead at once. That has no effect until it saves its term or commits an entry. Without the fact `term`, that is unknown.
         let saved = &self.states[id as usize].saved;
-        let is_saving = saved.has_term(u64::MAX, term, None) && !saved.has_term(self.synced, term, None);
+        let is_saving = saved.has_term(EventNumber::MAX, term, None) && !saved.has_term(self.synced, term, None);
         if node.configuration.is_quorum(|voter| voter == id) && is_saving {
-            let sync = self.all.machines.of(life.machine).sync_after(self.now.event);
+            let sync = self.all.machines.of(life.machine).sync_after(self.now.number());
             let commits =
                 |step: &FactStep<'_>| step.life.began == life.began && matches!(step.change, Change::Commit { .. });
             match sync.filter(|sync| sync.boot == life.boot) {
-                Some(sync) => self.synced = sync.began.event,
+                Some(sync) => self.synced = sync.began.number(),
                 None if !rest.iter().any(commits) => return self.state().is_ignored = true,
                 None => {}
             }
@@ -290,7 +294,7 @@ impl FactSource<'_> {
         if self.judge.model.node(self.node).role.is_some() {
             self.judge.model.node_mut(self.node).term = own_term;
         }
-        let (entry, since) = (self.judge.model.node(self.node).at(index), self.now.event);
+        let (entry, since) = (self.judge.model.node(self.node).at(index), self.now.number());
         if entry != before {
             self.state().saved.cut(index.saturating_sub(1));
         }
@@ -320,7 +324,7 @@ impl FactSource<'_> {
 
     /// A log that has the last entry of the snapshot stays (figure 13).
     fn install(&mut self, index: u64, term: u64, is_saved: bool) {
-        let since = if is_saved { 0 } else { self.now.event };
+        let since = if is_saved { FROM_DISK } else { self.now.number() };
         if !self.has(index, term) {
             let commit = self.judge.model.commit_of(self.node);
             self.note(Body::Install { index, term, prefix: 0, state: 0 });
@@ -331,7 +335,7 @@ impl FactSource<'_> {
         } else if self.states[self.node as usize].saved.entries(self.synced) < index {
             let last = self.judge.model.node(self.node).last();
             self.state().saved.add_entries(since, index);
-            self.state().saved.add_entries(since.max(1), last);
+            self.state().saved.add_entries(since.max(FROM_DISK.next()), last);
         }
         self.judge.model.node_mut(self.node).applied = index;
         if index > self.judge.model.commit_of(self.node) {

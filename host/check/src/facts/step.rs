@@ -1,6 +1,6 @@
 //! The steps of the Raft nodes inside programs, as their facts report them.
 
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, Start};
 
@@ -13,7 +13,7 @@ pub(super) struct Life<'a> {
     pub(super) began: EventRef,
     pub(super) start: Start<'a>,
     /// The event of its last fact, and its last term.
-    pub(super) last: u64,
+    pub(super) last: EventNumber,
     pub(super) term: u64,
 }
 
@@ -24,7 +24,7 @@ pub(super) struct FactStep<'a> {
     pub(super) life: Life<'a>,
     pub(super) change: Change<'a>,
     /// For a departure, the event of the fact in which the node decided on that reply.
-    pub(super) decided: Option<u64>,
+    pub(super) decided: Option<EventNumber>,
 }
 
 /// Returns the lives that begin in some steps.

@@ -1,7 +1,7 @@
 //! Each rule on facts has a run in which it fires, and one in which it stays silent.
 
 use super::*;
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, MessageName};
+use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, MessageName};
 
 /// Judges a script. A line has a machine, and then a fact of the node with that ID or a word: `boot`, `wipe`, `sync` for a write and a whole
 /// sync, or `packet` for one that arrives at S1. Lines end with `;`.
@@ -174,7 +174,8 @@ fn a_start_without_a_promised_entry_leads_to_that_promise() {
     );
     let rulings = judged(&script, &[]).rulings;
     let lost = rulings.iter().filter_map(Ruling::breach).find(|breach| breach.property == "durable-state-monotonic");
-    let [start, append, ack] = [0, 7, 3].map(|before| crate::Clue::Fact(2, lost.unwrap().event - before));
+    let [start, append, ack] =
+        [0, 7, 3].map(|before| crate::Clue::Fact(2, EventNumber::new(lost.unwrap().event.get() - before)));
     assert_eq!(lost.unwrap().clues, [start, append, ack]);
 }
 

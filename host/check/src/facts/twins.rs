@@ -6,6 +6,7 @@ use super::RaftFacts;
 use super::step::{FactStep, lives};
 use crate::{Breach, Clue, durable_state_monotonic};
 use raftbox_abi::note::Role;
+use raftbox_event::EventNumber;
 use raftbox_observe::facts::Change;
 use std::collections::BTreeMap;
 
@@ -17,7 +18,7 @@ pub(super) fn exist(steps: &[FactStep<'_>], is_one_group: bool) -> bool {
     lives(steps).any(|life| {
         last.insert(life.id, life).is_some_and(|before| {
             let is_same_process = (before.machine, before.boot) == (life.machine, life.boot);
-            before.last > life.began.event || !is_one_group && is_same_process && life.start.term < before.term
+            before.last > life.began.number() || !is_one_group && is_same_process && life.start.term < before.term
         })
     })
 }
@@ -42,7 +43,7 @@ pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<
                 led_terms.insert(life.began, (role == Role::Leader).then_some(term));
             }
             (Change::Commit { .. }, _) if let Some(&Some(term)) = led_terms.get(&life.began) => {
-                last_promises.insert(life.began, (term, moment.event));
+                last_promises.insert(life.began, (term, moment.number()));
             }
             (Change::Start(start), _) if start.term < start.last.1 => {
                 let machine = life.machine;
@@ -51,10 +52,10 @@ pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<
 
                 if let Some(&(promised, event)) = lowest
                     && promised > start.term
-                    && !all.may_forget(machine, 0..moment.event)
+                    && !all.may_forget(machine, EventNumber::FIRST..moment.number())
                 {
                     let what = format!("S{machine} recovered term {}, but it had acted in term {promised}", start.term);
-                    let clues = [Clue::Fact(machine, moment.event), Clue::Fact(machine, event)];
+                    let clues = [Clue::Fact(machine, moment.number()), Clue::Fact(machine, event)];
                     return Some(
                         Breach::new(durable_state_monotonic::NAME, moment, what)
                             .by(machine)

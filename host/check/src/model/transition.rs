@@ -5,14 +5,14 @@ use crate::tree::Id;
 use crate::{Ballot, Breach};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::ReadMode;
-use raftbox_event::{ClientId, Micros, NodeId};
+use raftbox_event::{ClientId, EventNumber, Micros, NodeId};
 use raftbox_observe::EventRef;
 use std::fmt;
 
 /// One step of a node: how it changed the model, and in which event.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct NodeStep {
-    pub(crate) event: u64,
+    pub(crate) event: EventNumber,
     pub(crate) at: Micros,
     pub(crate) node: NodeId,
     pub(crate) transition: Transition,
@@ -22,7 +22,7 @@ pub(crate) struct NodeStep {
 
 impl NodeStep {
     pub(crate) fn moment(&self) -> EventRef {
-        EventRef { event: self.event, at: self.at }
+        EventRef::new(self.event, self.at)
     }
 
     /// Returns a violation by the node of this change.
@@ -149,5 +149,5 @@ pub(crate) enum NoteError {
     TruncateBeyond { from: u64, last: u64 },
     DurableBeyond { durable: u64, last: u64 },
     CommitBeyond { commit: u64, last: u64 },
-    TermFell { from: u64, to: u64, since: u64 },
+    TermFell { from: u64, to: u64, since: EventNumber },
 }

@@ -1,7 +1,7 @@
 //! Follows the system calls of programs that the simulated machine lacks.
 
 use crate::{Ruling, Status};
-use raftbox_event::{Endpoint, NodeId};
+use raftbox_event::{Endpoint, EventNumber, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::host_line::UnsupportedCall;
 use std::collections::BTreeSet;
@@ -10,13 +10,13 @@ use std::collections::BTreeSet;
 pub(super) struct UnsupportedCalls {
     pub(super) names: BTreeSet<String>,
     /// The event and the machine of the first `sync`. On Linux that call cannot fail, so a program cannot notice that it did nothing.
-    first_sync: Option<(u64, NodeId)>,
+    first_sync: Option<(EventNumber, NodeId)>,
     /// The event of the first crash after that call.
-    first_loss: Option<u64>,
+    first_loss: Option<EventNumber>,
 }
 
 impl UnsupportedCalls {
-    pub(super) fn add(&mut self, event: u64, node: NodeId, call: UnsupportedCall<'_>) {
+    pub(super) fn add(&mut self, event: EventNumber, node: NodeId, call: UnsupportedCall<'_>) {
         if call.name == "sync" {
             self.first_sync.get_or_insert((event, node));
         }
@@ -25,7 +25,7 @@ impl UnsupportedCalls {
 
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         if observed.is_crash() && self.first_sync.is_some() {
-            self.first_loss.get_or_insert(observed.index);
+            self.first_loss.get_or_insert(observed.number());
         }
     }
 

@@ -5,7 +5,8 @@
 
 use crate::{Breach, Caveat, DiskTrouble};
 use raftbox_event::{
-    Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, NAMES_FILE, NodeId, Operation, SyncScope,
+    Cause, Decision, DiskEncounter, DiskFault, Effect, Endpoint, Event, EventNumber, NAMES_FILE, NodeId, Operation,
+    SyncScope,
 };
 use raftbox_observe::Observed;
 use std::collections::BTreeMap;
@@ -100,7 +101,7 @@ impl Disk {
 pub(super) struct Disks {
     all: BTreeMap<NodeId, Disk>,
     /// The event of the first crash of a machine whose disk has `is_posix`.
-    posix_crash: Option<u64>,
+    posix_crash: Option<EventNumber>,
 }
 
 impl Disks {
@@ -120,7 +121,7 @@ impl Disks {
             Event::Cause(Cause::Decide { decision: Decision::Misdirected { .. }, .. }) => disk.damage(),
             Event::Cause(Cause::Disk { fault, .. }) => self.fault(node, *fault),
             _ if disk.is_posix && observed.is_crash() => {
-                self.posix_crash.get_or_insert(observed.index);
+                self.posix_crash.get_or_insert(observed.number());
             }
             Event::Effect(Effect::Write { file, .. }) if *file != NAMES_FILE => disk.write(),
             Event::Effect(effect @ Effect::SyncFile { sync, .. }) => {

@@ -183,7 +183,7 @@ impl Exits {
         }
         let (ground, failures) =
             (self.ground(node, ending, disks, members), self.failures_of(now, node, ending, disks));
-        if !excuses.grant(PROGRAMS, node, now.event, ground) {
+        if !excuses.grant(PROGRAMS, node, now.number(), ground) {
             self.failures.extend(failures);
         } else if ground == Some(Ground::Restart) {
             self.starts.add_exits(node, failures);

@@ -29,7 +29,7 @@ impl OwnAssertions {
             assertion.count(&mut self.counts);
             let Some(what) = assertion.violation() else { continue };
             let ground = disks.excuse(node).map(Ground::Assertion);
-            if !excuses.grant(OWN_PROPERTIES, node, now.event, ground) && self.first.is_none() {
+            if !excuses.grant(OWN_PROPERTIES, node, now.number(), ground) && self.first.is_none() {
                 let breach = Breach::new(OWN_PROPERTIES, now, format!("{program} {what}")).by(node);
                 self.first = Some(disks.qualify(breach.quoting(&assertion.name).quoting(&assertion.details)));
             }

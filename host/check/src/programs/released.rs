@@ -32,7 +32,11 @@ pub struct Judged {
 
 fn failure(breach: &Breach) -> Failure {
     let what = breach.with_caveats(&predicate(&breach.kind));
-    Failure { program: breach.culprit.expect("a failure has its program"), event: (breach.event, breach.at), what }
+    Failure {
+        program: breach.culprit.expect("a failure has its program"),
+        event: (breach.event.get(), breach.at),
+        what,
+    }
 }
 
 impl Programs {

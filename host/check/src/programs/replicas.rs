@@ -5,7 +5,7 @@ use crate::member_catches_up::NAME as MEMBER_CATCHES_UP;
 use crate::state_machine_safety::NAME as STATE_MACHINE_SAFETY;
 use crate::{Breach, Clue, Missing, Ruling, Status};
 use raftbox_event::units::seconds;
-use raftbox_event::{Cause, Event, Micros, NodeId, Operation, printable};
+use raftbox_event::{Cause, Event, EventNumber, Micros, NodeId, Operation, printable};
 use raftbox_observe::logs::progress::{APPLIED, Goal, Lag, Progress, Report};
 use raftbox_observe::{EventRef, Observed};
 use std::collections::BTreeMap;
@@ -18,7 +18,7 @@ const STATE_MAX: usize = 60;
 #[derive(Clone, Debug)]
 struct FirstHash {
     node: NodeId,
-    event: u64,
+    event: EventNumber,
     hash: String,
     after_hash: String,
 }
@@ -31,9 +31,9 @@ pub(super) struct Replicas {
     /// Describes the first equal hashes that may be only the starts of different ones.
     cut_hash: Option<String>,
     /// The event of the last start of each server.
-    boots: BTreeMap<NodeId, u64>,
+    boots: BTreeMap<NodeId, EventNumber>,
     /// The event of each server's last hash that another server has too.
-    confirmed: BTreeMap<NodeId, u64>,
+    confirmed: BTreeMap<NodeId, EventNumber>,
     /// The highest applied index of each server and group, with its line.
     advances: BTreeMap<(NodeId, String), (u64, EventRef)>,
     /// The indexes that all servers must reach: those applied when the clients ended, or halfway through the time after the faults.
@@ -71,7 +71,7 @@ impl Replicas {
             self.fix_goal();
         }
         if let Event::Cause(Cause::Boot { node, .. }) = *observed.event {
-            self.boots.insert(node, observed.index);
+            self.boots.insert(node, observed.number());
         } else if let Some((node, Operation::Installs { .. })) = Operation::of(observed.event) {
             self.advances.retain(|(server, _), _| *server != node);
         }
@@ -98,7 +98,7 @@ impl Replicas {
     }
 
     fn applied(&mut self, now: EventRef, node: NodeId, group: &str, index: u64, hash: &str, rest: &str) {
-        let new = || FirstHash { node, event: now.event, hash: hash.into(), after_hash: rest.into() };
+        let new = || FirstHash { node, event: now.number(), hash: hash.into(), after_hash: rest.into() };
         let FirstHash { node: first, event, hash: known, after_hash } =
             self.hashes.entry((group.to_owned(), index)).or_insert_with(new);
         if known == hash && after_hash != rest && self.cut_hash.is_none() {
@@ -108,7 +108,7 @@ impl Replicas {
         }
         self.compared_hashes += usize::from(*first != node || self.boots.get(&node).is_some_and(|boot| *boot > *event));
         if known == hash && *first != node {
-            for (server, event) in [(*first, *event), (node, now.event)] {
+            for (server, event) in [(*first, *event), (node, now.number())] {
                 self.confirmed.entry(server).and_modify(|last| *last = event.max(*last)).or_insert(event);
             }
         }
@@ -118,7 +118,7 @@ impl Replicas {
                 "S{node} applied index {index}{} with the hash {hash}, but {other} had {known}",
                 of_group(group)
             );
-            let mut clues = vec![Clue::Printed(*first, *event), Clue::Printed(node, now.event)];
+            let mut clues = vec![Clue::Printed(*first, *event), Clue::Printed(node, now.number())];
             clues
                 .extend([*first, node].iter().filter_map(|one| Some(Clue::Confirmed(*one, *self.confirmed.get(one)?))));
             let breach = Breach::new(STATE_MACHINE_SAFETY, now, what).by(node).with([*first]);
@@ -200,7 +200,7 @@ impl Replicas {
             _ => (None, "others".into()),
         };
         let what = format!("S{node} has applied {index}{}, and {others} up to {wanted}", of_group(group));
-        let last = |node: NodeId| Some(Clue::Printed(node, self.advances.get(&(node, group.clone()))?.1.event));
+        let last = |node: NodeId| Some(Clue::Printed(node, self.advances.get(&(node, group.clone()))?.1.number()));
         let clues = Vec::from_iter([Some(*node), alone].into_iter().flatten().filter_map(last));
         Some(breach(what).by(*node).with(alone).entry(*has).clues(&clues))
     }

@@ -23,6 +23,6 @@ pub(crate) struct Kept {
 
 impl From<Breach> for Kept {
     fn from(breach: Breach) -> Self {
-        Self { released: Violation { event: breach.event, at: breach.at, what: breach.to_string() }, breach }
+        Self { released: Violation { event: breach.event.get(), at: breach.at, what: breach.to_string() }, breach }
     }
 }

@@ -4,7 +4,7 @@ use crate::incident::Incident;
 use crate::phrases::{cut_links, node_names};
 use crate::timeline::{Timeline, Topic};
 use crate::turning::Stop;
-use raftbox_event::{Cause, DiskFault, Event, NodeId, Signal};
+use raftbox_event::{Cause, DiskFault, Event, EventNumber, NodeId, Signal};
 use raftbox_observe::Observed;
 use raftbox_observe::links::{Cuts, Link};
 use std::collections::{BTreeMap, BTreeSet};
@@ -47,9 +47,9 @@ impl Fault {
 pub(crate) struct LastingFaults {
     servers: NodeId,
     /// The events in which each fault has begun and ended, alternately.
-    changes: BTreeMap<(Fault, NodeId), Vec<u64>>,
+    changes: BTreeMap<(Fault, NodeId), Vec<EventNumber>>,
     /// Each change of a link: its event, and whether the link is up afterwards.
-    links: Vec<(u64, Link, bool)>,
+    links: Vec<(EventNumber, Link, bool)>,
     /// The drift that each clock has from the start. That is no fault.
     first_drifts: BTreeMap<NodeId, i32>,
 }
@@ -63,7 +63,7 @@ impl LastingFaults {
         self.changes.get(&(fault, node)).is_some_and(|events| events.len() % 2 == 1)
     }
 
-    fn set(&mut self, fault: Fault, node: NodeId, is_active: bool, event: u64) {
+    fn set(&mut self, fault: Fault, node: NodeId, is_active: bool, event: EventNumber) {
         if node <= self.servers && self.is_active(fault, node) != is_active {
             self.changes.entry((fault, node)).or_default().push(event);
         }
@@ -72,7 +72,7 @@ impl LastingFaults {
     /// Processes an event that the timeline has seen already.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, timeline: &Timeline) {
         let Event::Cause(cause) = observed.event else { return };
-        let event = observed.index;
+        let event = observed.number();
         for node in 1..=self.servers {
             self.set(Fault::StalledDisk, node, timeline.is_stalled(node), event);
         }
@@ -91,7 +91,7 @@ impl LastingFaults {
         }
     }
 
-    fn end_downtime(&mut self, node: NodeId, event: u64) {
+    fn end_downtime(&mut self, node: NodeId, event: EventNumber) {
         for fault in DOWN {
             self.set(fault, node, false, event);
         }
@@ -100,7 +100,7 @@ impl LastingFaults {
     /// Processes a stop or a pause. Unlike the events, the incidents tell a crash from the operator's shutdown.
     pub(super) fn observe_incident(&mut self, incident: &Incident) {
         let node = incident.node;
-        let event = incident.entry.event;
+        let event = incident.event_number();
         let fault = match incident.topic {
             Topic::Pauses => return self.set(Fault::Paused, node, true, event),
             Topic::Resumes => return self.set(Fault::Paused, node, false, event),
@@ -124,7 +124,7 @@ impl LastingFaults {
     }
 
     /// Describes each kind of fault that was in force right before any of some events, such as `disk stalls: S1 and S2`.
-    pub(crate) fn during(&self, events: &RangeInclusive<u64>) -> Vec<String> {
+    pub(crate) fn during(&self, events: &RangeInclusive<EventNumber>) -> Vec<String> {
         let mut cuts = Cuts::default();
         for &(event, (from, to), up) in self.links.iter().take_while(|(event, ..)| event < events.end()) {
             if !up || event < *events.start() {
@@ -132,7 +132,8 @@ impl LastingFaults {
             }
         }
 
-        let overlaps = |span: &[u64]| span[0] < *events.end() && span.get(1).is_none_or(|end| end >= events.start());
+        let overlaps =
+            |span: &[EventNumber]| span[0] < *events.end() && span.get(1).is_none_or(|end| end >= events.start());
         let mut servers = BTreeMap::<Fault, BTreeSet<NodeId>>::new();
         for (&(fault, node), changes) in &self.changes {
             if changes.chunks(2).any(overlaps) {

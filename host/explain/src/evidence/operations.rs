@@ -6,10 +6,12 @@ use super::timed::TimedOperation;
 use super::traffic::{Exchange, Message, within};
 use super::{Details, Evidence};
 use crate::account_line::{ActionKind, Line};
-use crate::incident::Category;
+use crate::incident::{Category, Incident};
 use crate::phrases::{call, node_names, ordinal};
 use crate::timeline::{Topic, seconds};
-use raftbox_event::{Endpoint, NodeId, Signal, is_server, names};
+use raftbox_check::Contradiction;
+use raftbox_event::{Endpoint, EventNumber, NodeId, Signal, is_server, names};
+use raftbox_observe::EventRef;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
@@ -20,7 +22,7 @@ impl Evidence {
     /// Returns the server that sent the answer to an operation, and then those whose reply it passed on.
     pub(crate) fn answerers(&self, op: &TimedOperation) -> Vec<NodeId> {
         let of_guests = self.reply_of_guest(op).map(|(node, _)| node);
-        self.traffic.exchange(op.began.event).hops.iter().map(|(_, reply)| reply.from).chain(of_guests).collect()
+        self.traffic.exchange(op.began.number()).hops.iter().map(|(_, reply)| reply.from).chain(of_guests).collect()
     }
 
     /// Returns the write whose value a read has found, or the last delete before a read that has found nothing.
@@ -49,20 +51,20 @@ impl Evidence {
     }
 
     /// Returns the events in which a server has worked on an operation. If its client has asked several, returns all its events.
-    pub(crate) fn at_server(&self, op: &TimedOperation) -> Range<u64> {
-        let exchange = self.traffic.exchange(op.began.event);
+    pub(crate) fn at_server(&self, op: &TimedOperation) -> Range<EventNumber> {
+        let exchange = self.traffic.exchange(op.began.number());
         if let Some((request, reply)) = exchange.hops.last()
             && let Some(arrived) = request.arrived
             && exchange.is_only_with(exchange.hops[0].0.to)
         {
-            return arrived.event..reply.sent.event;
+            return arrived.number()..reply.sent.number();
         }
-        op.began.event..op.last().event
+        op.began.number()..op.last().number()
     }
 
     /// Returns the line about the end of an operation. `other` is a server that may have missed it.
     pub(crate) fn sentence(&self, op: &TimedOperation, other: Option<NodeId>) -> Line {
-        let exchange = self.traffic.exchange(op.began.event);
+        let exchange = self.traffic.exchange(op.began.number());
         let mut name = self.name(op);
         // The label needs no start time, because the picture shows the operation as a span.
         let (_, label) = self.result(op, &exchange, &name);
@@ -104,23 +106,23 @@ impl Evidence {
     }
 
     /// Returns the actions whose stacks explain an answer: the answer itself, and before an acknowledgement the write and the sync.
-    fn actions(&self, op: &TimedOperation, exchange: &Exchange<'_>) -> Vec<(ActionKind, u64)> {
+    fn actions(&self, op: &TimedOperation, exchange: &Exchange<'_>) -> Vec<(ActionKind, EventNumber)> {
         let Some(&(request, reply)) = exchange.hops.last() else { return Vec::new() };
-        let events = request.arrived.map_or(0, |arrived| arrived.event)..reply.sent.event;
+        let events = request.arrived.map_or(EventNumber::FIRST, EventRef::number)..reply.sent.number();
         let mut actions = Vec::new();
         // The first synced write most probably holds the data. Without one, the first write does.
         let write = self.traffic.writes(reply.from, &events).min_by_key(|write| write.synced.is_none());
         if op.is_acknowledged_write()
             && let Some(write) = write
         {
-            actions.push((ActionKind::Write, write.moment.event));
+            actions.push((ActionKind::Write, write.moment.number()));
             if let Some(sync) = write.sync_began
                 && sync < events.end
             {
                 actions.push((ActionKind::Sync, sync));
             }
         }
-        actions.push((ActionKind::Answer, reply.sent.event));
+        actions.push((ActionKind::Answer, reply.sent.number()));
         actions
     }
 
@@ -134,9 +136,9 @@ impl Evidence {
 
     /// Returns a line if the server answered in a turn that began with another server's message.
     pub(crate) fn trigger(&self, op: &TimedOperation) -> Option<Line> {
-        let &(request, reply) = self.traffic.exchange(op.began.event).hops.last()?;
+        let &(request, reply) = self.traffic.exchange(op.began.number()).hops.last()?;
         let is_of_peer = |one: &&Message| one.has_data && is_server(one.from) && one.from != request.from;
-        let input = self.traffic.turn(reply.sent.event).1.filter(is_of_peer)?;
+        let input = self.traffic.turn(reply.sent.number()).1.filter(is_of_peer)?;
         let text = format!("S{} gets a message from S{}, and answers at once: {}", reply.from, input.from, input.words);
         Some(Line::new(input.arrived?, '●', &text))
     }
@@ -149,11 +151,11 @@ impl Evidence {
             return None;
         }
         let goes_to_several = |write: &TimedOperation| {
-            let own = self.traffic.exchange(write.began.event).own;
+            let own = self.traffic.exchange(write.began.number()).own;
             let servers = own.iter().filter(|one| one.has_data && is_server(one.to)).map(|one| one.to);
             BTreeSet::from_iter(servers).len() > 1
         };
-        let earlier = within(&self.operations, &(0..op.began.event), |other| other.began.event);
+        let earlier = within(&self.operations, &(EventNumber::FIRST..op.began.number()), |other| other.began.number());
         let writes = Vec::from_iter(earlier.iter().rev().filter(|other| other.writes().is_some()).take(4));
         if writes.is_empty() || !writes.into_iter().all(goes_to_several) {
             return None;
@@ -165,7 +167,7 @@ impl Evidence {
     fn work_with_peers(&self, exchange: &Exchange<'_>) -> Option<String> {
         let &(request, reply) = exchange.hops.last()?;
         let (server, arrived) = (reply.from, request.arrived?);
-        let events = arrived.event + 1..reply.sent.event;
+        let events = arrived.number().next()..reply.sent.number();
         let is_peer = |node: NodeId| is_server(node) && node != request.from;
         let is_to_peer = |one: &&Message| one.from == server && is_peer(one.to);
         let has_heard = self.traffic.arrived(&events).any(|one| one.to == server && is_peer(one.from) && one.has_data);
@@ -185,16 +187,16 @@ impl Evidence {
     fn work_on_disk(&self, op: &TimedOperation, exchange: &Exchange<'_>) -> Option<String> {
         let &(request, reply) = exchange.hops.last()?;
         // A server that never writes keeps its state in memory.
-        let uses_disk = self.traffic.writes(reply.from, &(0..u64::MAX)).next().is_some();
+        let uses_disk = self.traffic.writes(reply.from, &(EventNumber::FIRST..EventNumber::MAX)).next().is_some();
         if !op.is_acknowledged_write() || !uses_disk {
             return None;
         }
-        let events = request.arrived?.event + 1..reply.sent.event;
+        let events = request.arrived?.number().next()..reply.sent.number();
         let writes = Vec::from_iter(self.traffic.writes(reply.from, &events));
         if writes.is_empty() {
             return Some("it had written nothing since the request".into());
         }
-        let is_before_reply = |event: Option<u64>| event.is_some_and(|event| event < events.end);
+        let is_before_reply = |event: Option<EventNumber>| event.is_some_and(|event| event < events.end);
         if let Some(write) = writes.iter().find(|write| is_before_reply(write.synced)) {
             return Some(format!("it had written and synced {}", write.path));
         }
@@ -210,15 +212,15 @@ impl Evidence {
         if self.answerers(op).contains(&server) {
             return None;
         }
-        let events = op.began.event..op.last().event;
-        let earlier = within(&self.incidents, &(0..events.end), |incident| incident.entry.event);
+        let events = op.began.number()..op.last().number();
+        let earlier = within(&self.incidents, &(EventNumber::FIRST..events.end), Incident::event_number);
         let last = earlier
             .iter()
             .rfind(|one| one.node == server && matches!(one.category, Category::Stop | Category::Restart));
         // A program can go on after SIGTERM.
         if let Some(last) = last
             && last.category == Category::Stop
-            && last.entry.event < events.start
+            && last.event_number() < events.start
             && last.topic != Topic::Signal(Signal::Terminate)
         {
             return Some(format!("S{server} was down"));
@@ -236,9 +238,9 @@ impl Evidence {
     }
 
     /// Returns a line, with its sender, for each time that servers pass on the request of a write twice, late, or although it failed.
-    pub(crate) fn repeats(&self, op: &TimedOperation, until: u64) -> Vec<(NodeId, Line)> {
+    pub(crate) fn repeats(&self, op: &TimedOperation, until: EventNumber) -> Vec<(NodeId, Line)> {
         let Some(value) = op.writes() else { return Vec::new() };
-        let exchange = self.traffic.exchange(op.began.event);
+        let exchange = self.traffic.exchange(op.began.number());
         let has_value = |one: &&Message| {
             let Some(content) = &one.content else { return false };
             let mut numbers = content.parts().flat_map(|part| part.split(|c: char| !c.is_ascii_digit()));
@@ -260,7 +262,7 @@ impl Evidence {
                 let text = format!("S{} gets the request of {} from S{}{time}", copy.to, self.name(op), copy.from);
                 lines.push((
                     copy.from,
-                    Line::new(arrived, '●', &text).with_actions([(ActionKind::Send, copy.sent.event)]),
+                    Line::new(arrived, '●', &text).with_actions([(ActionKind::Send, copy.sent.number())]),
                 ));
             }
         }
@@ -269,7 +271,7 @@ impl Evidence {
 
     /// Returns the request and the reply of an operation as they are on the wire, if they are readable.
     pub(crate) fn wire(&self, op: &TimedOperation) -> Option<Line> {
-        let &(request, reply) = self.traffic.exchange(op.began.event).hops.last()?;
+        let &(request, reply) = self.traffic.exchange(op.began.number()).hops.last()?;
         let text =
             format!("S{} gets {}, and replies {}", reply.from, request.content.as_ref()?, reply.content.as_ref()?);
         Some(Line::new(reply.sent, '●', &text))
@@ -290,6 +292,7 @@ impl Evidence {
     /// Returns the details of the operation that begins in an event.
     #[must_use]
     pub fn details(&self, began: u64) -> Option<Details> {
+        let began = EventNumber::new(began);
         let (op, exchange) = (self.operation(began)?, self.traffic.exchange(began));
         let mut all = exchange.own.clone();
         all.extend(exchange.hops.iter().flat_map(|&(request, reply)| [request, reply]));
@@ -300,8 +303,9 @@ impl Evidence {
             Line::new(*sent, mark, &format!("{}→{} {words}{fate}", Endpoint::of_node(*from), Endpoint::of_node(*to)))
         };
         let servers = self.answerers(op);
-        let wrong = self.contradiction.as_ref().filter(|found| found.culprit == began);
-        let conflicts = wrong.into_iter().flat_map(|found| &found.conflict).filter_map(|began| self.operation(*began));
+        let wrong = self.contradiction.as_ref().filter(|found| found.culprit_request() == began);
+        let conflicts =
+            wrong.into_iter().flat_map(Contradiction::conflicting_requests).filter_map(|began| self.operation(began));
         let conflicts = conflicts.flat_map(|other| self.source(other).into_iter().chain([other]));
         Some(Details {
             line: Line { mark: if wrong.is_some() { '✗' } else { '·' }, ..self.sentence(op, None) },

@@ -8,7 +8,8 @@ use raftbox_check::programs::entry_in;
 use raftbox_event::datagram::content::{self, Content};
 use raftbox_event::datagram::{Packet, Purpose};
 use raftbox_event::{
-    Cause, Effect, Endpoint, Event, FileName, MessageName, Micros, NAMES_FILE, NodeId, SyncedBytes, is_server,
+    Cause, Effect, Endpoint, Event, EventNumber, FileName, MessageName, Micros, NAMES_FILE, NodeId, SyncedBytes,
+    is_server,
 };
 use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
@@ -18,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// Returns the items whose events are in a range. The items must be in the order of their events.
-pub(crate) fn within<'a, T>(items: &'a [T], events: &Range<u64>, event: fn(&T) -> u64) -> &'a [T] {
+pub(crate) fn within<'a, T>(items: &'a [T], events: &Range<EventNumber>, event: fn(&T) -> EventNumber) -> &'a [T] {
     let start = items.partition_point(|item| event(item) < events.start);
     let end = items.partition_point(|item| event(item) < events.end);
     &items[start..end.max(start)]
@@ -76,8 +77,8 @@ impl Message {
     }
 
     /// Whether its data has arrived in one of these events.
-    pub(crate) fn brings_data(&self, events: &Range<u64>) -> bool {
-        self.has_data && self.arrived.is_some_and(|arrived| events.contains(&arrived.event))
+    pub(crate) fn brings_data(&self, events: &Range<EventNumber>) -> bool {
+        self.has_data && self.arrived.is_some_and(|arrived| events.contains(&arrived.number()))
     }
 }
 
@@ -98,8 +99,8 @@ pub(crate) struct Write {
     pub(crate) bytes: Range<u64>,
     pub(crate) path: String,
     /// The events in which that sync began and succeeded.
-    pub(crate) sync_began: Option<u64>,
-    pub(crate) synced: Option<u64>,
+    pub(crate) sync_began: Option<EventNumber>,
+    pub(crate) synced: Option<EventNumber>,
 }
 
 /// The input of a turn.
@@ -143,15 +144,15 @@ pub(crate) struct Traffic {
     pub(crate) messages: Vec<Message>,
     in_flight: BTreeMap<MessageName, usize>,
     /// The first event of each turn, and its input.
-    turns: Vec<(u64, Input)>,
+    turns: Vec<(EventNumber, Input)>,
     /// The operations by their first event, and the open one of each process.
-    invokes: BTreeMap<u64, Invoke>,
-    open: BTreeMap<String, u64>,
+    invokes: BTreeMap<EventNumber, Invoke>,
+    open: BTreeMap<String, EventNumber>,
     writes: Vec<Write>,
     /// The changes that have given each file a path.
     namings: BTreeMap<(NodeId, u32), Vec<Change>>,
     /// The new size of a file in each event that sets one.
-    pub(crate) truncates: BTreeMap<u64, u64>,
+    pub(crate) truncates: BTreeMap<EventNumber, u64>,
     /// The causes that have let a program run.
     runs: Vec<(NodeId, EventRef)>,
     /// The writes to each file that no sync covers yet, and the start and the writes of each pending sync.
@@ -163,7 +164,7 @@ pub(crate) struct Traffic {
 
 impl Traffic {
     pub(super) fn observe(&mut self, observed: &Observed<'_>, files: &Files) {
-        let (event, moment) = (observed.index, observed.moment());
+        let (event, moment) = (observed.number(), observed.moment());
         self.follow_runs(observed);
         match *observed.event {
             Event::Cause(Cause::Decide { .. }) => {}
@@ -228,19 +229,21 @@ impl Traffic {
             Event::Cause(Cause::Deliver { .. } | Cause::Boot { .. } | Cause::Wake { .. } | Cause::Synced { .. }) => {
                 self.runs.extend(observed.event.node().map(|node| (node, observed.moment())));
             }
-            Event::Effect(Effect::Moot { .. }) => _ = self.runs.pop_if(|(_, cause)| cause.event + 1 == observed.index),
+            Event::Effect(Effect::Moot { .. }) => {
+                _ = self.runs.pop_if(|(_, cause)| cause.number().next() == observed.number())
+            }
             _ => {}
         }
     }
 
     /// Returns the first event of a machine's last turn before a time.
-    pub(crate) fn last_turn(&self, node: NodeId, before: Micros) -> Option<u64> {
-        self.runs.iter().rfind(|(of, cause)| *of == node && cause.at < before).map(|(_, cause)| cause.event)
+    pub(crate) fn last_turn(&self, node: NodeId, before: Micros) -> Option<EventNumber> {
+        self.runs.iter().rfind(|(of, cause)| *of == node && cause.at < before).map(|(_, cause)| cause.number())
     }
 
     /// Returns the last change before an event that has given a file its path.
-    pub(crate) fn naming(&self, node: NodeId, file: u32, before: u64) -> Option<&Change> {
-        self.namings.get(&(node, file))?.iter().rfind(|change| change.moment.event < before)
+    pub(crate) fn naming(&self, node: NodeId, file: u32, before: EventNumber) -> Option<&Change> {
+        self.namings.get(&(node, file))?.iter().rfind(|change| change.moment.number() < before)
     }
 
     fn send(&mut self, name: MessageName, bytes: &[u8], sent: EventRef) {
@@ -271,34 +274,34 @@ impl Traffic {
         let Ok(entry) = serde_json::from_str::<Value>(&entry) else { return };
         let process = entry.get("process").unwrap_or(&entry["client"]).to_string();
         if entry["type"].as_str().is_some_and(|kind| kind.ends_with("invoke")) {
-            self.invokes.insert(moment.event, Invoke { node, began: moment, ended: None });
-            self.open.insert(process, moment.event);
+            self.invokes.insert(moment.number(), Invoke { node, began: moment, ended: None });
+            self.open.insert(process, moment.number());
         } else if let Some(invoke) = self.open.remove(&process).and_then(|began| self.invokes.get_mut(&began)) {
             invoke.ended = Some(moment);
         }
     }
 
     /// Returns the first and the last line of the operation that begins in an event.
-    pub(super) fn span(&self, began: u64) -> Option<(EventRef, Option<EventRef>)> {
+    pub(super) fn span(&self, began: EventNumber) -> Option<(EventRef, Option<EventRef>)> {
         self.invokes.get(&began).map(|invoke| (invoke.began, invoke.ended))
     }
 
     /// Returns the machine of the operation that begins in an event.
-    pub(crate) fn client(&self, began: u64) -> Option<NodeId> {
+    pub(crate) fn client(&self, began: EventNumber) -> Option<NodeId> {
         self.invokes.get(&began).map(|invoke| invoke.node)
     }
 
     /// Returns the events of the turn with an event, and the message that began it.
-    pub(crate) fn turn(&self, event: u64) -> (Range<u64>, Option<&Message>) {
+    pub(crate) fn turn(&self, event: EventNumber) -> (Range<EventNumber>, Option<&Message>) {
         let next = self.turns.partition_point(|(first, _)| *first <= event);
         let (first, input) = next.checked_sub(1).map(|place| self.turns[place]).unwrap_or_default();
         let message = input.message().map(|place| &self.messages[place]);
-        (first..self.turns.get(next).map_or(u64::MAX, |(first, _)| *first), message)
+        (first..self.turns.get(next).map_or(EventNumber::MAX, |(first, _)| *first), message)
     }
 
     /// Describes the input of the turn with an effect, as a clause.
-    pub(crate) fn input_words(&self, event: u64) -> Option<String> {
-        match within(&self.turns, &(0..event), |(first, _)| *first).last()?.1 {
+    pub(crate) fn input_words(&self, event: EventNumber) -> Option<String> {
+        match within(&self.turns, &(EventNumber::FIRST..event), |(first, _)| *first).last()?.1 {
             Input::Message(place) => {
                 let message = &self.messages[place];
                 let sender = Endpoint::of_node(message.from);
@@ -310,56 +313,56 @@ impl Traffic {
     }
 
     /// Returns the time at which a machine has begun the oldest sync in some events that has no answer.
-    pub(crate) fn oldest_sync(&self, node: NodeId, events: &Range<u64>) -> Option<Micros> {
+    pub(crate) fn oldest_sync(&self, node: NodeId, events: &Range<EventNumber>) -> Option<Micros> {
         let own = self.syncing.range((node, 0)..=(node, u64::MAX)).map(|(_, (began, _))| began);
-        own.filter(|began| events.contains(&began.event)).map(|began| began.at).min()
+        own.filter(|began| events.contains(&began.number())).map(|began| began.at).min()
     }
 
     /// Returns the messages that were sent in some events.
-    pub(crate) fn sent(&self, events: &Range<u64>) -> &[Message] {
-        within(&self.messages, events, |one| one.sent.event)
+    pub(crate) fn sent(&self, events: &Range<EventNumber>) -> &[Message] {
+        within(&self.messages, events, |one| one.sent.number())
     }
 
     /// Whether a machine has asked another one for a connection in some events.
-    pub(crate) fn connects(&self, from: NodeId, to: NodeId, events: &Range<u64>) -> bool {
+    pub(crate) fn connects(&self, from: NodeId, to: NodeId, events: &Range<EventNumber>) -> bool {
         self.sent(events).iter().any(|one| (one.from, one.to, one.purpose) == (from, to, Purpose::Connect))
     }
 
     /// Returns the messages that arrived in some events, in that order.
-    pub(crate) fn arrived(&self, events: &Range<u64>) -> impl DoubleEndedIterator<Item = &Message> + Clone {
+    pub(crate) fn arrived(&self, events: &Range<EventNumber>) -> impl DoubleEndedIterator<Item = &Message> + Clone {
         within(&self.turns, events, |(first, _)| *first)
             .iter()
             .filter_map(|(_, input)| Some(&self.messages[input.message()?]))
     }
 
     /// Returns the writes of a machine in some events.
-    pub(crate) fn writes(&self, node: NodeId, events: &Range<u64>) -> impl Iterator<Item = &Write> + Clone {
-        within(&self.writes, events, |write| write.moment.event).iter().filter(move |write| write.node == node)
+    pub(crate) fn writes(&self, node: NodeId, events: &Range<EventNumber>) -> impl Iterator<Item = &Write> + Clone {
+        within(&self.writes, events, |write| write.moment.number()).iter().filter(move |write| write.node == node)
     }
 
     /// Returns the request and the first packet of the reply that ends with `last`. Both arrived after the event `since`.
-    fn pair<'a>(&'a self, last: &'a Message, since: u64) -> Option<(&'a Message, &'a Message)> {
-        let (events, connection) = (since..last.arrived?.event + 1, last.connection());
+    fn pair<'a>(&'a self, last: &'a Message, since: EventNumber) -> Option<(&'a Message, &'a Message)> {
+        let (events, connection) = (since..last.arrived?.number().next(), last.connection());
         let data = self.arrived(&events).rev().filter(|one| one.has_data && one.connection() == connection);
         let reply = data.clone().find(|one| one.from == last.from)?;
         let mut earlier =
-            data.filter(|one| one.from != last.from && one.arrived.is_some_and(|at| at.event < reply.sent.event));
+            data.filter(|one| one.from != last.from && one.arrived.is_some_and(|at| at.number() < reply.sent.number()));
         let request = earlier.next()?;
         // Only the first part of a long reply of HTTP has its status.
-        let parts = self.sent(&(request.arrived?.event..reply.sent.event));
+        let parts = self.sent(&(request.arrived?.number()..reply.sent.number()));
         let is_start = |one: &&Message| one.content.as_ref().is_some_and(Content::begins_reply);
         let start = parts.iter().filter(|one| one.from == last.from && one.connection() == connection).find(is_start);
         Some((request, start.unwrap_or(reply)))
     }
 
     /// Returns the messages of the operation that begins in an event.
-    pub(crate) fn exchange(&self, began: u64) -> Exchange<'_> {
+    pub(crate) fn exchange(&self, began: EventNumber) -> Exchange<'_> {
         let Some(&Invoke { node, ended: Some(ended), .. }) = self.invokes.get(&began) else {
             return Exchange::default();
         };
-        let events = began..ended.event;
+        let events = began..ended.number();
         let mut exchange = Exchange { hops: Vec::new(), own: self.own(node, &events) };
-        let mut last = self.turn(ended.event).1.filter(|message| message.to == node);
+        let mut last = self.turn(ended.number()).1.filter(|message| message.to == node);
         // Each round finds one server. It is a proxy if its turn began with the same reply from another server.
         while let Some(packet) = last
             && let Some((request, reply)) = self.pair(packet, began)
@@ -373,16 +376,16 @@ impl Traffic {
             exchange.hops.push((request, reply));
             let is_passed_on =
                 |inner: &&Message| is_server(inner.from) && inner.content.is_some() && inner.content == reply.content;
-            last = self.turn(reply.sent.event).1.filter(is_passed_on);
+            last = self.turn(reply.sent.number()).1.filter(is_passed_on);
         }
         exchange
     }
 
     /// Returns the messages that a client sends in the first turn of an operation, their replies, and its answers to those.
-    fn own(&self, node: NodeId, events: &Range<u64>) -> Vec<&Message> {
+    fn own(&self, node: NodeId, events: &Range<EventNumber>) -> Vec<&Message> {
         let (mut connections, mut own) = (BTreeSet::new(), Vec::new());
         for message in self.sent(events) {
-            let (turn, input) = self.turn(message.sent.event);
+            let (turn, input) = self.turn(message.sent.number());
             let follows =
                 turn.contains(&events.start) || input.is_some_and(|input| connections.contains(&input.connection()));
             if message.from == node && follows && (message.has_data || message.purpose == Purpose::Connect) {
@@ -396,12 +399,12 @@ impl Traffic {
     }
 
     /// Returns the messages from one server to another with the same content as a request, without those that TCP repeats.
-    pub(crate) fn copies(&self, request: &Message, until: u64) -> Vec<&Message> {
+    pub(crate) fn copies(&self, request: &Message, until: EventNumber) -> Vec<&Message> {
         let mut known = BTreeSet::new();
         let is_copy = |one: &&Message| {
             is_server(one.from) && is_server(one.to) && one.content.is_some() && one.content == request.content
         };
-        let events = request.sent.event..until;
+        let events = request.sent.number()..until;
         let copies = self.arrived(&events).filter(is_copy);
         copies.filter(|one| one.sequence.is_none() || known.insert((one.connection(), one.sequence))).collect()
     }

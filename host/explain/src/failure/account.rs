@@ -2,7 +2,7 @@
 
 use crate::account_line::{LABEL_MAX, Lane, Line};
 use raftbox_check::{Breach, BreachKind, STATE_MACHINE_SAFETY, is_seen_by_clients};
-use raftbox_event::{Endpoint, Micros, NodeId, abridged, printable};
+use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, abridged, printable};
 use raftbox_observe::source::Frame;
 use raftbox_scenario::judgement::{CauseKey, Failure};
 use serde::{Deserialize, Serialize};
@@ -122,8 +122,8 @@ pub(super) enum Phase {
 pub(super) struct Span {
     pub(super) lane: Lane,
     pub(super) phase: Phase,
-    pub(super) from: u64,
-    pub(super) to: Option<u64>,
+    pub(super) from: EventNumber,
+    pub(super) to: Option<EventNumber>,
 }
 
 /// A message in the picture. If a step has sent or received it, `sent` or `arrived` is the event of that step.
@@ -131,8 +131,8 @@ pub(super) struct Span {
 pub(super) struct Arrow {
     pub(super) from: Lane,
     pub(super) to: Lane,
-    pub(super) sent: u64,
-    pub(super) arrived: u64,
+    pub(super) sent: EventNumber,
+    pub(super) arrived: EventNumber,
     pub(super) text: String,
 }
 
@@ -149,7 +149,7 @@ pub(super) struct Wait {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Samples {
     pub(super) since: Micros,
-    pub(super) turns: Vec<(NodeId, [u64; 2])>,
+    pub(super) turns: Vec<(NodeId, [EventNumber; 2])>,
 }
 
 impl FailureAccount {
@@ -271,9 +271,9 @@ impl FailureAccount {
     /// Returns the server and the event of the wrong step.
     #[doc(hidden)]
     #[must_use]
-    pub fn blamed(&self) -> Option<(NodeId, u64)> {
+    pub fn blamed(&self) -> Option<(NodeId, EventNumber)> {
         let wrong = self.chain.iter().find(|line| line.is_wrong())?;
-        Some((self.suspect?, wrong.event.min(self.breach.event)))
+        Some((self.suspect?, wrong.event_number().min(self.breach.event)))
     }
 
     /// Returns it as one line, with the place that is most probably wrong.

@@ -8,7 +8,7 @@ use super::{losses, snapshots};
 use crate::evidence::{Evidence, TimedOperation};
 use crate::incident::Category;
 use raftbox_check::history::{Call, shown};
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 
 /// The most operations that contradict the answer in an account.
 const CONFLICTS_MAX: usize = 3;
@@ -24,16 +24,16 @@ pub(super) struct WrongAnswer {
 pub(super) fn add(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     let evidence = chain.evidence;
     let found = evidence.contradiction.as_ref()?;
-    let culprit = evidence.operation(found.culprit)?;
+    let culprit = evidence.operation(found.culprit_request())?;
     let server = evidence.answerers(culprit).last().copied();
-    let end = culprit.last().event;
+    let end = culprit.last().number();
     let of_key = evidence.operations.iter().filter(|one| one.operation.key == culprit.operation.key);
     let writes =
-        of_key.clone().filter(|one| one.began.event < end && one.began != culprit.began && one.writes().is_some());
+        of_key.clone().filter(|one| one.began.number() < end && one.began != culprit.began && one.writes().is_some());
     // The last write of the value that the answer has.
     let source = writes.clone().rfind(|one| one.writes() == culprit.finds());
 
-    let mut conflicts = Vec::from_iter(found.conflict.iter().filter_map(|began| evidence.operation(*began)));
+    let mut conflicts = Vec::from_iter(found.conflicting_requests().filter_map(|began| evidence.operation(began)));
     conflicts.sort_by_key(|one| one.last());
     conflicts.drain(..conflicts.len().saturating_sub(CONFLICTS_MAX));
     // A value that nobody wrote is compared with the last acknowledged write.
@@ -76,7 +76,7 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
         chain.add(conflicts.iter().copied().chain([culprit]).filter_map(|one| evidence.wire(one)));
     }
     if let Some(server) = server {
-        add_server(chain, server, source.map_or(0, |source| source.began.event), &missed, end);
+        add_server(chain, server, source.map_or(EventNumber::FIRST, |source| source.began.number()), &missed, end);
     }
     // Appends and increments make values that no single operation wrote.
     let is_register =
@@ -93,7 +93,7 @@ fn stale_reads_hint(are_allowed: bool) -> &'static str {
 }
 
 /// Adds the loss of the last missed write that a crash has taken before the event `end`. Returns whether there is one.
-fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: u64) -> bool {
+fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventNumber) -> bool {
     for write in missed.iter().rev().filter(|op| op.changes_key()) {
         // A write must be durable once it is acknowledged, or once a read has seen it.
         let promise = match write.operation.answered {
@@ -113,17 +113,17 @@ fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: u64) -> bool
 }
 
 /// Adds the role of the server that has answered, the source of its state since an event, and the reasons why it can have missed operations.
-fn add_server(chain: &mut Chain<'_>, server: NodeId, since: u64, missed: &[&TimedOperation], end: u64) {
+fn add_server(chain: &mut Chain<'_>, server: NodeId, since: EventNumber, missed: &[&TimedOperation], end: EventNumber) {
     snapshots::add(chain, server, &(since..end));
     chain.add_incident(chain.role(server, end));
     chain.add_incident(chain.election(end));
     chain.add_state(server, &(since..end));
     for op in missed {
-        let last = chain.last(server, &[Category::Stop, Category::Restart, Category::Pause], op.last().event);
+        let last = chain.last(server, &[Category::Stop, Category::Restart, Category::Pause], op.last().number());
         chain.add_incident(last.filter(|incident| incident.stops_server()));
-        chain.add(chain.cut(op.last().event));
+        chain.add(chain.cut(op.last().number()));
     }
-    chain.add(chain.damage(server, end).filter(|line| line.event >= since));
+    chain.add(chain.damage(server, end).filter(|line| line.event_number() >= since));
 }
 
 /// Returns the violation as a sentence. With `is_unwritten`, no client wrote the value in the answer.

@@ -7,7 +7,7 @@ use crate::account_line::{ActionKind, Line};
 use crate::incident::Category;
 use crate::phrases::{clock, ordinal};
 use raftbox_check::reasons::begins_crash;
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
 use std::ops::Range;
 
@@ -26,14 +26,14 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
         chain.add([Line::new(last, '✗', &format!("S{node} ends in this way for the {count} time"))]);
         chain.end = first;
     }
-    let (end, from) = (chain.end.event, chain.life_start(node, u64::MAX));
+    let (end, from) = (chain.end.number(), chain.life_start(node, EventNumber::MAX));
     let panic = chain.output(node, &evidence.traffic.turn(end).0).find(|line| begins_crash(&line.text));
-    let before = from..panic.map_or(end, |line| line.moment.event + 1);
-    if let Some(stop) = chain.last(node, &[Category::Stop], u64::MAX)
-        && stop.entry.event == end
+    let before = from..panic.map_or(end, |line| line.moment.number().next());
+    if let Some(stop) = chain.last(node, &[Category::Stop], EventNumber::MAX)
+        && stop.event_number() == end
     {
         // A Rust program has left the function of its panic when it ends.
-        let line = stop.line().with_actions(panic.map(|line| (ActionKind::Panic, line.moment.event)));
+        let line = stop.line().with_actions(panic.map(|line| (ActionKind::Panic, line.moment.number())));
         chain.show(node, chain.with_input(line.by(ActionKind::Exit)));
     }
     let loss = named_loss(chain, node, &before);
@@ -45,11 +45,11 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
     }
     let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
     chain.add(lines.next());
-    chain.add_incident(chain.restart(node, &(0..end)));
+    chain.add_incident(chain.restart(node, &(EventNumber::FIRST..end)));
     snapshots::add(chain, node, &(from..end));
-    chain.add(chain.new_state(node, &(from + 1..end)));
+    chain.add(chain.new_state(node, &(from.next()..end)));
     chain.add(chain.snapshot(node, &(from..end)));
-    let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.event < end);
+    let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.number() < end);
     for (moment, _, jump, ppm) in jumps.take(JUMPS_MAX) {
         chain.add([Line::new(*moment, '✗', &format!("S{node}'s clock {}", clock(*jump, *ppm)))]);
     }
@@ -62,21 +62,22 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
 
 /// Adds the end of a client that has failed by itself, and the last restart of a server before it.
 pub(super) fn add_client(chain: &mut Chain<'_>, client: NodeId) {
-    let Some(exit) = chain.last(client, &[Category::Stop], u64::MAX) else { return };
-    if exit.entry.event != chain.end.event {
+    let Some(exit) = chain.last(client, &[Category::Stop], EventNumber::MAX) else { return };
+    if exit.event_number() != chain.end.number() {
         return;
     }
 
     chain.add([chain.with_input(exit.line().by(ActionKind::Exit)).showing(false)]);
-    let restarts = (1..=chain.evidence.servers).filter_map(|node| chain.restart(node, &(0..exit.entry.event)));
-    chain.add_restart(restarts.max_by_key(|restart| restart.entry.event));
+    let restarts =
+        (1..=chain.evidence.servers).filter_map(|node| chain.restart(node, &(EventNumber::FIRST..exit.event_number())));
+    chain.add_restart(restarts.max_by_key(|restart| restart.event_number()));
 }
 
 /// Returns the last ends of a server that have the code and the last line of its failure, the latest first. Numbers can differ.
 fn equal_ends(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
     let reason = |moment: EventRef, code: u32| {
-        let from = chain.life_start(node, moment.event);
-        let line = chain.output(node, &(from..moment.event)).next_back();
+        let from = chain.life_start(node, moment.number());
+        let line = chain.output(node, &(from..moment.number())).next_back();
         (code, line.map(|line| line.text.replace(|letter: char| letter.is_ascii_digit(), "")))
     };
     let own = chain.evidence.exits.iter().rev().filter(|(moment, of, _)| *of == node && *moment <= chain.end);
@@ -86,10 +87,11 @@ fn equal_ends(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
 }
 
 /// Returns the last restart at which a file lost something, if the last lines in some events name that file.
-fn named_loss<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<u64>) -> Option<Loss<'a>> {
+fn named_loss<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<EventNumber>) -> Option<Loss<'a>> {
     let lines = Vec::from_iter(chain.output(node, events).rev().take(LAST_LINES));
     let is_named = |path: &str| lines.iter().any(|line| names_file(&line.text, path));
-    let mut restarts = chain.evidence.restarts.iter().rev().filter(|one| one.node == node && one.event.0 < events.end);
+    let mut restarts =
+        chain.evidence.restarts.iter().rev().filter(|one| one.node == node && one.event_number() < events.end);
     restarts.find_map(|restart| {
         let (path, words) = restart.losses.iter().find(|(path, _)| is_named(path))?;
         Some(Loss { restart, path, words, change: restart.undone(path).cloned() })

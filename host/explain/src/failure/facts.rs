@@ -11,7 +11,7 @@ use crate::incident::Category;
 use crate::phrases::{appends, becomes, commits, installs, removes, takes_snapshot};
 use raftbox_abi::note::EntryKind;
 use raftbox_check::{Breach, Caveat, Clue};
-use raftbox_event::{NodeId, names};
+use raftbox_event::{EventNumber, NodeId, names};
 use raftbox_observe::facts::{Change, RaftFact, ids};
 use std::ops::Range;
 
@@ -55,7 +55,7 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
 fn line(chain: &Chain<'_>, clue: &Clue) -> Option<(NodeId, Line)> {
     let evidence = chain.evidence;
     let (Clue::Fact(node, event) | Clue::LateSync(node, event)) = *clue else { return None };
-    let Output { moment, text, .. } = evidence.facts.iter().find(|fact| fact.moment.event == event)?;
+    let Output { moment, text, .. } = evidence.facts.iter().find(|fact| fact.moment.number() == event)?;
     let name =
         |id: &str| evidence.machines.get(id).map_or_else(|| format!("node {id}"), |machine| format!("S{machine}"));
     let (text, action) = match (clue, RaftFact::read(text)) {
@@ -83,24 +83,29 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
         && let Some(saved) = saved
     {
         let phase = Phase::Unsaved("vote".into());
-        chain.spans.push(Span { lane: Lane::Server(*node), phase, from: saved.moment.event, to: Some(own.event) });
+        chain.spans.push(Span {
+            lane: Lane::Server(*node),
+            phase,
+            from: saved.moment.number(),
+            to: Some(own.event_number()),
+        });
     }
     add_lost_file(chain, breach, *node);
-    let since = lines.iter().map(|(_, line)| line.event).min().unwrap_or(breach.event);
+    let since = lines.iter().map(|(_, line)| line.event_number()).min().unwrap_or(breach.event);
     if breach.caveats.contains(&Caveat::NoSync) && !breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..))) {
-        add_unsynced_write(chain, *node, &(since..own.event));
+        add_unsynced_write(chain, *node, &(since..own.event_number()));
     }
     chain.add_restart(chain.restart(*node, &(since..breach.event)));
-    chain.add(chain.damage(*node, breach.event).filter(|line| line.event > since));
-    snapshots::add(chain, *node, &(breach.event..breach.event + 1));
+    chain.add(chain.damage(*node, breach.event).filter(|line| line.event_number() > since));
+    snapshots::add(chain, *node, &(breach.event..breach.event.next()));
     chain.add_incident(chain.election(breach.event));
 }
 
 /// Adds the last write in the events before an early reply that was not on disk at their end. A missing sync has no line of its own.
-fn add_unsynced_write(chain: &mut Chain<'_>, node: NodeId, events: &Range<u64>) {
+fn add_unsynced_write(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
     let writes = chain.evidence.traffic.writes(node, events);
     let unsynced = writes.filter(|write| write.synced.is_none_or(|synced| synced > events.end));
-    let line = unsynced.max_by_key(|write| write.moment.event).map(|write| {
+    let line = unsynced.max_by_key(|write| write.moment.number()).map(|write| {
         let text = format!("S{node} writes to {}, but no sync saves that before the reply", write.path);
         Line::new(write.moment, '·', &text).by(ActionKind::Write)
     });
@@ -122,7 +127,7 @@ fn add_lost_file(chain: &mut Chain<'_>, breach: &Breach, node: NodeId) {
     if !breach.is_wrong_step
         && let Some(saved) = saved
         && let Some(loss) = read.iter().find_map(|one| {
-            losses::of_fact(evidence, saved.moment.event, one.restart).filter(|loss| loss.path == one.path)
+            losses::of_fact(evidence, saved.moment.number(), one.restart).filter(|loss| loss.path == one.path)
         })
     {
         let has_other_cause = read.len() > 1 || chain.last(node, &[Category::Disk], breach.event).is_some();

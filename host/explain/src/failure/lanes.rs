@@ -8,7 +8,7 @@ use crate::phrases::{Describe, cut_links, members, shortened};
 use crate::view;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Cause, Effect, Endpoint, Event, MessageName, Micros, NodeId, Operation, printable};
+use raftbox_event::{Cause, Effect, Endpoint, Event, EventNumber, MessageName, Micros, NodeId, Operation, printable};
 use raftbox_observe::facts::{Change, RaftFact};
 use raftbox_observe::links::Cuts;
 use raftbox_observe::logs::{Logs, Server};
@@ -37,7 +37,7 @@ struct Phases<'a> {
     /// The index of the entry whose way to the disks matters.
     entry: Option<u64>,
     /// The event of the violation.
-    violation: u64,
+    violation: EventNumber,
     nodes: Nodes,
     logs: Logs,
     reported: BTreeMap<NodeId, Server>,
@@ -84,7 +84,7 @@ impl<'a> Phases<'a> {
                 // The phase took no time, so the next one replaces it.
                 now = from;
             } else if is_touched {
-                self.spans.push(Span { lane: key.0, phase, from: from.event, to: Some(now.event) });
+                self.spans.push(Span { lane: key.0, phase, from: from.number(), to: Some(now.number()) });
             }
         }
         self.open.extend(new.map(|phase| (key, (phase, now))));
@@ -131,7 +131,7 @@ impl<'a> Phases<'a> {
         let unsaved = self.entry.filter(|index| !is_down && node.durable < *index && *index <= node.log.last());
         let unsaved = unsaved.map(|index| Phase::Unsaved(format!("{index}@{}", node.log.term(index))));
         // An entry that has reached the disk before the violation is no news.
-        if unsaved.is_none() && !is_down && now.event < self.violation {
+        if unsaved.is_none() && !is_down && now.number() < self.violation {
             self.open.remove(&(Lane::Server(id), Layer::Unsaved));
         }
         self.set((Lane::Server(id), Layer::State), Some(phase), now);
@@ -167,7 +167,7 @@ fn words(scenario: &Scenario, name: MessageName, bytes: &[u8], describe: Describ
 /// Looks for the message of a reply that has left before its data was saved.
 struct EarlyReply {
     /// The event of the wrong step: that message, or a note or a fact before it in its turn.
-    step: u64,
+    step: EventNumber,
     /// Its receiver, if the violation names one.
     receiver: Option<Endpoint>,
     is_turn_over: bool,
@@ -177,10 +177,10 @@ struct EarlyReply {
 impl EarlyReply {
     fn of(account: &FailureAccount) -> Option<Self> {
         let receiver = account.breach.others.first().copied();
-        Some(Self { step: account.early_reply()?.event, receiver, is_turn_over: false, found: None })
+        Some(Self { step: account.early_reply()?.event_number(), receiver, is_turn_over: false, found: None })
     }
 
-    fn observe(&mut self, scenario: &Scenario, index: u64, event: &Event<'_>) {
+    fn observe(&mut self, scenario: &Scenario, index: EventNumber, event: &Event<'_>) {
         match (event, &mut self.found) {
             _ if index < self.step => {}
             (&Event::Effect(Effect::Sent { message, bytes, .. }), None) if !self.is_turn_over => {
@@ -188,7 +188,7 @@ impl EarlyReply {
                 let is_to_peer = to != from && to != Lane::Clients && self.receiver.is_none_or(|it| it == message.to);
                 if is_to_peer && words(scenario, message, bytes, &mut |_| None).is_some() {
                     // The picture can end before the reply arrives.
-                    let arrow = Arrow { from, to, sent: self.step, arrived: index + 1, text: "early reply".into() };
+                    let arrow = Arrow { from, to, sent: self.step, arrived: index.next(), text: "early reply".into() };
                     self.found = Some((message, arrow));
                 }
             }
@@ -210,13 +210,13 @@ impl FailureAccount {
         events: impl Iterator<Item = (Micros, Event<'a>)>,
         describe: Describe<'_>,
     ) {
-        let last = self.steps().map(|step| step.event).max().unwrap_or(0);
+        let last = self.steps().map(Line::event_number).max().unwrap_or(EventNumber::FIRST);
         let mut phases = Phases::new(self, scenario);
         let mut sent = BTreeMap::new();
         // The message that began the current turn, and the step in that turn, from which its own messages start.
         let (mut input, mut step_of_turn) = (None, None);
         let mut early_reply = EarlyReply::of(self);
-        for (index, (at, event)) in (0..).zip(events) {
+        for (index, (at, event)) in EventNumber::enumerate(events) {
             if index > last && matches!(event, Event::Cause(_)) {
                 break;
             }
@@ -227,7 +227,7 @@ impl FailureAccount {
                 continue;
             }
 
-            phases.observe(&Observed { index, at, event: &event, note: view::note(&event).as_ref() });
+            phases.observe(&Observed { index: index.get(), at, event: &event, note: view::note(&event).as_ref() });
             match event {
                 Event::Cause(Cause::Deliver { message, .. }) => (input, step_of_turn) = (Some(message), None),
                 Event::Cause(_) => (input, step_of_turn) = (None, None),
@@ -236,7 +236,7 @@ impl FailureAccount {
                 }
                 Event::Effect(_) => {}
             }
-            for step in self.chain.iter_mut().chain(&mut self.ending).filter(|step| step.event == index) {
+            for step in self.chain.iter_mut().chain(&mut self.ending).filter(|step| step.event_number() == index) {
                 let to = *step.lane.get_or_insert(view::lane(&event).map_or(Lane::Network, Lane::from));
                 step_of_turn = Some(index);
                 if let Some(name) = input.take()
@@ -256,8 +256,12 @@ impl FailureAccount {
         {
             self.messages.push(reply);
         }
-        let open =
-            phases.open.into_iter().map(|((lane, _), (phase, from))| Span { lane, phase, from: from.event, to: None });
+        let open = phases.open.into_iter().map(|((lane, _), (phase, from))| Span {
+            lane,
+            phase,
+            from: from.number(),
+            to: None,
+        });
         self.spans.extend(phases.spans.into_iter().chain(open));
         self.spans.sort_by_key(|span| span.from);
     }

@@ -6,7 +6,7 @@ use super::account::{Phase, Span};
 use super::chain::Chain;
 use crate::account_line::{ActionKind, Lane, Line};
 use crate::evidence::{Evidence, Write};
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::files::{Change, ChangeKind, Restart};
 use std::ops::Range;
@@ -21,7 +21,7 @@ pub(super) struct Loss<'a> {
 
 /// Returns the loss of a write at a restart, if that has taken it away.
 fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Option<Loss<'a>> {
-    let naming = |file| evidence.traffic.naming(restart.node, file, restart.event.0);
+    let naming = |file| evidence.traffic.naming(restart.node, file, restart.event_number());
     // A rename can have given the file another path since the write.
     let own = naming(write.file);
     let (path, words) = restart.losses.iter().find(|(path, _)| path == own.map_or(&write.path, |own| &own.path))?;
@@ -35,7 +35,7 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
         Some(found) if found.file == write.file => {
             // The server has cut the data off, to write the file again. A file that is longer than before has lost that cut instead.
             let is_cut = undone.moment > write.moment
-                && evidence.traffic.truncates.get(&undone.moment.event).is_some_and(|size| *size < write.bytes.end)
+                && evidence.traffic.truncates.get(&undone.moment.number()).is_some_and(|size| *size < write.bytes.end)
                 && restart.before.iter().any(|before| before.file == found.file && before.size >= found.size);
             if undone.moment <= write.moment && restart.lost.iter().any(is_lost) {
                 Change { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
@@ -62,12 +62,12 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
 }
 
 /// Follows a fact to the file that held its data. Returns the loss if a restart has undone all that the next sync saved.
-pub(super) fn of_fact<'a>(evidence: &Evidence, fact: u64, restart: &'a Restart) -> Option<Loss<'a>> {
+pub(super) fn of_fact<'a>(evidence: &Evidence, fact: EventNumber, restart: &'a Restart) -> Option<Loss<'a>> {
     if evidence.lying_disks.contains(&restart.node) {
         return None;
     }
 
-    let events = fact..restart.event.0;
+    let events = fact..restart.event_number();
     let writes = evidence.traffic.writes(restart.node, &events);
     let synced = writes.clone().filter_map(|write| write.synced).min()?;
     let saved = writes.filter(|write| write.synced == Some(synced));
@@ -77,7 +77,12 @@ pub(super) fn of_fact<'a>(evidence: &Evidence, fact: u64, restart: &'a Restart) 
 
 /// Adds the loss of a write before the event `end`, if at most half of its copies are left. Returns whether that is so.
 /// `server` has acknowledged the write at the end of its `events`.
-pub(super) fn add_if_lost(chain: &mut Chain<'_>, events: &Range<u64>, server: Option<NodeId>, end: u64) -> bool {
+pub(super) fn add_if_lost(
+    chain: &mut Chain<'_>,
+    events: &Range<EventNumber>,
+    server: Option<NodeId>,
+    end: EventNumber,
+) -> bool {
     let evidence = chain.evidence;
     let (mut copies, mut losses) = (0, Vec::new());
     for node in 1..=evidence.servers {
@@ -88,8 +93,10 @@ pub(super) fn add_if_lost(chain: &mut Chain<'_>, events: &Range<u64>, server: Op
         let Some(last) = writes.last() else { continue };
         copies += 1;
         // The copy is gone if one restart has undone all these writes.
-        let mut restarts =
-            evidence.restarts.iter().filter(|one| one.node == node && (last.moment.event..end).contains(&one.event.0));
+        let mut restarts = evidence
+            .restarts
+            .iter()
+            .filter(|one| one.node == node && (last.moment.number()..end).contains(&one.event_number()));
         let lost: Option<Vec<_>> =
             restarts.find_map(|restart| writes.iter().map(|write| undoing(evidence, write, restart)).collect());
         let Some(mut lost) = lost else { continue };
@@ -125,8 +132,9 @@ pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], 
             ChangeKind::Create => (ActionKind::Create, "creates", "name", "of the folder saves that"),
             ChangeKind::Rename => (ActionKind::Rename, "renames a file to", "rename", "of the folder saves that"),
         };
-        let stop = chain.stop_before(restart.node, restart.event.0);
-        let (from, to) = (change.moment.event, Some(stop.first().map_or(restart.event.0, |stop| stop.event)));
+        let stop = chain.stop_before(restart.node, restart.event_number());
+        let (from, to) =
+            (change.moment.number(), Some(stop.first().map_or(restart.event_number(), Line::event_number)));
         chain.spans.push(Span { lane: Lane::Server(restart.node), phase: Phase::Unsaved(data.into()), from, to });
         if restart.node == node {
             let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
@@ -134,5 +142,5 @@ pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], 
             chain.insert(if is_wrong { line.showing(true) } else { line });
         }
     }
-    chain.add(chain.stop_before(node, event));
+    chain.add(chain.stop_before(node, loss.restart.event_number()));
 }

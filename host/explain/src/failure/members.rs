@@ -5,18 +5,24 @@ use crate::account_line::Line;
 use crate::incident::Category;
 use crate::phrases::node_names;
 use crate::timeline::Topic;
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 
 /// Adds the last members, the last action of the operator, and that on each of the machines in the violation. With several versions,
 /// adds their last starts.
 pub(super) fn add(chain: &mut Chain<'_>, machines: &[NodeId]) {
     chain.add(Vec::from_iter((1..=chain.evidence.servers).filter_map(|node| unnoticed_move(chain, node))));
-    chain.add_incident(chain.incidents(0..u64::MAX).rfind(|one| one.topic == Topic::Members { names_all: true }));
-    chain.add_incident(chain.incidents(0..u64::MAX).rfind(|incident| incident.category == Category::Members));
+    chain.add_incident(
+        chain
+            .incidents(EventNumber::FIRST..EventNumber::MAX)
+            .rfind(|one| one.topic == Topic::Members { names_all: true }),
+    );
+    chain.add_incident(
+        chain.incidents(EventNumber::FIRST..EventNumber::MAX).rfind(|incident| incident.category == Category::Members),
+    );
     for node in machines.iter().copied().take(2) {
-        chain.add_incident(chain.last(node, &[Category::Members], u64::MAX));
+        chain.add_incident(chain.last(node, &[Category::Members], EventNumber::MAX));
         if chain.evidence.has_versions {
-            chain.add_incident(chain.last(node, &[Category::Restart], u64::MAX));
+            chain.add_incident(chain.last(node, &[Category::Restart], EventNumber::MAX));
         }
     }
 }
@@ -24,14 +30,15 @@ pub(super) fn add(chain: &mut Chain<'_>, machines: &[NodeId]) {
 /// Returns the last new address of a server, if running servers had a connection to the old one and have made none since.
 /// Packets to the old address are lost without an event or an error.
 fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
-    let incident =
-        chain.incidents(0..u64::MAX).rfind(|incident| incident.node == node && incident.topic == Topic::Moves)?;
-    let (traffic, moved) = (&chain.evidence.traffic, incident.entry.event);
+    let incident = chain
+        .incidents(EventNumber::FIRST..EventNumber::MAX)
+        .rfind(|incident| incident.node == node && incident.topic == Topic::Moves)?;
+    let (traffic, moved) = (&chain.evidence.traffic, incident.event_number());
     let is_unaware = |peer: &NodeId| {
-        let life = chain.life_start(*peer, u64::MAX);
-        chain.last(*peer, &[Category::Stop], u64::MAX).is_none_or(|stop| stop.entry.event < life)
+        let life = chain.life_start(*peer, EventNumber::MAX);
+        chain.last(*peer, &[Category::Stop], EventNumber::MAX).is_none_or(|stop| stop.event_number() < life)
             && traffic.connects(*peer, node, &(life..moved))
-            && !traffic.connects(*peer, node, &(moved..chain.end.event))
+            && !traffic.connects(*peer, node, &(moved..chain.end.number()))
     };
     let peers = Vec::from_iter((1..=chain.evidence.servers).filter(is_unaware));
     if peers.is_empty() {
@@ -43,13 +50,15 @@ fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
 /// Adds the steps that can have given a server a wrong list of members: its last snapshot and its last restart, and a cut and
 /// an election during the last change.
 pub(super) fn add_list(chain: &mut Chain<'_>, node: NodeId) {
-    let run = 0..chain.end.event;
+    let run = EventNumber::FIRST..chain.end.number();
     chain.add_state(node, &run);
     chain.add(chain.snapshot(node, &run));
     if let Some(incident) = chain.incidents(run).rfind(|incident| incident.category == Category::Members) {
-        let cut = chain.cut(incident.entry.event);
-        let since = incident.entry.event.min(cut.as_ref().map_or(u64::MAX, |cut| cut.event));
+        let cut = chain.cut(incident.event_number());
+        let since = incident.event_number().min(cut.as_ref().map_or(EventNumber::MAX, Line::event_number));
         chain.add(cut);
-        chain.add_incident(chain.incidents(since..u64::MAX).find(|incident| incident.category == Category::Leads));
+        chain.add_incident(
+            chain.incidents(since..EventNumber::MAX).find(|incident| incident.category == Category::Leads),
+        );
     }
 }

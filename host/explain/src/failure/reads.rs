@@ -4,7 +4,7 @@
 
 use super::chain::Chain;
 use super::losses::{self, Loss};
-use raftbox_event::{NodeId, names};
+use raftbox_event::{EventNumber, NodeId, names};
 use raftbox_observe::files::Restart;
 use raftbox_observe::source::FileRead;
 
@@ -27,22 +27,24 @@ fn meets(read: &FileRead, restart: &Restart, path: &str) -> bool {
 /// Returns the losses that a server has met between its last start and the failure. The last one that it read comes first.
 pub(super) fn losses_read<'a>(chain: &Chain<'a>, node: NodeId) -> Vec<Loss<'a>> {
     let evidence = chain.evidence;
-    let life = chain.life_start(node, u64::MAX)..chain.end.event;
+    let life = chain.life_start(node, EventNumber::MAX)..chain.end.number();
     let own = evidence.reads.iter().rev().filter(|(event, reader, _)| *reader == node && life.contains(event));
     let mut reads = Vec::from_iter(own.map(|(.., read)| read));
     // A listing lacks all lost names of its folder, so it says least about one of them.
     reads.sort_by_key(|read| matches!(read, FileRead::Listing(_)));
 
     let mut found = Vec::new();
-    for restart in evidence.restarts.iter().rev().filter(|one| one.node == node && one.event.0 <= life.start) {
+    for restart in evidence.restarts.iter().rev().filter(|one| one.node == node && one.event_number() <= life.start) {
         for (path, words) in &restart.losses {
             // An earlier process can have repaired the file, or replaced it.
-            let mut later = evidence
-                .restarts
-                .iter()
-                .filter(|one| one.node == node && (restart.event.0 + 1..=life.start).contains(&one.event.0));
+            let mut later = evidence.restarts.iter().filter(|one| {
+                one.node == node && (restart.event_number().next()..=life.start).contains(&one.event_number())
+            });
             let is_changed = later.any(|later| identity(later, path) != identity(restart, path))
-                || evidence.traffic.writes(node, &(restart.event.0..life.start)).any(|write| write.path == *path);
+                || evidence
+                    .traffic
+                    .writes(node, &(restart.event_number()..life.start))
+                    .any(|write| write.path == *path);
             if !is_changed && let Some(rank) = reads.iter().position(|read| meets(read, restart, path)) {
                 found.push((rank, Loss { restart, path, words, change: restart.undone(path).cloned() }));
             }
@@ -68,7 +70,7 @@ pub(super) fn add(chain: &mut Chain<'_>, read: &[Loss<'_>]) {
         let paths = names(others.iter().take(OTHERS_MAX).map(|other| other.path));
         clauses.push(format!("it also meets a loss in {paths}"));
     }
-    if let Some(line) = chain.lines.iter_mut().find(|line| line.event == loss.restart.event.0) {
+    if let Some(line) = chain.lines.iter_mut().find(|line| line.event_number() == loss.restart.event_number()) {
         *line = line.clone().with(clauses);
     }
 }

@@ -6,13 +6,13 @@ use crate::account_line::{ActionKind, Line};
 use crate::incident::{Category, Incident};
 use crate::timeline::Topic;
 use raftbox_check::{Breach, Clue, assertions};
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;
 
 /// Returns a line that a checker has read, with the input of its turn.
-fn report(chain: &Chain<'_>, node: NodeId, event: u64) -> Option<Line> {
+fn report(chain: &Chain<'_>, node: NodeId, event: EventNumber) -> Option<Line> {
     let printed = chain.printed(node, event)?;
-    let mut line = match chain.incidents(event..event + 1).next() {
+    let mut line = match chain.incidents(event..event.next()).next() {
         // The story has an assertion in words.
         Some(incident) if assertions::start(&printed.text).is_some() => incident.line(),
         _ => quoted(printed),
@@ -25,20 +25,22 @@ fn report(chain: &Chain<'_>, node: NodeId, event: u64) -> Option<Line> {
 
 /// Adds the elections of a term that two servers have led.
 pub(super) fn add_elections(chain: &mut Chain<'_>, term: u64) {
-    let all = chain.incidents(0..u64::MAX).filter(|incident| incident.topic == Topic::Leadership { term: Some(term) });
+    let all = chain
+        .incidents(EventNumber::FIRST..EventNumber::MAX)
+        .filter(|incident| incident.topic == Topic::Leadership { term: Some(term) });
     let (Some(first), Some(last)) = (all.clone().next(), all.clone().next_back()) else { return };
-    add_any_restart(chain, first.entry.event..last.entry.event);
+    add_any_restart(chain, first.event_number()..last.event_number());
     chain.show(last.node, chain.with_input(last.line().by(ActionKind::Log)));
     chain.add([chain.with_input(first.line())]);
     add_votes(chain, last);
     for Incident { node, entry, .. } in [first, last] {
-        chain.add_incident(chain.last(*node, &[Category::State, Category::Restart], entry.event));
+        chain.add_incident(chain.last(*node, &[Category::State, Category::Restart], entry.event_number()));
     }
-    chain.add(chain.cut(last.entry.event));
+    chain.add(chain.cut(last.event_number()));
 }
 
 /// Adds the last restart of any server in some events. That server can have forgotten a vote or an entry.
-fn add_any_restart(chain: &mut Chain<'_>, events: Range<u64>) {
+fn add_any_restart(chain: &mut Chain<'_>, events: Range<EventNumber>) {
     let restart = chain.incidents(events).rfind(|incident| incident.category == Category::Restart);
     chain.blame(restart.map(|incident| incident.node));
     chain.add_restart(restart);
@@ -47,8 +49,8 @@ fn add_any_restart(chain: &mut Chain<'_>, events: Range<u64>) {
 /// Adds the last message of each server to a new leader, since that has last reported another state.
 fn add_votes(chain: &mut Chain<'_>, Incident { node, entry, .. }: &Incident) {
     let evidence = chain.evidence;
-    let began = chain.last(*node, &[Category::State, Category::Restart], entry.event);
-    let events = began.map_or(0, |incident| incident.entry.event)..entry.event;
+    let began = chain.last(*node, &[Category::State, Category::Restart], entry.event_number());
+    let events = began.map_or(EventNumber::FIRST, Incident::event_number)..entry.event_number();
     chain.add((1..=evidence.servers).filter_map(|voter| {
         let message =
             evidence.traffic.arrived(&events).rfind(|one| one.has_data && (one.from, one.to) == (voter, *node))?;
@@ -73,15 +75,15 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
         return chain.add_restart(chain.restart(node, &(first..event)));
     }
     // A line that another server has confirmed is right. Any other can come from the server's last snapshot or restart.
-    let is_confirmed = |&(node, event): &(NodeId, u64)| {
+    let is_confirmed = |&(node, event): &(NodeId, EventNumber)| {
         breach.clues.iter().any(|clue| matches!(*clue, Clue::Confirmed(of, until) if of == node && until >= event))
     };
     all.retain(|line| !is_confirmed(line));
     for &(node, event) in all.iter().rev() {
-        snapshots::add(chain, node, &(0..event));
+        snapshots::add(chain, node, &(EventNumber::FIRST..event));
     }
     for &(node, event) in all.iter().rev() {
-        chain.add_state(node, &(0..event));
+        chain.add_state(node, &(EventNumber::FIRST..event));
     }
     let election = chain.election(event);
     chain.add_incident(election);
@@ -89,7 +91,7 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
     add_any_restart(chain, first..event);
     // A leader that was elected between the compared lines can have replaced an entry.
     if let Some(election) = election
-        && election.entry.event > first
+        && election.event_number() > first
     {
         add_votes(chain, election);
     }

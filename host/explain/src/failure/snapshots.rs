@@ -4,7 +4,7 @@ use super::chain::Chain;
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::Output;
 use crate::phrases::{installs, takes_snapshot};
-use raftbox_event::{NodeId, is_server};
+use raftbox_event::{EventNumber, NodeId, is_server};
 use raftbox_observe::facts::{Change, RaftFact};
 use std::ops::Range;
 
@@ -15,8 +15,8 @@ const STEPS_MAX: usize = 3;
 type Reported<'a> = (&'a Output, RaftFact<'a>);
 
 /// Returns the facts about states before an event, the latest first.
-fn facts_before<'a>(chain: &Chain<'a>, event: u64) -> impl Iterator<Item = Reported<'a>> + Clone + use<'a> {
-    let earlier = chain.evidence.state_facts.iter().rev().filter(move |output| output.moment.event < event);
+fn facts_before<'a>(chain: &Chain<'a>, event: EventNumber) -> impl Iterator<Item = Reported<'a>> + Clone + use<'a> {
+    let earlier = chain.evidence.state_facts.iter().rev().filter(move |output| output.moment.number() < event);
     earlier.filter_map(|output| Some((output, RaftFact::read(&output.text).ok()?)))
 }
 
@@ -27,7 +27,7 @@ fn origin<'a>(chain: &Chain<'a>, &(output, fact): &Reported<'a>) -> Option<Repor
         Change::Install { index, .. } => index,
         _ => return None,
     };
-    let mut copies = facts_before(chain, output.moment.event).filter(|(_, other)| {
+    let mut copies = facts_before(chain, output.moment.number()).filter(|(_, other)| {
         other.group == fact.group
             && matches!(other.change, Change::Snapshot { index, .. } | Change::Install { index, .. } if index == wanted)
     });
@@ -37,7 +37,7 @@ fn origin<'a>(chain: &Chain<'a>, &(output, fact): &Reported<'a>) -> Option<Repor
 
     // Several servers can have a snapshot up to one index, but only a leader sends it.
     let mut of_peers = copies.filter(|(other, _)| other.node != output.node);
-    let leader = chain.election(output.moment.event).map(|election| election.node);
+    let leader = chain.election(output.moment.number()).map(|election| election.node);
     of_peers.clone().find(|(other, _)| Some(other.node) == leader).or_else(|| of_peers.next())
 }
 
@@ -52,9 +52,9 @@ fn line((output, fact): Reported<'_>) -> Option<Line> {
 }
 
 /// Adds the way of the snapshot from which a server has its state, if its facts say that it got that state in some events.
-pub(super) fn add(chain: &mut Chain<'_>, node: NodeId, events: &Range<u64>) {
+pub(super) fn add(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
     let last = facts_before(chain, events.end)
-        .take_while(|(output, _)| events.contains(&output.moment.event))
+        .take_while(|(output, _)| events.contains(&output.moment.number()))
         .find(|(output, fact)| output.node == node && !matches!(fact.change, Change::Snapshot { .. }));
     let mut lines = Vec::from_iter(std::iter::successors(last, |step| origin(chain, step)).map_while(line));
 
@@ -66,7 +66,7 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId, events: &Range<u64>) {
 }
 
 /// For servers without facts: returns the last line about a snapshot from the server whose snapshot `node` has logged in an event.
-pub(super) fn logged_origin(chain: &Chain<'_>, node: NodeId, event: u64) -> Option<Line> {
+pub(super) fn logged_origin(chain: &Chain<'_>, node: NodeId, event: EventNumber) -> Option<Line> {
     if !chain.evidence.state_facts.is_empty() {
         return None;
     }
@@ -76,8 +76,8 @@ pub(super) fn logged_origin(chain: &Chain<'_>, node: NodeId, event: u64) -> Opti
     let has_heard =
         chain.evidence.traffic.arrived(&life).any(|one| one.to == node && is_server(one.from) && one.has_data);
     if has_heard {
-        chain.snapshot(chain.election(event)?.node, &(0..event))
+        chain.snapshot(chain.election(event)?.node, &(EventNumber::FIRST..event))
     } else {
-        chain.snapshot(node, &(0..life.start))
+        chain.snapshot(node, &(EventNumber::FIRST..life.start))
     }
 }

@@ -13,7 +13,7 @@ pub use wanted::WantedStacks;
 use super::account::FailureAccount;
 use crate::account_line::{ActionKind, Excerpt, Source};
 use crate::phrases::shortened;
-use raftbox_event::printable;
+use raftbox_event::{EventNumber, printable};
 use raftbox_observe::source::{Frame, Sources, Stack};
 use std::collections::BTreeMap;
 
@@ -24,9 +24,9 @@ const CODE_MAX: usize = 200;
 pub(super) const FRAMES_MAX: usize = 4;
 
 /// Returns the place of an action, if its stack says anything about the decision.
-fn source_of(action: ActionKind, event: u64, wanted: &WantedStacks, sources: &Sources) -> Option<Source> {
+fn source_of(action: ActionKind, event: EventNumber, wanted: &WantedStacks, sources: &Sources) -> Option<Source> {
     let Stack { frames, is_earlier } = sources.stacks.get(&event)?;
-    let stacks_in = |compared: &BTreeMap<u64, Vec<u64>>| {
+    let stacks_in = |compared: &BTreeMap<EventNumber, Vec<EventNumber>>| {
         let stacks = compared.get(&event).into_iter().flatten().filter_map(|other| sources.stacks.get(other));
         Vec::from_iter(stacks.map(|stack| &stack.frames[..])).into_iter()
     };
@@ -98,8 +98,8 @@ mod tests {
     /// Returns the deciding call of event 0. `stacks` has the calls of the events from 0 on.
     fn brief(action: ActionKind, wanted: &WantedStacks, stacks: &[&str]) -> Option<String> {
         let stacks = stacks.iter().map(|calls| Stack { frames: frames(calls), is_earlier: false });
-        let sources = Sources { stacks: (0..).zip(stacks).collect(), ..Sources::default() };
-        Some(source_of(action, 0, wanted, &sources)?.brief())
+        let sources = Sources { stacks: EventNumber::enumerate(stacks).collect(), ..Sources::default() };
+        Some(source_of(action, EventNumber::FIRST, wanted, &sources)?.brief())
     }
 
     #[test]
@@ -112,7 +112,7 @@ mod tests {
     #[test]
     fn a_fact_names_the_caller_of_the_function_that_reports_it() {
         let mut wanted = WantedStacks::default();
-        wanted.other_kinds.insert(0, vec![1]);
+        wanted.other_kinds.insert(EventNumber::FIRST, vec![EventNumber::new(1)]);
         let step = |stacks| brief(ActionKind::Step, &wanted, stacks).unwrap();
         assert_eq!(step(&["fact:29 commit:156 run:9", "fact:29 vote:237"]), "step in commit (main.go:156)");
         assert_eq!(step(&["raft.send:5 raft.vote:7 run:9", "raft.send:5 raft.ack:8"]), "step in raft.vote (main.go:7)");
@@ -121,7 +121,7 @@ mod tests {
     #[test]
     fn a_deep_stack_keeps_the_call_at_which_it_parts() {
         let mut wanted = WantedStacks::default();
-        wanted.ordered_with.insert(0, vec![1, 2]);
+        wanted.ordered_with.insert(EventNumber::FIRST, vec![EventNumber::new(1), EventNumber::new(2)]);
         let stacks = ["a:1 b:2 c:3 d:4 e:5 vote:81 run:9", "save:60 run:8", "save:60 vote:82 run:9"];
         assert_eq!(brief(ActionKind::Send, &wanted, &stacks).unwrap(), "send in vote (main.go:81)");
     }
@@ -129,7 +129,7 @@ mod tests {
     #[test]
     fn a_wrong_log_line_names_the_caller_that_the_earlier_line_lacks() {
         let mut wanted = WantedStacks::default();
-        wanted.earlier_logs.insert(0, vec![1]);
+        wanted.earlier_logs.insert(EventNumber::FIRST, vec![EventNumber::new(1)]);
         let log = |earlier| brief(ActionKind::Log, &wanted, &["save:7 vote:30", earlier]).unwrap();
         assert_eq!(log("save:7 heartbeat:50"), "log in vote (main.go:30)");
         assert_eq!(log("save:7 vote:30"), "log in save (main.go:7)");

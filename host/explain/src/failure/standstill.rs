@@ -8,7 +8,7 @@ use crate::phrases::node_names;
 use crate::timeline::{Topic, seconds};
 use raftbox_check::reasons::begins_crash;
 use raftbox_check::{Breach, Clue};
-use raftbox_event::{Micros, NodeId, Signal};
+use raftbox_event::{EventNumber, Micros, NodeId, Signal};
 use raftbox_observe::EventRef;
 
 /// The most faults after the last success.
@@ -25,7 +25,7 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, behind: Option<NodeId>
         None => 2 * down.len() >= servers.len(),
     };
     if let Some(exit) = down.iter().find(is_cause) {
-        chain.end = EventRef { event: exit.entry.event, at: exit.entry.at };
+        chain.end = EventRef::new(exit.event_number(), exit.entry.at);
         super::ends::add(chain, exit.node);
         chain.end = end;
     }
@@ -41,25 +41,26 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, behind: Option<NodeId>
             }
         }
         // Only that server and the leader matter.
-        servers
-            .retain(|node| *node == behind || chain.election(u64::MAX).is_some_and(|incident| incident.node == *node));
-        chain.add_state(behind, &(since.event..end.event));
+        servers.retain(|node| {
+            *node == behind || chain.election(EventNumber::MAX).is_some_and(|incident| incident.node == *node)
+        });
+        chain.add_state(behind, &(since.number()..end.number()));
     } else {
         since = add_operations(chain);
     }
     add_samples(chain, since);
-    let since = since.event;
+    let since = since.number();
     for node in &servers {
         add_panic(chain, *node);
         chain.add(last_state(chain, *node));
     }
     for node in &servers {
-        chain.add(chain.problem(*node, &(since.max(chain.life_start(*node, end.event))..end.event)));
+        chain.add(chain.problem(*node, &(since.max(chain.life_start(*node, end.number()))..end.number())));
     }
     let is_fault = |incident: &&Incident| {
         incident.category != Category::State && (incident.node == 0 || servers.contains(&incident.node))
     };
-    let faults = chain.incidents(since..u64::MAX).filter(is_fault).take(FAULTS_MAX);
+    let faults = chain.incidents(since..EventNumber::MAX).filter(is_fault).take(FAULTS_MAX);
     let first = faults.clone().find(|incident| incident.node != 0 && incident.category != Category::Leads);
     chain.blame(behind);
     chain.blame(first.map(|incident| incident.node));
@@ -69,10 +70,11 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, behind: Option<NodeId>
 /// Chooses the turns after which raftbox compares the stacks of each running server: in the middle of the standstill, and at its end.
 /// A deadlock can form some time after the last progress.
 fn add_samples(chain: &mut Chain<'_>, progress: EventRef) {
-    let restart = chain.incidents(progress.event..u64::MAX).rfind(|incident| incident.category == Category::Restart);
+    let restart =
+        chain.incidents(progress.number()..EventNumber::MAX).rfind(|incident| incident.category == Category::Restart);
     let since = restart.map_or(progress.at, |incident| incident.entry.at).midpoint(chain.end.at);
     let turns = |node| {
-        let last = chain.last(node, &[Category::Stop, Category::Restart], u64::MAX);
+        let last = chain.last(node, &[Category::Stop, Category::Restart], EventNumber::MAX);
         if last.is_some_and(|incident| {
             matches!(incident.topic, Topic::Stops(_) | Topic::Signal(Signal::Kill) | Topic::Exits | Topic::ShutDown)
         }) {
@@ -86,7 +88,9 @@ fn add_samples(chain: &mut Chain<'_>, progress: EventRef) {
 
 /// Returns the end of a server that has ended by itself, and has not run since.
 fn last_end<'a>(chain: &Chain<'a>, node: NodeId) -> Option<&'a Incident> {
-    chain.last(node, &[Category::Stop, Category::Restart], u64::MAX).filter(|incident| incident.topic == Topic::Exits)
+    chain
+        .last(node, &[Category::Stop, Category::Restart], EventNumber::MAX)
+        .filter(|incident| incident.topic == Topic::Exits)
 }
 
 /// Adds the last success of the clients and their last operation. Returns the first event of that success.
@@ -106,7 +110,7 @@ fn add_operations(chain: &mut Chain<'_>) -> EventRef {
 
 /// Adds the first panic that a server has survived. A Rust program outlives that of a thread, and a Go program that of a handler.
 fn add_panic(chain: &mut Chain<'_>, node: NodeId) {
-    let life = chain.life_start(node, u64::MAX)..chain.end.event;
+    let life = chain.life_start(node, EventNumber::MAX)..chain.end.number();
     let mut lines = chain.output(node, &life).skip_while(|line| !begins_crash(&line.text)).map(quoted);
     if last_end(chain, node).is_none()
         && let Some(first) = lines.next()
@@ -120,13 +124,13 @@ fn add_panic(chain: &mut Chain<'_>, node: NodeId) {
 fn last_state(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
     let (traffic, end) = (&chain.evidence.traffic, chain.end);
     let states = [Category::Stop, Category::Restart, Category::Pause, Category::Leads, Category::State];
-    let last = chain.last(node, &states, u64::MAX);
+    let last = chain.last(node, &states, EventNumber::MAX);
     if let Some(stop) = last
         && stop.stops_server()
     {
         return Some(stop.line());
     }
-    let life = chain.life_start(node, u64::MAX)..end.event;
+    let life = chain.life_start(node, EventNumber::MAX)..end.number();
     let is_old = |at: &Micros| *at < chain.samples.since;
     let sync = traffic.oldest_sync(node, &life).filter(is_old);
     let mut waits = Vec::from_iter(sync.map(|at| format!("it waits for a sync that began at {}", seconds(at))));

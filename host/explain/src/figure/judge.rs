@@ -25,21 +25,23 @@ impl<'a> Scene<'a> {
     pub(super) fn breaches_by(&self, id: NodeId) -> impl Iterator<Item = &'a Breach> {
         self.breaches
             .iter()
-            .filter(move |breach| breach.culprit == Some(Endpoint::Node(id)) && breach.event < self.events)
+            .filter(move |breach| breach.culprit == Some(Endpoint::Node(id)) && breach.event.get() < self.events)
     }
 
     /// Returns the rule that a server breaks between the arrival of a request and the end of the turn in which it replies.
     pub(super) fn wrong_reply(&self, request: &Exchange<'_>, reply: Option<Exchange<'_>>) -> Option<&'a Breach> {
         let arrived = request.arrived?;
         let end = self.recording.step_end(reply.map_or(arrived, |reply| reply.message.sent.event));
-        self.breaches_by(request.to).find(|breach| breach.is_wrong_step && (arrived..end).contains(&breach.event))
+        self.breaches_by(request.to).find(|breach| breach.is_wrong_step && (arrived..end).contains(&breach.event.get()))
     }
 
     /// Returns the rule that a leader has broken when it committed an index in its current term.
     pub(super) fn wrong_commit(&self, leader: NodeId, index: u64) -> Option<&'a Breach> {
         self.breaches_by(leader).find(|Breach { event, is_wrong_step, .. }| {
-            let Some((_, Body::Commit { index: last })) = self.notes(*event..event + 1).next() else { return false };
-            let view = self.recording.before(*event);
+            let Some((_, Body::Commit { index: last })) = self.notes(event.get()..event.next().get()).next() else {
+                return false;
+            };
+            let view = self.recording.before(event.get());
             // A correct first commit can reveal the mistake of another server.
             (*is_wrong_step || view.commit >= index)
                 && view.node(leader).is_some_and(|before| {

@@ -4,7 +4,7 @@ use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
 use crate::timeline::{self, Entry};
 use raftbox_check::{Breach, Checkers, Ruling, Verdict};
-use raftbox_event::{Event, Micros};
+use raftbox_event::{Event, EventNumber, Micros};
 use raftbox_observe::EventRef;
 use raftbox_scenario::judgement::{EXPECTATION, Failure};
 use raftbox_scenario::released::failures::Broken;
@@ -29,6 +29,7 @@ pub fn with_violations(
     verdicts: &[(&'static str, Verdict)],
     end: (u64, Micros),
 ) -> Vec<Entry> {
+    let entries = entries.into_iter().map(|(event, entry)| (EventNumber::new(event), entry)).collect();
     timeline::with_violations(entries, checkers, &Ruling::from_released(verdicts), EventRef { event: end.0, at: end.1 })
 }
 

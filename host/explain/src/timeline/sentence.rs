@@ -3,7 +3,7 @@
 use super::outline::Part;
 use crate::marks::Tone;
 use crate::turning::Stop;
-use raftbox_event::{Endpoint, Micros, NodeId, Signal};
+use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, Signal};
 use raftbox_observe::EventRef;
 use std::collections::BTreeSet;
 
@@ -20,6 +20,16 @@ pub struct Entry {
     pub tone: Tone,
     /// The sentence.
     pub text: String,
+}
+
+impl Entry {
+    /// Returns the number of its event.
+    #[doc(hidden)]
+    #[inline]
+    #[must_use]
+    pub fn event_number(&self) -> EventNumber {
+        EventNumber::new(self.event)
+    }
 }
 
 /// The topic of a sentence.

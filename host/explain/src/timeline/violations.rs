@@ -3,6 +3,7 @@
 use super::sentence::Entry;
 use crate::marks::Tone;
 use raftbox_check::{Breach, Checkers, Ruling};
+use raftbox_event::EventNumber;
 use raftbox_event::units::seconds;
 use raftbox_observe::EventRef;
 
@@ -14,20 +15,23 @@ use raftbox_observe::EventRef;
 /// command can print the story during the run.
 #[must_use]
 pub fn with_violations(
-    mut entries: Vec<(u64, Entry)>,
+    mut entries: Vec<(EventNumber, Entry)>,
     checkers: &Checkers,
     rulings: &[Ruling],
     end: EventRef,
 ) -> Vec<Entry> {
-    let first = checkers.first_breach().map_or(end.event, |breach| breach.event);
+    let first = checkers.first_breach().map_or(end.number(), |breach| breach.event);
     for breach @ &Breach { ref property, event, at, .. } in rulings.iter().filter_map(Ruling::breach) {
-        let (text, EventRef { event, at }) = if event < first {
+        let (text, moment) = if event < first {
             (format!("{property} is violated since event {event}, at {}: {breach}", seconds(at)), end)
         } else {
-            (format!("{property} is violated: {breach}"), EventRef { event, at })
+            (format!("{property} is violated: {breach}"), breach.moment())
         };
-        let place = entries.partition_point(|(number, _)| *number <= event);
-        entries.insert(place, (event, Entry { event, at, mark: '✗', tone: Tone::Bad, text }));
+        let place = entries.partition_point(|(number, _)| *number <= moment.number());
+        entries.insert(
+            place,
+            (moment.number(), Entry { event: moment.event, at: moment.at, mark: '✗', tone: Tone::Bad, text }),
+        );
     }
     entries.into_iter().map(|(_, entry)| entry).collect()
 }

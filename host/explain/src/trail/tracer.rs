@@ -3,6 +3,7 @@
 use super::turns::{Act, Action, Input, Turns};
 use raftbox_abi::note::Body;
 use raftbox_check::Breach;
+use raftbox_event::EventNumber;
 use std::collections::BTreeMap;
 
 /// A turn in the trail.
@@ -11,7 +12,7 @@ pub(super) struct TracedTurn<'t> {
     /// The place of the turn.
     pub(super) turn: usize,
     /// Its actions, by their events. They can have waited for a sync, in a later turn.
-    pub(super) actions: BTreeMap<u64, &'t Action<'t>>,
+    pub(super) actions: BTreeMap<EventNumber, &'t Action<'t>>,
     /// Further facts, as clauses.
     pub(super) remarks: Vec<String>,
 }
@@ -71,7 +72,7 @@ impl<'t> Tracer<'t> {
     /// Adds an action to the line of a certain turn.
     pub(super) fn add_to(&mut self, turn: usize, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
         let step = self.add_turn(turn);
-        step.actions.insert(action.moment.event, action);
+        step.actions.insert(action.moment.number(), action);
         step
     }
 }

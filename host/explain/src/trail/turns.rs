@@ -5,7 +5,7 @@
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::{Breach, BreachKind, Clue};
-use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, MessageName, NodeId};
+use raftbox_event::{Cause, ClientId, Effect, Endpoint, Event, EventNumber, MessageName, NodeId};
 use raftbox_observe::EventRef;
 use raftbox_observe::Observed;
 use raftbox_observe::nodes::{Node, Nodes};
@@ -28,7 +28,7 @@ pub(super) struct Turn<'a> {
     pub(super) began: EventRef,
     pub(super) input: Input<'a>,
     /// The event of its last write or truncate.
-    pub(super) wrote: Option<u64>,
+    pub(super) wrote: Option<EventNumber>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -104,7 +104,7 @@ pub(crate) struct Turns<'a> {
     /// The input that each message will be.
     messages: BTreeMap<MessageName, Input<'a>>,
     /// The event of the violation, and the indexes whose appends and applications its account needs.
-    end: u64,
+    end: EventNumber,
     indexes: Vec<u64>,
     /// Whether the last cause has begun a turn.
     is_open: bool,
@@ -134,7 +134,7 @@ impl<'a> Turns<'a> {
 
     /// Records the next event. `event` is that of `observed`, with a lifetime that lets the turns borrow its bytes.
     pub(crate) fn observe(&mut self, observed: &Observed<'_>, event: &Event<'a>) {
-        if observed.index > self.end {
+        if observed.number() > self.end {
             return;
         }
         match *event {
@@ -186,7 +186,7 @@ impl<'a> Turns<'a> {
         let (place, turn) = (self.actions.len(), self.all.len() - 1);
         let Turn { node, ref mut wrote, .. } = self.all[turn];
         if matches!(effect, Effect::Write { .. } | Effect::Truncate { .. }) {
-            *wrote = Some(observed.index);
+            *wrote = Some(observed.number());
         }
         let body = observed.note.map(|note| &note.body);
         let Some(state) = self.nodes.get(node) else { return };
@@ -205,12 +205,12 @@ impl<'a> Turns<'a> {
             Effect::Trapped { .. } => Act::Trap,
             Effect::Note { .. }
                 if let Some(body) = body
-                    && self.needs(body, before, observed.index) =>
+                    && self.needs(body, before, observed.number()) =>
             {
                 Act::Note(Box::new(body.clone()))
             }
             Effect::Note { kind, body, .. }
-                if observed.index == self.end
+                if observed.number() == self.end
                     && let Some(note) = RpcNote::decode(kind, body) =>
             {
                 Act::Rpc(note)
@@ -221,7 +221,7 @@ impl<'a> Turns<'a> {
     }
 
     /// Whether a note can be part of the account. Most appends and applications are about other entries.
-    fn needs(&self, body: &Body, before: StateBefore, event: u64) -> bool {
+    fn needs(&self, body: &Body, before: StateBefore, event: EventNumber) -> bool {
         match body {
             _ if event == self.end => true,
             Body::Append { index, .. } => self.indexes.contains(index) || *index <= before.last.0,

@@ -4,7 +4,7 @@ use super::tracer::Tracer;
 use super::turns::{Action, StateBefore};
 use crate::phrases::node_names;
 use raftbox_abi::note::{Body, Role};
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 
 /// The most messages to a candidate that an account has.
 const MESSAGES_MAX: usize = 3;
@@ -19,11 +19,12 @@ impl<'t> Tracer<'t> {
 
     /// Returns the first note of each node that has saved a vote for a candidate in a term, before it was elected.
     fn votes(&self, candidate: NodeId, term: u64) -> Vec<&'t Action<'t>> {
-        let elected = self.role(candidate, Role::Leader, term).map_or(u64::MAX, |elected| elected.moment.event);
+        let elected =
+            self.role(candidate, Role::Leader, term).map_or(EventNumber::MAX, |elected| elected.moment.number());
         let vote =
             |(node, _)| self.turns.notes(node).find(|(_, body)| **body == Body::HardState { term, vote: candidate });
         let votes = self.turns.nodes.iter().filter_map(vote).map(|(action, _)| action);
-        votes.filter(|vote| vote.moment.event < elected).collect()
+        votes.filter(|vote| vote.moment.number() < elected).collect()
     }
 
     /// Adds the last change of a node's term or vote. If the node has forgotten one, also adds the steps that saved and lost it.

@@ -28,7 +28,7 @@ pub(super) fn line(
     let place = step.turn;
     let Turn { node, began, input, wrote } = turns.all[place];
     let is_restart =
-        |incident: &&Incident| incident.entry.event == began.event && incident.category == Category::Restart;
+        |incident: &&Incident| incident.event_number() == began.number() && incident.category == Category::Restart;
     let restart = incidents.iter().find(is_restart);
     let done = Vec::from_iter(step.actions.values().filter_map(|action| action_words(action, describe)));
     let text = match restart {
@@ -47,7 +47,7 @@ pub(super) fn line(
         _ => '·',
     };
     let mut actions =
-        Vec::from_iter(step.actions.values().filter_map(|action| Some((in_source(action)?, action.moment.event))));
+        Vec::from_iter(step.actions.values().filter_map(|action| Some((in_source(action)?, action.moment.number()))));
     // The write that saves a note has a better place than the note.
     let is_saved = |action: &&Action<'_>| {
         matches!(
@@ -61,7 +61,7 @@ pub(super) fn line(
     // Without a call that has an effect, the note is the nearest place.
     if is_last && actions.is_empty() {
         let note = last.filter(|action| matches!(action.act, Act::Note(_)));
-        actions.extend(note.map(|action| (ActionKind::Note, action.moment.event)));
+        actions.extend(note.map(|action| (ActionKind::Note, action.moment.number())));
     }
     Line::new(last.map_or(began, |action| action.moment), mark, &text)
         .labelled(&label)

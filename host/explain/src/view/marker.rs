@@ -97,7 +97,8 @@ impl Ticks {
 
     /// Replaces the markers of violations with those of new rulings.
     pub(super) fn judge(&mut self, rulings: &[Ruling]) {
-        self.violations = in_order(rulings.iter().filter_map(Ruling::breach).cloned().collect(), |breach| breach.event);
+        self.violations =
+            in_order(rulings.iter().filter_map(Ruling::breach).cloned().collect(), |breach| breach.event.get());
         let marker = |breach: &Breach| Tick {
             moment: breach.moment(),
             text: format!("{} is violated: {breach}", breach.property).into(),

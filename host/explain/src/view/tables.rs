@@ -17,7 +17,7 @@ use super::{Seen, View};
 use crate::turning;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
-use raftbox_event::{Effect, Event, Moot, NodeId};
+use raftbox_event::{Effect, Event, EventNumber, Moot, NodeId};
 use raftbox_scenario::Scenario;
 
 /// The tables of a run.
@@ -46,7 +46,7 @@ pub struct Tables {
     /// Whether nodes run a guest that the scenario names, such as one with a bug.
     pub has_bugs: bool,
     /// The server that the account of a failure blames, and the event from which it does.
-    pub(super) suspect: Option<(NodeId, u64)>,
+    pub(super) suspect: Option<(NodeId, EventNumber)>,
     /// The ignored causes, with the reasons.
     moots: Map<u64, Moot>,
     /// The events in which a node noted a rejection, by the node and the rejected one.

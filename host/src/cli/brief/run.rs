@@ -96,7 +96,8 @@ fn print_body(
     if let Some(breach) = first_breach(&report.failures()) {
         // Only the end of a run shows that an answer was wrong. The account knows the time of that answer.
         let shown_at = accounts.first().map_or(breach.at, |explained| explained.account.shown_at());
-        let before = Vec::from_iter(outline.iter().filter(|entry| entry.event <= breach.event && entry.at <= shown_at));
+        let before =
+            Vec::from_iter(outline.iter().filter(|entry| entry.event_number() <= breach.event && entry.at <= shown_at));
         let height = room.saturating_sub(screens.iter().map(Screen::height).sum());
         print_end_of_story(&before, height, environment, out)?;
     } else if !outline.is_empty() {

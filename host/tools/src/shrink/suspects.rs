@@ -132,7 +132,7 @@ pub fn try_out<E: Engine<Turn> + 'static>(
     (breach, scene): (&Breach, &Scene),
     ends: &AtomicBool,
 ) -> Result<Option<Tried>, Abort> {
-    let count = SUSPECTS_MAX.min(EVENTS_MAX / (2 * breach.event + 1));
+    let count = SUSPECTS_MAX.min(EVENTS_MAX / (2 * breach.event.get() + 1));
     if count == 0 || header.plan.scenario.has_large_steps() {
         return Ok(None);
     }

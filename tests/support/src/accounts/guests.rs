@@ -312,7 +312,7 @@ pub fn true_account<E: Engine<Turn>>(
     account.add_lanes(&header.plan.scenario, record.trace.iter(), &mut |bytes| Some(bytes.escape_ascii().to_string()));
     super::check_pictures(&account)?;
     change(&mut account);
-    let events = Vec::from_iter(record.trace.iter().zip(0..=breach.event).map(|(event, _)| event));
+    let events = Vec::from_iter(record.trace.iter().zip(0..=breach.event.get()).map(|(event, _)| event));
     let note = |(_, event): &(Micros, Event<'_>)| match *event {
         Event::Effect(Effect::Note { kind, body, .. }) => Note::decode(kind, body),
         _ => None,

@@ -24,7 +24,7 @@ pub(super) fn Checks() -> impl IntoView {
         let (class, more) = match ruling.status {
             Status::Held => ("holds", view! { <small>{name}</small> }.into_any()),
             Status::Violated(breach) => {
-                let (event, at) = (breach.event, breach.at);
+                let (event, at) = (breach.event.get(), breach.at);
                 let more = view! {
                     <small>{format!("{name}: {breach}")}</small>
                     <button type="button" class="linked" on:click=move |_| page.seek(event + 1)>{format!("Go to {}, event {event}", seconds(at))}</button>

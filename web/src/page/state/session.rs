@@ -13,7 +13,7 @@ use crate::last_engine;
 use crate::page::browser;
 use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling, ends_the_run};
 use raftbox_event::trace::{Digest, Keep, Trace};
-use raftbox_event::{Endpoint, Micros, NodeId, datagram};
+use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, datagram};
 use raftbox_explain::event_lines::log_line;
 use raftbox_explain::judged_run::{JudgedRun, Printed};
 use raftbox_explain::view::outlook::Outlook;
@@ -104,7 +104,7 @@ pub(crate) struct Session {
     view: View,
     over: bool,
     /// The event of the first violation that was judged.
-    judged: Option<u64>,
+    judged: Option<EventNumber>,
     /// Why what clients were answered is not linearizable; known in the end.
     contradiction: Option<Contradiction>,
 }

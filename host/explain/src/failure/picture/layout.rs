@@ -15,6 +15,7 @@ use super::pen::{Block, FAINT, Font, INK, SURFACE};
 use crate::account_line::{Lane, Line};
 use crate::failure::account::{Arrow, FailureAccount, Phase, Span};
 use crate::timeline::seconds;
+use raftbox_event::EventNumber;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::RangeInclusive;
 
@@ -27,7 +28,7 @@ pub(super) const SLANT: i32 = 26;
 const BESIDE_MIN: i32 = 150;
 
 /// An event, and a rank within it: its steps count from 0, and the words of its spans have the rank [`WORDS`].
-type Slot = (u64, usize);
+type Slot = (EventNumber, usize);
 pub(super) const WORDS: usize = usize::MAX;
 
 /// The direction of time.
@@ -60,7 +61,7 @@ pub(super) struct Band<'a> {
     pub(super) strip: usize,
     pub(super) words: String,
     /// Its events. Those outside of the steps are moved to the edges of the picture.
-    pub(super) events: [u64; 2],
+    pub(super) events: [EventNumber; 2],
 }
 
 /// The room that a part needs on some strips, before and after its place.
@@ -144,7 +145,7 @@ impl<'a> Layout<'a> {
         // A second pass spreads the unused width over the steps.
         if flow != Flow::Down && layout.length() < width {
             layout.place((width - layout.length()) / i32::try_from(layout.steps.len() + 1).unwrap_or(1));
-            layout.places.insert((u64::MAX, 0), width);
+            layout.places.insert((EventNumber::MAX, 0), width);
         }
         layout
     }
@@ -154,17 +155,17 @@ impl<'a> Layout<'a> {
         let seam = self.strips.len();
         // The event at which each band is free again.
         let mut ends = vec![0];
-        let events = || account.steps().map(|step| step.event);
-        let first = events().chain(self.arrows.iter().map(|arrow| arrow.sent)).min().unwrap_or(0);
+        let events = || account.steps().map(Line::event_number);
+        let first = events().chain(self.arrows.iter().map(|arrow| arrow.sent)).min().unwrap_or(EventNumber::FIRST);
         for span in account.spans.iter().filter(|span| span.lane == lane) {
             let has_start = span.from >= first || matches!(span.phase, Phase::Operation(_) | Phase::Unsaved(_));
-            let events = [if has_start { span.from } else { 0 }, span.to.unwrap_or(u64::MAX)];
+            let events = [if has_start { span.from } else { EventNumber::FIRST }, span.to.unwrap_or(EventNumber::MAX)];
             if events[1] < first {
                 continue;
             }
             let least = usize::from(matches!(span.phase, Phase::Unsaved(_)));
             let row = (least..ends.len()).find(|row| ends[*row] <= events[0]).unwrap_or(ends.len());
-            ends.resize(ends.len().max(row + 1), 0);
+            ends.resize(ends.len().max(row + 1), EventNumber::FIRST);
             ends[row] = events[1];
             let is_short = !matches!(self.flow, Flow::Right(BESIDE_MIN..));
             self.bands.push(Band { span, strip: seam + 2 + row, words: words(&span.phase, is_short), events });
@@ -187,14 +188,17 @@ impl<'a> Layout<'a> {
         let mut label = Block::default();
         label.add(&Vec::from_iter(above.into_iter().flatten()).join(" · "), Font(12, tag.is_some()), faint, room);
         label.add(if room > 3 * BESIDE_MIN { &line.text } else { line.label() }, Font(14, tag.is_some()), ink, room);
-        let is_hit = self.arrows.iter().any(|arrow| arrow.arrived == line.event && arrow.from < arrow.to);
+        let is_hit = self.arrows.iter().any(|arrow| arrow.arrived == line.event_number() && arrow.from < arrow.to);
         let offset = match self.flow {
             Flow::Right(_) if is_hit => 4,
             Flow::Down if self.is_crowded => DISC + 4,
             _ => -DISC - padding,
         };
-        let moment = (line.event, self.steps.iter().filter(|step| step.line.event == line.event).count());
-        let step = Step { line, moment, band: self.band(line.lane(), line.event), label, padding, offset };
+        let moment = (
+            line.event_number(),
+            self.steps.iter().filter(|step| step.line.event_number() == line.event_number()).count(),
+        );
+        let step = Step { line, moment, band: self.band(line.lane(), line.event_number()), label, padding, offset };
         if !is_down {
             let labels = &mut self.strips[self.lanes[&line.lane()].start() + 1];
             labels.size = labels.size.max(step.size()[1] + 12);
@@ -203,7 +207,7 @@ impl<'a> Layout<'a> {
     }
 
     /// Returns the strip of an event in a lane: that of the operation which ends with it, or else the first band.
-    pub(super) fn band(&self, lane: Lane, event: u64) -> usize {
+    pub(super) fn band(&self, lane: Lane, event: EventNumber) -> usize {
         let is_own = |band: &&Band<'_>| lane == Lane::Clients && band.span.lane == lane && band.events[1] == event;
         self.bands.iter().find(is_own).map_or(self.lanes[&lane].start() + 2, |band| band.strip)
     }
@@ -250,7 +254,7 @@ impl<'a> Layout<'a> {
                 claim(moment, self.seam(arrow)..=self.seam(arrow), half + SLANT / 2, half);
             }
         }
-        claim((u64::MAX, 0), 0..=side, 0, 0);
+        claim((EventNumber::MAX, 0), EventNumber::FIRST..=side, 0, 0);
         all
     }
 
@@ -274,7 +278,8 @@ impl<'a> Layout<'a> {
     /// Returns the place at which a message leaves: as late as the steps and the sender's spans allow.
     pub(super) fn departure(&self, arrow: &Arrow) -> i32 {
         let edges = self.bands.iter().filter(|band| band.span.lane == arrow.from).flat_map(|band| band.events);
-        let later = self.steps.iter().map(|step| step.line.event).chain(edges).filter(|event| *event >= arrow.sent);
+        let later =
+            self.steps.iter().map(|step| step.line.event_number()).chain(edges).filter(|event| *event >= arrow.sent);
         let limits = later.map(|event| self.places[&(event, 0)] - if event == arrow.sent { 0 } else { DISC });
         limits.fold(self.places[&(arrow.arrived, 0)] - SLANT, i32::min)
     }
@@ -285,7 +290,7 @@ impl<'a> Layout<'a> {
 
     /// Returns the size along the time.
     pub(super) fn length(&self) -> i32 {
-        self.places[&(u64::MAX, 0)]
+        self.places[&(EventNumber::MAX, 0)]
     }
 
     /// Returns the size across the lanes.

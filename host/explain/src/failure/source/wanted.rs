@@ -2,7 +2,7 @@
 
 use crate::account_line::{ActionKind, Line};
 use crate::failure::FailureAccount;
-use raftbox_event::{Cause, Effect, Event, Micros, NodeId};
+use raftbox_event::{Cause, Effect, Event, EventNumber, Micros, NodeId};
 use raftbox_observe::facts::{Change, RaftFact};
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem::{Discriminant, discriminant};
@@ -11,36 +11,40 @@ use std::mem::{Discriminant, discriminant};
 #[derive(Debug, Default)]
 pub struct WantedStacks {
     /// The events whose stacks it can show.
-    shown: BTreeSet<u64>,
+    shown: BTreeSet<EventNumber>,
     /// For a note or a fact: the last one of each other kind from the same node. The first note of a node gets the next one.
-    pub(super) other_kinds: BTreeMap<u64, Vec<u64>>,
+    pub(super) other_kinds: BTreeMap<EventNumber, Vec<EventNumber>>,
     /// For a reply: the writes and syncs that it has to follow. For a late sync: that reply.
-    pub(super) ordered_with: BTreeMap<u64, Vec<u64>>,
+    pub(super) ordered_with: BTreeMap<EventNumber, Vec<EventNumber>>,
     /// For a line in a server's log that breaks a rule: the earlier lines of that server in the account.
-    pub(super) earlier_logs: BTreeMap<u64, Vec<u64>>,
+    pub(super) earlier_logs: BTreeMap<EventNumber, Vec<EventNumber>>,
 }
 
 impl WantedStacks {
     /// Returns the numbers of all events.
     #[must_use]
-    pub fn events(&self) -> BTreeSet<u64> {
+    pub fn events(&self) -> BTreeSet<EventNumber> {
         let compared = self.other_kinds.values().chain(self.ordered_with.values()).flatten();
         self.shown.iter().chain(compared).copied().collect()
     }
 
     /// Fills `other_kinds` for these notes.
-    fn add_other_kinds<'a>(&mut self, notes: &BTreeSet<u64>, events: impl Iterator<Item = (Micros, Event<'a>)>) {
+    fn add_other_kinds<'a>(
+        &mut self,
+        notes: &BTreeSet<EventNumber>,
+        events: impl Iterator<Item = (Micros, Event<'a>)>,
+    ) {
         let Some(&last) = notes.last() else { return };
-        let mut latest: BTreeMap<NodeId, Vec<(NoteKind<'a>, u64)>> = BTreeMap::new();
-        let mut lonely: Vec<(NodeId, NoteKind<'a>, u64)> = Vec::new();
-        for (number, (_, event)) in (0..).zip(events) {
+        let mut latest: BTreeMap<NodeId, Vec<(NoteKind<'a>, EventNumber)>> = BTreeMap::new();
+        let mut lonely: Vec<(NodeId, NoteKind<'a>, EventNumber)> = Vec::new();
+        for (number, (_, event)) in EventNumber::enumerate(events) {
             if number > last && lonely.is_empty() {
                 break;
             }
             let Event::Effect(Effect::Note { node, kind, .. }) = event else { continue };
             let kind = (kind, RaftFact::of(&event).map(|(_, fact)| discriminant(&fact.change)));
 
-            let awaits_this = |(owner, other, _): &mut (NodeId, NoteKind<'a>, u64)| {
+            let awaits_this = |(owner, other, _): &mut (NodeId, NoteKind<'a>, EventNumber)| {
                 *owner == node && *other != kind && other.1.is_some() == kind.1.is_some()
             };
             self.other_kinds.extend(lonely.extract_if(.., awaits_this).map(|(_, _, earlier)| (earlier, vec![number])));
@@ -64,14 +68,14 @@ impl WantedStacks {
 type NoteKind<'a> = (u32, Option<Discriminant<Change<'a>>>);
 
 /// Returns the events of some kinds of actions in a line.
-fn actions<'a>(line: &'a Line, kinds: &'a [ActionKind]) -> impl Iterator<Item = u64> + 'a {
+fn actions<'a>(line: &'a Line, kinds: &'a [ActionKind]) -> impl Iterator<Item = EventNumber> + 'a {
     line.actions.iter().filter(|(kind, _)| kinds.contains(kind)).map(|(_, event)| *event)
 }
 
 /// Returns the writes and syncs in the turn of a reply.
-fn saves_in_turn<'a>(reply: u64, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Vec<u64> {
+fn saves_in_turn<'a>(reply: EventNumber, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Vec<EventNumber> {
     let mut saves = Vec::new();
-    for (number, (_, event)) in (0..).zip(events) {
+    for (number, (_, event)) in EventNumber::enumerate(events) {
         match event {
             Event::Effect(Effect::Write { .. } | Effect::Sync { .. } | Effect::SyncFile { .. }) => saves.push(number),
             Event::Effect(_) | Event::Cause(Cause::Decide { .. }) => {}
@@ -115,7 +119,7 @@ impl FailureAccount {
         for reply in self.early_reply().into_iter().flat_map(|line| actions(line, &[Send, Step, Note])) {
             let saves = saves_in_turn(reply, events());
             // A server's write before the reply is in the right order. It lacks a sync, so its own line says more.
-            let is_in_order = |save: &&u64| {
+            let is_in_order = |save: &&EventNumber| {
                 self.has_programs
                     && self.chain.iter().flat_map(|line| actions(line, &[Write])).any(|write| write == **save)
             };

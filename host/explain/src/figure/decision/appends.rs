@@ -155,7 +155,9 @@ pub(super) fn add_copies(shown: &mut DecisionNotes, scene: &Scene<'_>, leader: O
     let (copies, is_own) = (tally.words("copies"), term == noted.term);
     let token = match (index <= noted.commit, tally.is_quorum()) {
         (true, true) if let Some(breach) = scene.wrong_commit(leader, index) => Token::Bad(match is_own {
-            true if scene.recording.before(breach.event).commit >= index => format!("{copies}, but a 2nd commit here"),
+            true if scene.recording.before(breach.event.get()).commit >= index => {
+                format!("{copies}, but a 2nd commit here")
+            }
             true => format!("{copies}, {}", breaks(breach)),
             false => format!("{copies}, term {term}, not {}, but commits", noted.term),
         }),

@@ -41,7 +41,7 @@ pub(super) fn add(shown: &mut DecisionNotes, scene: &Scene<'_>) {
         }
         ReadMode::Index => of_follower(shown, scene, server, arrival.event, answer),
     };
-    let breach = answer.and_then(|read| scene.breaches_by(server).find(|breach| breach.event == read.moment.event));
+    let breach = answer.and_then(|read| scene.breaches_by(server).find(|breach| breach.event == read.moment.number()));
     if let (Some(breach), Some(tick @ Token::Good(_))) = (breach, note.last_mut()) {
         *tick = Token::Bad(format!("answers, {}", breaks(breach)));
     }

@@ -133,7 +133,7 @@ pub(super) fn draw(recording: &Recording, view: &View, id: NodeId, first: u64) -
     };
     let event = view.last_event();
     let need = view.voters(id).0.len() / 2 + 1;
-    let is_suspect = tables.suspect.is_some_and(|(suspect, since)| suspect == id && since <= event);
+    let is_suspect = tables.suspect.is_some_and(|(suspect, since)| suspect == id && since.get() <= event);
     let votes = tables.messages.votes(id, node, event).min(need);
     Node {
         id,
