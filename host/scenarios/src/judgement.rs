@@ -83,7 +83,7 @@ impl From<Breach> for Failure {
         };
         Self {
             property: breach.property.to_string(),
-            event: Some(breach.event),
+            event: Some(breach.event.get()),
             what: breach.to_string(),
             cause: CauseKey::of(&breach),
             exit,

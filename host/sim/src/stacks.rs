@@ -54,7 +54,7 @@ pub struct Wanted<'a> {
     /// Returns its events.
     pub events: &'a dyn Fn() -> Events<'a>,
     /// The numbers of the events. The number of a cause asks for the goroutines or threads that are blocked after its turn.
-    pub numbers: BTreeSet<u64>,
+    pub numbers: BTreeSet<EventNumber>,
 }
 
 /// The wanted stacks, or `None` if the repeated run has other events.
@@ -106,7 +106,7 @@ impl Stacks {
         let Wanted { header, events, numbers: wanted } = wanted;
         let decisions = events().filter(|(_, event)| matches!(event, Event::Cause(Cause::Decide { .. })));
         let (mut world, mut found) = (recorded_world(engine, header, &trace::causes(decisions))?, Sources::default());
-        let (mut events, mut first, mut step) = (events().peekable(), 0, Vec::new());
+        let (mut events, mut first, mut step) = (events().peekable(), EventNumber::FIRST, Vec::new());
         while let Some((at, Event::Cause(cause))) = events.next().filter(|_| wanted.last() >= Some(&first)) {
             step.clear();
             while let Some((_, event)) =
@@ -114,8 +114,13 @@ impl Stacks {
             {
                 step.push(event);
             }
-            let own =
-                Vec::from_iter((first + 1..).zip(1..).zip(&step).filter(|((event, _), _)| wanted.contains(event)));
+            let own = Vec::from_iter(
+                (first.get() + 1..)
+                    .map(EventNumber::new)
+                    .zip(1..)
+                    .zip(&step)
+                    .filter(|((event, _), _)| wanted.contains(event)),
+            );
             self.are_wanted.store(!own.is_empty(), Ordering::Relaxed);
             *self.waiters() = wanted.contains(&first).then(Vec::new);
             let again = world.apply(at, &cause)?;
@@ -134,7 +139,7 @@ impl Stacks {
             if let Some(node) = Event::Cause(cause).node() {
                 found.reads.extend(self.reads().drain(..).map(|read| (first, node, read)));
             }
-            first += step.len() as u64 + 1;
+            first = EventNumber::new(first.get() + step.len() as u64 + 1);
         }
         Ok(Some(found))
     }
