@@ -81,8 +81,8 @@ pub use {cluster::Cluster, test::Test};
 #[doc(inline)]
 pub use {
     raftbox_scenario::released::failures::Broken as Failure,
+    raftbox_tools::compat::failures::Outcome,
     raftbox_tools::error::Error,
-    raftbox_tools::released::failures::Outcome,
     raftbox_tools::search::{Search, Summary},
 };
 

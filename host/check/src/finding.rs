@@ -1,7 +1,7 @@
 //! The first violation that a checker finds, and the number of steps that it has examined.
 
+use crate::compat::violation::Kept;
 use crate::model::Model;
-use crate::released::violation::Kept;
 use crate::{Breach, Missing, Status};
 
 /// The first violation that a checker found, and a doubt: a violation that depends on a missing kind of note.

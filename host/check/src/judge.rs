@@ -5,9 +5,9 @@
 //!
 //! The notes of one turn can come in any order. So the rules that compare several of them wait for the end of the turn.
 
+use crate::compat::violation::Kept;
 use crate::finding::Finding;
 use crate::model::{Model, NodeStep, Transition};
-use crate::released::violation::Kept;
 use crate::{Breach, Missing, Ruling, Sight, Sighting, Status, Wording};
 use raftbox_event::NodeId;
 use raftbox_observe::{EventRef, Observed};

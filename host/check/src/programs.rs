@@ -22,6 +22,7 @@
 
 mod calls;
 mod client_checks;
+mod compat;
 mod disks;
 #[cfg(test)]
 mod excuse_tests;
@@ -37,12 +38,12 @@ mod members;
 mod own_assertions;
 mod reached;
 mod recovery;
-mod released;
 mod replicas;
 mod starts;
 #[cfg(test)]
 mod tests;
 
+pub use compat::{Failure, Judged};
 #[doc(hidden)]
 pub use exits::KILLED;
 pub use history::{JudgedHistory, entry_in, is_entry};
@@ -50,7 +51,6 @@ pub use history::{JudgedHistory, entry_in, is_entry};
 pub use left_out::UnjudgedPart;
 pub use members::Operating;
 pub use recovery::Clients;
-pub use released::{Failure, Judged};
 pub use starts::{STABLE, Starts};
 
 use crate::assertions::{self, Counts};

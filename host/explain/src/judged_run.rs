@@ -253,7 +253,7 @@ fn printed(operation: &Operation, has_failed: bool) -> Printed {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::released::account::Account;
+    use crate::compat::account::Account;
     use raftbox_check::LINEARIZABILITY;
     use raftbox_check::Verdict;
     use raftbox_check::programs::HISTORY;

@@ -4,8 +4,8 @@
 
 /// An account of a run of programs for the page: its story, the verdicts, and the history that the programs printed.
 pub mod account {
+    pub use raftbox_explain::compat::account::Account;
     pub use raftbox_explain::judged_run::Printed;
-    pub use raftbox_explain::released::account::Account;
 }
 
 /// One line for each event.
@@ -27,8 +27,8 @@ pub mod evidence {
 ///
 /// Details: [`raftbox_explain::failure`].
 pub mod failure {
+    pub use raftbox_explain::compat::failures::first;
     pub use raftbox_explain::failure::{FailureAccount, Line};
-    pub use raftbox_explain::released::failures::first;
 }
 
 /// Writes a run in the JSON form of traces that Perfetto and Chrome's viewer open.
@@ -50,7 +50,7 @@ pub mod summary {
 ///
 /// Details: [`raftbox_explain::timeline`].
 pub mod timeline {
-    pub use raftbox_explain::released::failures::with_violations;
+    pub use raftbox_explain::compat::failures::with_violations;
     pub use raftbox_explain::timeline::{Entry, Tally, Timeline, dropped, seconds};
 }
 

@@ -20,9 +20,9 @@ pub mod campaign {
 /// faults.
 #[cfg(not(target_family = "wasm"))]
 pub mod conformance {
+    pub use raftbox_tools::compat::failures::Verdict;
+    pub use raftbox_tools::compat::plans::scenario;
     pub use raftbox_tools::conformance::{Case, GROUPS, REPORTS, cases, text_of};
-    pub use raftbox_tools::released::failures::Verdict;
-    pub use raftbox_tools::released::plans::scenario;
 }
 
 #[cfg(not(target_family = "wasm"))]
@@ -46,20 +46,20 @@ pub mod files {
 #[cfg(not(target_family = "wasm"))]
 pub mod hunt {
     pub use raftbox_scenario::released::failures::Broken;
+    pub use raftbox_tools::compat::failures::Outcome;
+    pub use raftbox_tools::compat::plans::{
+        judge, judge_and_observe, judge_twice, judge_twice_until, judge_until, twice,
+    };
     #[doc(hidden)]
     pub use raftbox_tools::hunt::story;
     pub use raftbox_tools::hunt::{DETERMINISM, Difference, Hunt, cores};
-    pub use raftbox_tools::released::failures::Outcome;
-    pub use raftbox_tools::released::plans::{
-        judge, judge_and_observe, judge_twice, judge_twice_until, judge_until, twice,
-    };
 
     /// Groups the failures of a hunt by their cause, because one bug fails many seeds in nearly the same way.
     pub mod causes {
+        pub use raftbox_tools::compat::failures::Cause;
         pub use raftbox_tools::hunt::causes::Causes;
         #[doc(hidden)]
         pub use raftbox_tools::hunt::causes::Tested;
-        pub use raftbox_tools::released::failures::Cause;
     }
 
     #[doc(hidden)]
@@ -71,16 +71,16 @@ pub mod hunt {
     ///
     /// Details: [`raftbox_tools::hunt::ledger`].
     pub mod ledger {
+        pub use raftbox_tools::compat::plans::name;
         #[doc(hidden)]
         pub use raftbox_tools::hunt::ledger::name_of;
         pub use raftbox_tools::hunt::ledger::{Before, Entry, MARK, read};
-        pub use raftbox_tools::released::plans::name;
     }
 
     /// Checks whether nodes accept the settings of a scenario. A guest halts at its first boot if it does not know a
     /// setting, and then every seed would fail.
     pub mod settings {
-        pub use raftbox_tools::released::plans::refused;
+        pub use raftbox_tools::compat::plans::refused;
     }
 
     /// Counts the events of a run: faults by kind, states of the cluster, and the properties that the guest reports.
@@ -134,7 +134,7 @@ pub mod share_link {
 /// Details: [`raftbox_tools::shrink`].
 #[cfg(not(target_family = "wasm"))]
 pub mod shrink {
-    pub use raftbox_tools::released::shrinking::{Shrunk, materialized, shrink, shrink_until, shrunk_header, told};
+    pub use raftbox_tools::compat::shrinking::{Shrunk, materialized, shrink, shrink_until, shrunk_header, told};
     pub use raftbox_tools::shrink::Failure;
     #[doc(hidden)]
     pub use raftbox_tools::shrink::{Engines, Progress, minimize, shrink_on, without};

@@ -20,12 +20,12 @@
 //! | `RAFTBOX_SEEDS=5000` | run this number of seeds, from the first one on |
 //! | `RAFTBOX_JOBS=4` | use this number of threads |
 
+use crate::compat::failures::load;
 use crate::error::Error;
 use crate::hunt::ledger::Before;
 use crate::hunt::settings::refused;
 use crate::hunt::story;
 use crate::hunt::tally::Tally;
-use crate::released::failures::load;
 use crate::search::{About, Search, Searchable, Summary};
 use raftbox_event::units::Span;
 use raftbox_scenario::plan::{Header, Plan, sha256};

@@ -18,7 +18,6 @@ pub mod line;
 pub mod lost_write;
 pub mod narration;
 pub mod pace;
-mod released;
 pub mod script;
 mod validity;
 

@@ -4,7 +4,7 @@
 //! Among Raft guests only the first failure of a run counts, because later ones may follow from it.
 //! Tests and servers also fail by themselves, so each of their failures counts.
 
-use crate::released::failures as released;
+use crate::compat::failures as released;
 use raftbox_check::programs::{ELECTION_SAFETY, PROGRAMS};
 use raftbox_check::{LINEARIZABILITY, is_step_rule};
 use raftbox_scenario::Scenario;

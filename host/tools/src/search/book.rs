@@ -1,13 +1,13 @@
 //! Writes the ledger of a search.
 
 use super::{About, Inputs, Searchable, Stop, Summary};
+use crate::compat::failures::{load, store};
 use crate::error::{Error, wrong};
 use crate::files;
 use crate::hunt::Outcome;
 use crate::hunt::coverage::Covered;
 use crate::hunt::ledger::{self, Before, Entry};
 use crate::hunt::tally::{Saved, Tally};
-use crate::released::failures::{load, store};
 use crate::scope::Topic;
 use raftbox_event::trace::Digest;
 use raftbox_scenario::judgement::{CauseKey, Exit, Failure};

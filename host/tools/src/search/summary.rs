@@ -1,10 +1,10 @@
 //! The results of all seeds of a search.
 
 use super::{About, Observer, SEED, variable};
+use crate::compat::failures::store;
 use crate::hunt::Outcome;
 use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
-use crate::released::failures::store;
 use crate::scope::{Absence, Item, Scope, Topic};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_scenario::judgement::Failure;

@@ -45,7 +45,7 @@ impl FollowedWrite {
     }
 
     /// The voters that have the entry on disk.
-    pub(super) fn tally(&self, tables: &Tables, view: &View) -> Tally {
+    pub(crate) fn tally(&self, tables: &Tables, view: &View) -> Tally {
         let has = |node: &Node| self.is_in(&node.noted, node.noted.durable, &tables.entries);
         let is_wiped = |node| view.after.is_some_and(|now| tables.bands.is_wiped(node, now.event));
         Tally::new(view.members(), &|node| view.node(node).is_some_and(has) && !is_wiped(node))

@@ -1,6 +1,6 @@
 //! A released method that raftbox itself no longer uses.
 
-use super::followed_write::FollowedWrite;
+use crate::view::film::followed_write::FollowedWrite;
 use crate::view::{Recording, View};
 use raftbox_event::NodeId;
 

@@ -2,15 +2,13 @@
 //!
 //! Released functions and old ledgers pass such texts back to raftbox. Only this file parses the checkers' sentences, and only for them.
 
-pub(crate) mod violation;
-
+use super::violation::Violation;
 use crate::mentions::number_after;
 use crate::programs::{LIVENESS, PROGRAMS};
 use crate::{Breach, BreachKind, Caveat, Checkers, LINEARIZABILITY, Missing, Ruling, Status};
 use raftbox_event::{Endpoint, Micros};
 use raftbox_observe::EventRef;
 use serde::Serialize;
-use violation::Violation;
 
 /// The verdict on a property in a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]

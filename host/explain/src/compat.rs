@@ -1,0 +1,15 @@
+//! Keeps the API of earlier releases working. `tests/released/api` lists that API.
+//!
+//! Each function converts its arguments to the types that raftbox works on, and calls the current function.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `account` | `Account`, the released form of a `JudgedRun` |
+//! | `failures` | the functions that take failures as text |
+//! | `followed_write` | the copies of the write that a film follows |
+//! | `plans` | the functions that take stored scenarios |
+
+pub mod account;
+pub mod failures;
+mod followed_write;
+pub mod plans;
