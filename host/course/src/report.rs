@@ -4,7 +4,7 @@ use raftbox_event::trace::{Keep, Trace};
 use raftbox_event::units::Span;
 use raftbox_event::{Effect, Encoder, Micros};
 use raftbox_explain::failure::FailureAccount;
-use raftbox_explain::recorded;
+use raftbox_explain::watched_run;
 use raftbox_observe::EventRef;
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
@@ -88,12 +88,12 @@ impl LabRecording {
         let duration = Span(end.max(1_000));
         let mut scenario = Scenario { name: name.to_owned(), nodes: self.servers, duration, ..Scenario::default() };
         scenario.clients.count = 1;
-        let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, recorded::GUEST.to_owned());
+        let header = Header::new(Plan { scenario, seed, interventions: Vec::new() }, watched_run::GUEST.to_owned());
         let mut trace = Trace::new(&header.bytes(), Keep::All);
         self.steps.iter().for_each(|(at, step)| trace.append(*at, step));
-        let result = recorded::result_note(&self.checked, finding);
+        let result = watched_run::result_note(&self.checked, finding);
         let mut last = Encoder::default();
-        last.effect(&Effect::Note { node: 1, kind: recorded::RESULT, body: result.as_bytes() });
+        last.effect(&Effect::Note { node: 1, kind: watched_run::RESULT, body: result.as_bytes() });
         trace.append(end, &last);
         (header, trace)
     }

@@ -17,9 +17,9 @@ pub(crate) use timed::TimedOperation;
 pub(crate) use traffic::{Traffic, Write, within};
 
 use crate::account_line::Line;
+use crate::causal_turns::{CausalTurns, Turns};
 use crate::incident::Incident;
 use crate::timeline::{Timeline, Topic};
-use crate::trail::{Trail, Turns};
 use crate::view;
 use faults::LastingFaults;
 use raftbox_check::history::recorder::Recorder;
@@ -91,7 +91,7 @@ pub struct Evidence {
     /// The wrong answer, as the violation shows it.
     wrong_answer_text: Option<String>,
     /// The turns of guests to which the failure leads.
-    pub(crate) trail: Trail,
+    pub(crate) causal_turns: CausalTurns,
     /// The ends of programs, with their exit codes.
     pub(crate) exits: Vec<(EventRef, NodeId, u32)>,
     /// The jumps of clocks, with their distance and the new drift.
@@ -191,9 +191,9 @@ impl Evidence {
         all.incidents.sort_by_key(Incident::event_number);
         all.add_history(programs.as_ref().and_then(Programs::judge_history), recorder.as_ref());
         if let (Some(turns), Some(breach)) = (turns, breach) {
-            all.trail = match all.wrong_answer().and_then(|op| all.reply_of_guest(op)) {
-                Some((_, sent)) => Trail::of_answer(&turns, breach, sent, describe),
-                None => Trail::follow(&turns, breach, &all.incidents, describe),
+            all.causal_turns = match all.wrong_answer().and_then(|op| all.reply_of_guest(op)) {
+                Some((_, sent)) => CausalTurns::of_answer(&turns, breach, sent, describe),
+                None => CausalTurns::follow(&turns, breach, &all.incidents, describe),
             };
         }
         all

@@ -14,9 +14,9 @@
 //! | `losses` | those for an acknowledged write that a crash has lost |
 //! | `reads` | the damaged files that a server has read |
 //! | `snapshots` | the way of a snapshot from the server that took it |
-//! | `ends` | those for a server that ends |
+//! | `exits` | those for a server that ends |
 //! | `facts` | those for a rule of Raft that the facts of a program show |
-//! | `reports` | those for servers that report a wrong state |
+//! | `server_output` | those for servers that report a wrong state |
 //! | `standstill` | those for programs that make no progress |
 //! | `waits` | the goroutines and threads that wait during a standstill |
 //! | `members` | the last changes of the members, and the versions of the servers |
@@ -30,7 +30,7 @@ mod account;
 mod answers;
 mod brief;
 mod chain;
-mod ends;
+mod exits;
 mod facts;
 mod lanes;
 mod losses;
@@ -38,7 +38,7 @@ mod members;
 mod picture;
 mod quotation;
 mod reads;
-mod reports;
+mod server_output;
 mod snapshots;
 mod source;
 mod standstill;
@@ -121,10 +121,10 @@ impl FailureAccount {
 /// Adds the lines by the rules for this kind of violation. `server` has shown it.
 fn add_lines(chain: &mut Chain<'_>, breach: &Breach, server: Option<NodeId>) {
     if let (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) = (&breach.kind, server) {
-        return ends::add(chain, node);
+        return exits::add(chain, node);
     }
     if let (BreachKind::Exit { .. }, Some(client)) = (&breach.kind, server) {
-        ends::add_client(chain, client);
+        exits::add_client(chain, client);
     }
     if !chain.evidence.has_programs {
         return add_trail(chain);
@@ -135,18 +135,18 @@ fn add_lines(chain: &mut Chain<'_>, breach: &Breach, server: Option<NodeId>) {
     match (&*breach.property, server) {
         (MEMBER_CATCHES_UP, Some(node)) => standstill::add(chain, breach, Some(node)),
         (MEMBERS_AGREE, Some(node)) => members::add_list(chain, node),
-        (ELECTION_SAFETY, _) if let Some(term) = breach.term => reports::add_elections(chain, term),
-        (_, Some(node)) if breach.kind == BreachKind::Rule => reports::add(chain, breach, node),
+        (ELECTION_SAFETY, _) if let Some(term) = breach.term => server_output::add_elections(chain, term),
+        (_, Some(node)) if breach.kind == BreachKind::Rule => server_output::add(chain, breach, node),
         _ => standstill::add(chain, breach, None),
     }
 }
 
 /// Adds the turns of guests, and the last line that the turn of the violation has logged.
 fn add_trail(chain: &mut Chain<'_>) {
-    let trail = &chain.evidence.trail;
-    let Some(turn) = &trail.last else { return chain.add(trail.lines.clone()) };
+    let causal_turns = &chain.evidence.causal_turns;
+    let Some(turn) = &causal_turns.last else { return chain.add(causal_turns.lines.clone()) };
     chain.show(turn.node, turn.line.clone());
-    chain.add(trail.lines.clone());
+    chain.add(causal_turns.lines.clone());
     // The lines at the event of a trap have its reason, which the violation has too.
     let is_beside = |Output { moment, .. }: &&Output| moment.at == turn.line.at && moment.event != turn.line.event;
     chain.add(chain.output(turn.node, &turn.events).rfind(is_beside).map(quoted));

@@ -15,9 +15,9 @@ use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
 use crate::marks::Tone;
 use crate::phrases::call;
-use crate::recorded;
 use crate::timeline::{Entry, Timeline};
 use crate::view::film::narration::Narration;
+use crate::watched_run;
 use raftbox_check::history::Operation;
 use raftbox_check::programs::{LOG_RULES, PROGRAMS};
 use raftbox_check::{Breach, Contradiction, Ruling, Status};
@@ -107,7 +107,7 @@ impl JudgedRun {
         run
     }
 
-    /// Reads the events of a [watched run](recorded), which has its result in them.
+    /// Reads the events of a [watched run](watched_run), which has its result in them.
     #[must_use]
     pub fn of_recorded<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
         let (mut timeline, mut last) = (Timeline::of(&plan.scenario), None);
@@ -117,7 +117,7 @@ impl JudgedRun {
             last = Some((at, event));
         }
         timeline.finish();
-        let (checked, finding) = recorded::result(last.into_iter()).unwrap_or_default();
+        let (checked, finding) = watched_run::result(last.into_iter()).unwrap_or_default();
         let mut story = timeline.take();
         story.sort_by_key(|entry| entry.event);
         let held = checked.iter().filter(|name| finding.as_ref().is_none_or(|finding| finding.property != **name));

@@ -32,7 +32,7 @@ mod violations;
 
 use crate::marks::Tone;
 use crate::phrases::node_range;
-use crate::turning;
+use crate::turning_point;
 pub use clients::Tally;
 use clients::{Clients, highest_commit};
 use disks::Disks;
@@ -120,7 +120,7 @@ impl Timeline {
         }
         self.log_lines.observe(observed.event, &mut self.story);
         self.programs.observe(observed.event, &mut self.story);
-        let turning_point = turning::of(observed, |node| self.nodes.get(node));
+        let turning_point = turning_point::of(observed, |node| self.nodes.get(node));
         self.elections.observe(observed, &self.nodes, &mut self.story);
         if let Some((node, point)) = &turning_point {
             self.elections.add_turning_point(*node, point, &self.nodes, &mut self.story);

@@ -38,7 +38,7 @@ pub mod perfetto {
 
 #[doc(hidden)]
 pub mod recorded {
-    pub use raftbox_explain::recorded::{COMMAND, GUEST, RESULT, is_one, result};
+    pub use raftbox_explain::watched_run::{COMMAND, GUEST, RESULT, is_one, result};
 }
 
 #[doc(hidden)]
@@ -120,7 +120,7 @@ pub mod view {
 
         /// A part of a film as data. A page shows it while its engine loads.
         pub mod reel {
-            pub use raftbox_explain::reel::{Reel, TRAIL};
+            pub use raftbox_explain::film_clip::{Reel, TRAIL};
         }
 
         /// The script of a film: a sentence for each turning point, its reason, and the time on the screen that it

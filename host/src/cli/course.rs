@@ -10,7 +10,7 @@ use crate::test::{Fewest, Runner, Steps};
 use clap::ValueHint;
 use raftbox_course::Report;
 use raftbox_event::units::seconds;
-use raftbox_explain::recorded;
+use raftbox_explain::watched_run;
 use serde_json::json;
 use std::io::Write;
 use std::path::PathBuf;
@@ -68,7 +68,7 @@ impl Course {
     ) -> Result<(), Error> {
         let is_wanted = self.html.is_some() || self.bug_report.is_wanted() && has_failed;
         let run = if is_wanted && interrupts::received().is_none() { runner.film(seed)? } else { None };
-        let mut account = run.as_ref().and_then(|run| recorded::account(&run.header(), &|| run.events()));
+        let mut account = run.as_ref().and_then(|run| watched_run::account(&run.header(), &|| run.events()));
         account.iter_mut().for_each(|account| account.command = Some(runner.repeating(seed)));
         self.bug_report.write(account.iter(), out)?;
         let Some(file) = self.html.as_ref().filter(|_| interrupts::received().is_none()) else { return Ok(()) };

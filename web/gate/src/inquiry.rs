@@ -7,7 +7,7 @@ use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::{FailureAccount, PICTURE_WIDTH};
 use raftbox_explain::judged_run::JudgedRun;
 use raftbox_explain::view::{EventRef, Recording};
-use raftbox_explain::{figure, perfetto, recorded};
+use raftbox_explain::{figure, perfetto, watched_run};
 use raftbox_observe::files::{Listed, Restart};
 use raftbox_tools::run_file::RunFile;
 use serde_json::{Value, json};
@@ -67,7 +67,7 @@ impl Inquiry {
         }
         drop(moments);
         let harm: Option<Breach> = failure.last().map(|json| serde_json::from_str(json)).transpose()?;
-        let account = recorded::account(&file.header(), &|| file.events()).or_else(|| {
+        let account = watched_run::account(&file.header(), &|| file.events()).or_else(|| {
             let mut account = FailureAccount::new(&evidence, breach.as_ref()?);
             if let Some(harm) = harm.filter(|harm| harm.event > account.breach.event) {
                 account.end_with(&harm);
@@ -114,7 +114,7 @@ impl Inquiry {
     /// If the file is damaged.
     pub fn beats(&self, describer: &Describer) -> Result<String, JsError> {
         let mut recording = Recording::of(&self.file.header().plan.scenario);
-        let is_lab = recorded::is_one(&self.file.header());
+        let is_lab = watched_run::is_one(&self.file.header());
         let describe =
             |bytes: &[u8]| if is_lab { Some(String::from_utf8_lossy(bytes).into()) } else { describer.describe(bytes) };
         recording.extend(self.file.body(), describe)?;
@@ -130,7 +130,7 @@ impl Inquiry {
     /// Returns all lines that the programs print.
     #[must_use]
     pub fn output(&self) -> String {
-        let is_lab = recorded::is_one(&self.file.header());
+        let is_lab = watched_run::is_one(&self.file.header());
         let lines = self.evidence.output().iter().map(|line| {
             let is_tester = is_client(line.node) && is_lab;
             let machine = if is_tester { "test".into() } else { Endpoint::of_node(line.node).to_string() };

@@ -4,7 +4,7 @@ use raftbox_check::Ruling;
 use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::judged_run::JudgedRun;
-use raftbox_explain::recorded;
+use raftbox_explain::watched_run;
 use raftbox_tools::run_file::RunFile;
 use wasm_bindgen::JsError;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -17,7 +17,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 pub fn account(file: &[u8]) -> Result<String, JsError> {
     let file = RunFile::read(file)?;
     let plan = &file.header().plan;
-    if recorded::is_one(&file.header()) {
+    if watched_run::is_one(&file.header()) {
         return Ok(JudgedRun::of_recorded(plan, file.events()).write());
     }
     let mut run = JudgedRun::of(plan, file.events());

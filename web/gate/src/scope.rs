@@ -1,6 +1,6 @@
 //! The scope of the run that the page shows.
 
-use raftbox_explain::recorded;
+use raftbox_explain::watched_run;
 use raftbox_observe::Observed;
 use raftbox_scenario::plan::Plan;
 use raftbox_sim::scheduler::script::Miss;
@@ -35,7 +35,7 @@ pub fn scope(file: &[u8], misses: &str) -> Result<ScopeText, JsError> {
     let (file, mut counter) = (RunFile::read(file)?, Counter::default());
     let header = file.header();
     // The tester of a lab makes its own faults, and its run has its result in it.
-    if recorded::is_one(&header) {
+    if watched_run::is_one(&header) {
         return Ok(ScopeText::default());
     }
     if header.plan.scenario.has_programs() {

@@ -33,7 +33,7 @@ use goal::Place;
 pub(crate) use ideas::{Advice, is_untouched};
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
-use raftbox_explain::reel::TRAIL;
+use raftbox_explain::film_clip::TRAIL;
 use raftbox_explain::view::film::line::ScriptLine;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::marker::Kind;

@@ -12,7 +12,7 @@ use raftbox_abi::note::rpc::Rpc;
 use raftbox_abi::note::{Body, Role};
 use raftbox_check::Sighting;
 use raftbox_event::{Effect, NodeId, node_index};
-use raftbox_explain::recorded;
+use raftbox_explain::watched_run;
 use std::sync::Arc;
 
 /// The most characters of a command that the page shows.
@@ -40,7 +40,7 @@ impl LabCluster {
         if self.journal.steps.is_some() {
             let label = String::from_iter(label.chars().take(LABEL_MAX));
             let body = [&hash.to_le_bytes(), label.as_bytes()].concat();
-            self.journal.effect(id, &Effect::Note { node: id, kind: recorded::COMMAND, body: &body });
+            self.journal.effect(id, &Effect::Note { node: id, kind: watched_run::COMMAND, body: &body });
         }
         self.lead(id, term, &"Start".into());
         if index == self.logs.of(term).index + 1 {

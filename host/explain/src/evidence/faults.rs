@@ -3,7 +3,7 @@
 use crate::incident::Incident;
 use crate::phrases::{cut_links, node_names};
 use crate::timeline::{Timeline, Topic};
-use crate::turning::Stop;
+use crate::turning_point::Stop;
 use raftbox_event::{Cause, DiskFault, Event, EventNumber, NodeId, Signal};
 use raftbox_observe::Observed;
 use raftbox_observe::links::{Cuts, Link};

@@ -60,7 +60,7 @@ pub(super) fn add(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     let repeats = Vec::from_iter(missed.iter().copied().chain(source).flat_map(|one| evidence.repeats(one, end)));
     chain.suspect = repeats.last().map(|(sender, _)| *sender);
     let is_lost = add_loss(chain, &missed, end);
-    chain.add(evidence.trail.lines.clone());
+    chain.add(evidence.causal_turns.lines.clone());
     if !is_lost {
         let is_old_value = culprit.operation.call == Call::Get && (source.is_some() || culprit.finds().is_none());
         if is_old_value && evidence.servers > 1 {

@@ -26,7 +26,7 @@ pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, behind: Option<NodeId>
     };
     if let Some(exit) = down.iter().find(is_cause) {
         chain.end = EventRef::new(exit.event_number(), exit.entry.at);
-        super::ends::add(chain, exit.node);
+        super::exits::add(chain, exit.node);
         chain.end = end;
     }
     // The last progress.

@@ -9,7 +9,7 @@ use super::sentence::{Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{installs, members, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
-use crate::turning::Point;
+use crate::turning_point::TurningPoint;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::{Map, Set};
 use raftbox_event::units::seconds;
@@ -170,18 +170,24 @@ impl Elections {
     }
 
     /// Adds the sentence for a turning point of a node.
-    pub(super) fn add_turning_point(&mut self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
+    pub(super) fn add_turning_point(
+        &mut self,
+        node: NodeId,
+        point: &TurningPoint<'_>,
+        nodes: &Nodes,
+        story: &mut Story,
+    ) {
         let Some(before) = nodes.get(node) else { return };
         match *point {
-            Point::Boots { .. } | Point::Stops(_) => {
+            TurningPoint::Boots { .. } | TurningPoint::Stops(_) => {
                 self.campaigns.remove(&node);
                 self.pre_votes.remove(&node);
                 // A node that stops in the turn in which it installs a snapshot loses it.
                 self.installed.retain(|installed| installed.node != node);
             }
-            Point::Asks { term, is_pre_vote } => self.add_attempt(node, term, is_pre_vote, before, story),
-            Point::Stands { term } => self.begin_campaign(node, term, story.at),
-            Point::Leads { term } => {
+            TurningPoint::Asks { term, is_pre_vote } => self.add_attempt(node, term, is_pre_vote, before, story),
+            TurningPoint::Stands { term } => self.begin_campaign(node, term, story.at),
+            TurningPoint::Leads { term } => {
                 let campaign = self.campaigns.remove(&node).unwrap_or_default();
                 let mut text = point.clause(format_args!("S{node}"));
                 if !campaign.votes.is_empty() {
@@ -195,7 +201,7 @@ impl Elections {
                 self.pre_votes.clear();
                 self.mentioned.clear();
             }
-            Point::StepsDown { role, term, leader } => {
+            TurningPoint::StepsDown { role, term, leader } => {
                 let text = match (before.term == term, role, leader) {
                     (true, Role::Learner, _) => steps_down(node, term, "is no longer a member", 0),
                     // The rejection that it noted before is in the story already.
@@ -204,7 +210,7 @@ impl Elections {
                 };
                 add_leadership(story, node, term, text).outlined(Part::Reaction, format!("S{node} steps down"));
             }
-            Point::Follows { term, leader } => {
+            TurningPoint::Follows { term, leader } => {
                 let failed = if leader == 0 { None } else { self.pre_votes.remove(&node) };
                 if before.role == Some(Role::Candidate) {
                     self.add_defeat(node, story);
@@ -213,8 +219,8 @@ impl Elections {
                     add_leadership(story, node, term, text);
                 }
             }
-            Point::Refuses { peer, refusal } => self.add_refusal(node, peer, refusal, nodes, story),
-            Point::Drops { first, last } => {
+            TurningPoint::Refuses { peer, refusal } => self.add_refusal(node, peer, refusal, nodes, story),
+            TurningPoint::Drops { first, last } => {
                 let text = dropped(node, first, before).unwrap_or_default();
                 let outline = format!("S{node} deletes {} from its log", entries(first, last));
                 story
@@ -222,10 +228,10 @@ impl Elections {
                     .about(node, Topic::State)
                     .outlined(Part::Reaction, outline);
             }
-            Point::Installs { index, term } => {
+            TurningPoint::Installs { index, term } => {
                 self.installed.push(Installed { node, index, term, moment: story.now() });
             }
-            Point::Members { index, voters, outgoing, learners } => {
+            TurningPoint::Members { index, voters, outgoing, learners } => {
                 let now = members(voters, outgoing, learners);
                 let text = format!("S{node} changes the members in entry {index}: {now}");
                 story
@@ -233,7 +239,7 @@ impl Elections {
                     .about(node, Topic::Leadership { term: None })
                     .outlined_as(Part::Reaction);
             }
-            Point::Pauses | Point::Resumes | Point::Signal(_) => {}
+            TurningPoint::Pauses | TurningPoint::Resumes | TurningPoint::Signal(_) => {}
         }
     }
 

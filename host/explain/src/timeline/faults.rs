@@ -7,7 +7,7 @@ use super::outline::Part;
 use super::sentence::{Details, Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{clock, names, node_names, node_range, printable};
-use crate::turning::{Point, Stop};
+use crate::turning_point::{Stop, TurningPoint};
 use raftbox_abi::boundary::status;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
@@ -134,7 +134,7 @@ impl Faults {
     pub(super) fn follow_files(&mut self, observed: &Observed<'_>, story: &mut Story) {
         if let Some(restart) = self.files.as_mut().and_then(|files| files.observe(observed)) {
             let (event, at) = restart.event;
-            let text = Point::RESTARTS.clause(Endpoint::of_node(restart.node));
+            let text = TurningPoint::RESTARTS.clause(Endpoint::of_node(restart.node));
             let sentence = story.add_at(EventRef { event, at }, '▲', Tone::Good, text);
             sentence.about(restart.node, Topic::Restarts { has_loss: !restart.losses.is_empty() });
             for clause in restart.clauses() {
@@ -144,11 +144,11 @@ impl Faults {
     }
 
     /// Adds the sentence for a turning point of a node. Halts and traps need the details of their events, so `effect` adds them.
-    pub(super) fn add_turning_point(&self, node: NodeId, point: &Point<'_>, nodes: &Nodes, story: &mut Story) {
+    pub(super) fn add_turning_point(&self, node: NodeId, point: &TurningPoint<'_>, nodes: &Nodes, story: &mut Story) {
         let who = Endpoint::of_node(node);
         let named = &format!("{who}{}", leading(node, nodes));
         match *point {
-            Point::Stops(stop @ (Stop::Crash | Stop::CrashInTurn)) => {
+            TurningPoint::Stops(stop @ (Stop::Crash | Stop::CrashInTurn)) => {
                 let after = match self.last.get(&node) {
                     Some(last) if stop == Stop::CrashInTurn => format!(", right after it {}", last.words()),
                     _ => String::new(),
@@ -156,16 +156,16 @@ impl Faults {
                 let sentence = story.add('✗', Tone::Bad, point.clause(named) + &after);
                 sentence.about(node, Topic::Stops(stop)).add_clause(&self.unsynced(node));
                 // The readers of a headline need not know turns.
-                sentence.headline = Some(Point::Stops(Stop::Crash).clause(named) + &after);
+                sentence.headline = Some(TurningPoint::Stops(Stop::Crash).clause(named) + &after);
             }
-            Point::Pauses => {
+            TurningPoint::Pauses => {
                 let sentence = story.add('‖', Tone::Bad, point.clause(named));
                 sentence.about(node, Topic::Pauses).explain("it does nothing, and keeps its memory");
             }
-            Point::Resumes => {
+            TurningPoint::Resumes => {
                 story.add('▲', Tone::Good, point.clause(who)).about(node, Topic::Resumes);
             }
-            Point::Signal(signal) => {
+            TurningPoint::Signal(signal) => {
                 story.add('✗', Tone::Bad, point.clause(who)).about(node, Topic::Signal(signal));
             }
             _ => {}

@@ -4,7 +4,7 @@
 
 use super::sentence::{Entry, Sentence, Topic};
 use crate::marks::Tone;
-use crate::turning::Stop;
+use crate::turning_point::Stop;
 
 /// The mark of a fault that raftbox has injected.
 pub const FAULT: char = '↯';

@@ -4,7 +4,7 @@ use super::outline::Part;
 use super::sentence::{Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{becomes, commits, votes_for};
-use crate::turning::Point;
+use crate::turning_point::TurningPoint;
 use raftbox_abi::note::Role;
 use raftbox_check::assertions::{self, Assertion};
 use raftbox_check::programs::entry_in;
@@ -80,7 +80,9 @@ impl Programs {
         match event {
             // The sentence about a restart comes later, when the losses of its files are known.
             Event::Cause(Cause::Boot { .. }) if self.started.insert(node) => {
-                story.add('▲', Tone::Good, Point::Boots { again: false }.clause(name)).about(node, Topic::Starts);
+                story
+                    .add('▲', Tone::Good, TurningPoint::Boots { again: false }.clause(name))
+                    .about(node, Topic::Starts);
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
@@ -144,7 +146,7 @@ fn add_report(reported: &Reported, story: &mut Story) {
         (_, Some(Role::Leader), ..) => {
             let topic = Topic::Leadership { term: (term > 0).then_some(term) };
             story
-                .add('◆', Tone::Term(term.max(1)), Point::Leads { term }.clause(name))
+                .add('◆', Tone::Term(term.max(1)), TurningPoint::Leads { term }.clause(name))
                 .about(node, topic)
                 .outlined_as(Part::Reaction);
             return;

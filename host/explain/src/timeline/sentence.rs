@@ -2,7 +2,7 @@
 
 use super::outline::Part;
 use crate::marks::Tone;
-use crate::turning::Stop;
+use crate::turning_point::Stop;
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, Signal};
 use raftbox_observe::EventRef;
 use std::collections::BTreeSet;

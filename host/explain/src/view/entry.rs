@@ -7,7 +7,7 @@
 use super::client::Operation;
 use super::label::label;
 use super::{EventRef, Seen};
-use crate::{phrases, recorded};
+use crate::{phrases, watched_run};
 use raftbox_abi::client;
 use raftbox_abi::note::{Body, EntryKind};
 use raftbox_event::sorted::Map;
@@ -224,7 +224,7 @@ impl Entries {
                 self.requests.entry(hash).or_insert_with(request);
             }
             // The commands of a lab have no requests, so its run names them in notes.
-            Event::Effect(Effect::Note { kind: recorded::COMMAND, body, .. }) => {
+            Event::Effect(Effect::Note { kind: watched_run::COMMAND, body, .. }) => {
                 if let Some((hash, label)) = body.split_first_chunk() {
                     self.labels.insert(u64::from_le_bytes(*hash), String::from_utf8_lossy(label).into_owned());
                 }

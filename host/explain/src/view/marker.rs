@@ -4,7 +4,7 @@
 
 use super::{EventRef, Seen, View, in_order};
 use crate::phrases::{clock, commits};
-use crate::turning::Point;
+use crate::turning_point::TurningPoint;
 use raftbox_abi::client::{Attempt, Reply};
 use raftbox_abi::note::Body;
 use raftbox_check::{Breach, Ruling};
@@ -107,13 +107,13 @@ impl Ticks {
     }
 
     /// Takes the next event into account, with its turning point if it is one. `before` is the state before it.
-    pub(super) fn observe(&mut self, seen: &Seen<'_>, point: Option<&(NodeId, Point<'_>)>, before: &View) {
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, point: Option<&(NodeId, TurningPoint<'_>)>, before: &View) {
         let moment = seen.moment();
         if let Some((node, point)) = point {
             let kind = match point {
-                Point::Boots { again: true } | Point::Resumes => Kind::Repair,
-                Point::Stops(_) | Point::Pauses | Point::Signal(_) => Kind::Fault,
-                Point::Leads { .. } => Kind::Election,
+                TurningPoint::Boots { again: true } | TurningPoint::Resumes => Kind::Repair,
+                TurningPoint::Stops(_) | TurningPoint::Pauses | TurningPoint::Signal(_) => Kind::Fault,
+                TurningPoint::Leads { .. } => Kind::Election,
                 _ => return,
             };
             return self.add(kind, moment, point.clause(Endpoint::of_node(*node)));

@@ -1,11 +1,11 @@
 //! Milestones: the steps of elections, leaders that step down, deleted entries, installed snapshots and new members.
 //!
-//! `turning` decides which events are turning points. This table adds the details that captions and explanations need, such
+//! `turning_point` decides which events are turning points. This table adds the details that captions and explanations need, such
 //! as the start of a campaign. Other tables have the [faults](super::band) and the [operations of clients](super::client).
 
 use super::tally::Tally;
 use super::{EventRef, Seen, View};
-use crate::turning::Point;
+use crate::turning_point::TurningPoint;
 use raftbox_abi::note::{Body, Refusal, Role};
 use raftbox_event::sorted::Map;
 use raftbox_event::{Cause, Event, Micros, NodeId};
@@ -165,7 +165,7 @@ impl Milestones {
     }
 
     /// Takes the next event into account, with its turning point if it is one. `before` is the state before it.
-    pub(super) fn observe(&mut self, seen: &Seen<'_>, point: Option<&(NodeId, Point<'_>)>, before: &View) {
+    pub(super) fn observe(&mut self, seen: &Seen<'_>, point: Option<&(NodeId, TurningPoint<'_>)>, before: &View) {
         let moment = seen.moment();
         if let Event::Cause(cause) = seen.observed.event {
             self.last_alarm = None;
@@ -192,17 +192,20 @@ impl Milestones {
     }
 
     /// Returns the details of a turning point; `None` if it is no milestone.
-    fn details(&mut self, node: NodeId, point: &Point<'_>, at: Micros, before: &View) -> Option<What> {
+    fn details(&mut self, node: NodeId, point: &TurningPoint<'_>, at: Micros, before: &View) -> Option<What> {
         let was = &before.node(node)?.noted;
-        if let Point::Stops(_) | Point::Follows { leader: 1.., .. } | Point::StepsDown { leader: 1.., .. } = point {
+        if let TurningPoint::Stops(_)
+        | TurningPoint::Follows { leader: 1.., .. }
+        | TurningPoint::StepsDown { leader: 1.., .. } = point
+        {
             self.campaigns.remove(&node);
         }
         Some(match *point {
-            Point::Stops(_) if before.leader() == Some(node) => {
+            TurningPoint::Stops(_) if before.leader() == Some(node) => {
                 self.leaderless_since = Some(at);
                 return None;
             }
-            Point::Asks { term, is_pre_vote } => {
+            TurningPoint::Asks { term, is_pre_vote } => {
                 let tries = self.campaigns.get(&node).map_or(0, |candidacy| candidacy.tries).saturating_add(1);
                 self.campaigns.insert(node, Candidacy { since: at, tries });
                 let rang = self.last_alarm.filter(|(whose, _)| *whose == node).map(|(_, set)| set);
@@ -219,25 +222,25 @@ impl Milestones {
                     reach: (nodes.len() as usize, members.voting().len() as usize),
                 }
             }
-            Point::Leads { term } => What::Leads {
+            TurningPoint::Leads { term } => What::Leads {
                 term,
                 voters: before.members_of(node).voting().len() as usize,
                 since: self.campaigns.remove(&node).map_or(at, |candidacy| candidacy.since),
                 rival: before.leader().filter(|rival| *rival != node),
                 after: self.leaderless_since.take().map(|lost| at.saturating_sub(lost)),
             },
-            Point::StepsDown { term, .. } => {
+            TurningPoint::StepsDown { term, .. } => {
                 // A node notes a reason only if it hears no majority, or if its disk stalls.
                 let unnoted = if term > was.term { Reason::Newer } else { Reason::Removed };
                 What::StepsDown(self.step_down_reasons.remove(&node).unwrap_or(unnoted))
             }
-            Point::Refuses { peer, refusal } => return self.refuses(node, peer, *refusal),
-            Point::Drops { first, last } => {
+            TurningPoint::Refuses { peer, refusal } => return self.refuses(node, peer, *refusal),
+            TurningPoint::Drops { first, last } => {
                 let entries = (first..=last.min(first + NAMED - 1)).map(|index| (index, was.log.term(index))).collect();
                 What::Drops { entries, count: last + 1 - first, committed: first <= was.commit }
             }
-            Point::Installs { index, .. } => What::Installs { index },
-            Point::Members { voters, outgoing, learners, .. } => {
+            TurningPoint::Installs { index, .. } => What::Installs { index },
+            TurningPoint::Members { voters, outgoing, learners, .. } => {
                 What::Members { voters: voters.to_vec(), learners: learners.to_vec(), joint: !outgoing.is_empty() }
             }
             _ => return None,
@@ -263,13 +266,13 @@ impl Milestones {
 }
 
 /// The [tally](Milestones::tally) of an event, if it has one.
-fn tally(seen: &Seen<'_>, point: Option<&(NodeId, Point<'_>)>, before: &View) -> Option<Tally> {
+fn tally(seen: &Seen<'_>, point: Option<&(NodeId, TurningPoint<'_>)>, before: &View) -> Option<Tally> {
     match point {
-        Some((node, Point::Stops(_))) => {
+        Some((node, TurningPoint::Stops(_))) => {
             let up = Tally::up(before);
             Some(Tally { nodes: up.nodes - NodeSet::only(*node), ..up })
         }
-        Some((node, Point::Asks { .. } | Point::Leads { .. })) => Some(Tally::reached(*node, before)),
+        Some((node, TurningPoint::Asks { .. } | TurningPoint::Leads { .. })) => Some(Tally::reached(*node, before)),
         // Only a cut link counts here, so most appends need no tally.
         _ if matches!(seen.body()?, Body::Append { .. }) && before.cuts.iter().next().is_some() => {
             let node = seen.observed.event.node()?;

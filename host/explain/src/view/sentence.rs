@@ -9,7 +9,7 @@ use crate::phrases::{attempt, clock, members, milliseconds, ordinal, printable, 
 use crate::phrases::{installs, role, steps_down};
 use crate::refusals::refusal;
 use crate::timeline::{Entry, dropped, seconds};
-use crate::turning::{Point, Stop};
+use crate::turning_point::{Stop, TurningPoint};
 use crate::view::milestone::{Reason, What};
 use raftbox_abi::client::Attempt;
 use raftbox_abi::note::rpc::RpcNote;
@@ -107,10 +107,12 @@ impl Scene<'_> {
         let who = self.who();
         match cause.input() {
             Input::Boot { node, survivors } => self.boots(node, survivors),
-            Input::Crash { node } => Point::Stops(Stop::Crash).clause(self.named(node)) + &self.unsynced(node),
-            Input::Pause { node } => Point::Pauses.clause(self.named(node)) + ": it does nothing, and keeps its memory",
-            Input::Signal { signal, .. } => Point::Signal(signal).clause(who),
-            Input::Resume { .. } => Point::Resumes.clause(who),
+            Input::Crash { node } => TurningPoint::Stops(Stop::Crash).clause(self.named(node)) + &self.unsynced(node),
+            Input::Pause { node } => {
+                TurningPoint::Pauses.clause(self.named(node)) + ": it does nothing, and keeps its memory"
+            }
+            Input::Signal { signal, .. } => TurningPoint::Signal(signal).clause(who),
+            Input::Resume { .. } => TurningPoint::Resumes.clause(who),
             Input::Deliver { message, copy, alterations, .. } => self.arrives(message, copy, alterations.len()),
             Input::Lose { message, keep } => {
                 let why = if self.before.cuts.is_cut(message.from, message.to) { " (the link is cut)" } else { "" };

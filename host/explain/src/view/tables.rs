@@ -14,7 +14,7 @@ use super::milestone::Milestones;
 use super::program::Programs;
 use super::replication::Replications;
 use super::{Seen, View};
-use crate::turning;
+use crate::turning_point;
 use raftbox_abi::note::Body;
 use raftbox_event::sorted::Map;
 use raftbox_event::{Effect, Event, EventNumber, Moot, NodeId};
@@ -95,7 +95,7 @@ impl Tables {
         self.entries.observe(seen);
         self.bands.observe(seen, before);
         let noted = |node| Some(&before.node(node)?.noted);
-        let point = if seen.moot.is_none() { turning::of(&seen.observed, noted) } else { None };
+        let point = if seen.moot.is_none() { turning_point::of(&seen.observed, noted) } else { None };
         self.ticks.observe(seen, point.as_ref(), before);
         self.arrivals.observe(seen, &self.messages);
         self.replications.observe(seen, &self.messages);

@@ -6,7 +6,7 @@
 use crate::cluster::guests::built_in;
 use anyhow::{Context as _, Error, Result};
 use raftbox_event::trace::Keep;
-use raftbox_explain::reel::Reel;
+use raftbox_explain::film_clip::Reel;
 use raftbox_explain::view::Recording;
 use raftbox_explain::view::film::{Film, Speed};
 use raftbox_scenario::Scenario;

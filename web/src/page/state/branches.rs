@@ -178,7 +178,7 @@ pub(crate) fn open_file(page: Page, bytes: &[u8], goal: Goal) {
 /// Opens the run of a run file as it was recorded: its guests are here, or in the file, or they are those of an earlier release, or the
 /// broken nodes that its scenario names. `then` receives whether it is open.
 pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(bool)>) {
-    if file.head.header.plan.scenario.has_programs() || raftbox_explain::recorded::is_one(&file.header()) {
+    if file.head.header.plan.scenario.has_programs() || raftbox_explain::watched_run::is_one(&file.header()) {
         return open_programs(page, file, goal, then);
     }
     let Header { plan, guests, .. } = &file.header();

@@ -357,7 +357,7 @@ impl Session {
 
     /// Whether it is a run of programs whose Raft was watched, so that their logs are known.
     pub(crate) fn is_watched(&self) -> bool {
-        raftbox_explain::recorded::is_one(&self.header)
+        raftbox_explain::watched_run::is_one(&self.header)
     }
 
     /// Whether something can be done to the run.

@@ -6,7 +6,7 @@
 use super::line::{ScriptLine, Weight, upper};
 use crate::marks::Tone;
 use crate::timeline::{Details, Entry, Sentence, Topic};
-use crate::turning::{Point, Stop};
+use crate::turning_point::{Stop, TurningPoint};
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, names, printable};
 use raftbox_observe::EventRef;
@@ -73,7 +73,7 @@ fn narrate(sentence: &Sentence) -> ScriptLine {
     let reason = reason(sentence);
     // The events that have a reason are the important ones, so they get a mark on the timeline.
     let mark = reason.map(|_| match (sentence.topic, sentence.node) {
-        (Topic::Stops(_), Some(node)) => Point::Stops(Stop::Crash).clause(Endpoint::of_node(node)),
+        (Topic::Stops(_), Some(node)) => TurningPoint::Stops(Stop::Crash).clause(Endpoint::of_node(node)),
         _ => sentence.headline().to_owned(),
     });
     let text = format!("{}.", upper(sentence.headline()));

@@ -6,7 +6,7 @@
 
 use super::followed_write::FollowedWrite;
 use super::line::{ScriptLine, Weight, kind};
-use crate::turning::Point;
+use crate::turning_point::TurningPoint;
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
 use crate::view::milestone::What;
@@ -168,7 +168,7 @@ pub(super) fn state(recording: &Recording, view: &View) -> ScriptLine {
     let text = if recording.tables().programs.is_some() {
         String::new()
     } else if let Some(leader) = view.leader() {
-        Point::Leads { term: view.leading_term() }.clause(format_args!("S{leader}")) + "."
+        TurningPoint::Leads { term: view.leading_term() }.clause(format_args!("S{leader}")) + "."
     } else {
         "Nobody leads.".into()
     };

@@ -2,7 +2,7 @@
 
 use super::writer::{Writer, lasts};
 use crate::phrases::node_names;
-use crate::turning::{Point, Stop};
+use crate::turning_point::{Stop, TurningPoint};
 use crate::view::band::{Band, Fault};
 use crate::view::client::Operation;
 use crate::view::entry::Entry;
@@ -29,7 +29,7 @@ impl Writer<'_> {
         Some(match &band.fault {
             Fault::Down(node) => self.goes_down(*node, band.from.event),
             Fault::Paused(node) => headline(
-                Point::Pauses.clause(Endpoint::Node(*node)),
+                TurningPoint::Pauses.clause(Endpoint::Node(*node)),
                 "It keeps its memory, but does nothing.",
                 "This happens in real systems: a long garbage collection, a busy host, a laptop that sleeps. The \
                  others can't tell it from a crash.",
@@ -94,7 +94,7 @@ impl Writer<'_> {
         } else {
             "Each decision needs a majority of the voters, not all of them. So a cluster works while a minority is down."
         };
-        headline(Point::Stops(Stop::Crash).clause(Endpoint::Node(node)), more, because)
+        headline(TurningPoint::Stops(Stop::Crash).clause(Endpoint::Node(node)), more, because)
     }
 
     pub(super) fn stuck_write(&mut self, operation: &Operation, node: NodeId, moment: EventRef) -> ScriptLine {
@@ -113,14 +113,14 @@ impl Writer<'_> {
                 let more = "It starts from what is on its disk.";
                 let because = "A server saves its term, its vote and its log before it answers anybody. So a crash costs \
                                time, but no data (paper, figure 2).";
-                headline(Point::RESTARTS.clause(Endpoint::Node(*node)), more, because)
+                headline(TurningPoint::RESTARTS.clause(Endpoint::Node(*node)), more, because)
             }
             Fault::Paused(node) => {
                 let leads = self.leader == Some(*node);
                 let more =
                     if leads { "It still believes that it leads." } else { "It reads the messages that waited." };
                 let because = "A paused server can't know what it missed. It finds out from the first message with a higher term.";
-                let line = headline(Point::Resumes.clause(Endpoint::Node(*node)), more, because);
+                let line = headline(TurningPoint::Resumes.clause(Endpoint::Node(*node)), more, because);
                 if leads { line.of(kind::LEADS_ON) } else { line }
             }
             Fault::Split(_) => {

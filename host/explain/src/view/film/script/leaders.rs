@@ -3,7 +3,7 @@
 use super::writer::{Writer, lasts};
 use crate::phrases::{self, INSTALLS, names, node_names};
 use crate::refusals;
-use crate::turning::Point;
+use crate::turning_point::TurningPoint;
 use crate::view::film::line::{ScriptLine, Weight, kind};
 use crate::view::message::Shape;
 use crate::view::milestone::{Milestone, Reason, What};
@@ -159,7 +159,7 @@ fn forced_to_ask(node: NodeId, reach: Tally) -> ScriptLine {
 fn leads(node: NodeId, more: String) -> ScriptLine {
     let because = "A candidate needs the votes of a majority, and each server votes once in a term. So a term has at most \
                    one leader (paper, 5.2).";
-    let text = Point::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
+    let text = TurningPoint::Leads { term: 0 }.clause(format_args!("S{node}")) + ".";
     ScriptLine::new(Weight::Must, text, more, because).mark(format!("S{node} leads"))
 }
 

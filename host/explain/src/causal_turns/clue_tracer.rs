@@ -6,7 +6,7 @@ use raftbox_check::Breach;
 use raftbox_event::EventNumber;
 use std::collections::BTreeMap;
 
-/// A turn in the trail.
+/// A turn that a clue has led to.
 #[derive(Debug, Default)]
 pub(super) struct TracedTurn<'t> {
     /// The place of the turn.
@@ -26,7 +26,7 @@ impl TracedTurn<'_> {
 }
 
 /// The turns that the clues have led to so far.
-pub(super) struct Tracer<'t> {
+pub(super) struct ClueTracer<'t> {
     pub(super) turns: &'t Turns<'t>,
     pub(super) breach: &'t Breach,
     /// In the order of the clues, which have the most important one first.
@@ -35,8 +35,8 @@ pub(super) struct Tracer<'t> {
     pub(super) last: Option<usize>,
 }
 
-impl<'t> Tracer<'t> {
-    /// Adds a turn, unless the trail has it.
+impl<'t> ClueTracer<'t> {
+    /// Adds a turn, unless an earlier clue has led to it.
     pub(super) fn add_turn(&mut self, turn: usize) -> &mut TracedTurn<'t> {
         match self.steps.iter().position(|step| step.turn == turn) {
             Some(place) => &mut self.steps[place],

@@ -1,6 +1,6 @@
 //! Follows clues about a node's state machine, its last sync, and the request of a client.
 
-use super::tracer::Tracer;
+use super::clue_tracer::ClueTracer;
 use super::turns::{Action, Input, Turn};
 use raftbox_abi::note::Body;
 use raftbox_event::{ClientId, NodeId};
@@ -13,7 +13,7 @@ fn new_state(body: &Body) -> Option<u64> {
     }
 }
 
-impl<'t> Tracer<'t> {
+impl<'t> ClueTracer<'t> {
     /// Returns the last note that shows the state machine of a node at an index.
     fn at_index(&self, node: NodeId, index: u64) -> Option<&'t Action<'t>> {
         let is_it = |body: &Body| match *body {

@@ -1,13 +1,13 @@
 //! Follows the clue that a node makes no progress: its last message, its state in the end, and what it waits for.
 
-use super::tracer::Tracer;
+use super::clue_tracer::ClueTracer;
 use super::turns::{Act, Action};
 use crate::timeline::seconds;
 use raftbox_abi::note::Role;
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::nodes::{Node, State};
 
-impl<'t> Tracer<'t> {
+impl<'t> ClueTracer<'t> {
     /// Adds the last message of a node to `peer`, or to any node if that is 0. Without one, adds its last turn.
     pub(super) fn progress(&mut self, node: NodeId, peer: NodeId) {
         let turns = self.turns;

@@ -6,17 +6,17 @@
 //! | file | concept |
 //! |---|---|
 //! | `turns` | the turns of a run, with their inputs and their actions |
-//! | `tracer` | the turns that the rules have found so far |
+//! | `clue_tracer` | the turns that the rules have found so far |
 //! | `entries` | the rules for entries and their commits |
 //! | `states` | the rules for state machines, syncs and requests |
 //! | `votes` | the rules for votes, elections, leases and members |
 //! | `progress` | the last state of a node that makes no progress |
 //! | `words` | a turn as a sentence |
 
+mod clue_tracer;
 mod entries;
 mod progress;
 mod states;
-mod tracer;
 mod turns;
 mod votes;
 mod words;
@@ -26,33 +26,33 @@ pub(crate) use turns::Turns;
 use crate::account_line::Line;
 use crate::incident::{Category, Incident};
 use crate::phrases::Describe;
+use clue_tracer::ClueTracer;
 use raftbox_check::{Breach, Clue};
 use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;
-use tracer::Tracer;
 use turns::{Act, Input, Turn};
 
-/// The lines of an account.
+/// The turns that have caused a violation, as lines of its account.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Trail {
+pub(crate) struct CausalTurns {
     /// The turn that shows the violation. A standstill usually has none.
-    pub(crate) last: Option<LastTurn>,
+    pub(crate) last: Option<ViolatingTurn>,
     /// The other lines, the most important one first.
     pub(crate) lines: Vec<Line>,
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct LastTurn {
+pub(crate) struct ViolatingTurn {
     pub(crate) node: NodeId,
     /// The events of its turn.
     pub(crate) events: Range<EventNumber>,
     pub(crate) line: Line,
 }
 
-impl Trail {
+impl CausalTurns {
     /// Follows the clues of a violation. The incidents have the sentences about faults and restarts.
     pub(crate) fn follow(turns: &Turns<'_>, breach: &Breach, incidents: &[Incident], describe: Describe<'_>) -> Self {
-        let mut tracer = Tracer { turns, breach, steps: Vec::new(), last: None };
+        let mut tracer = ClueTracer { turns, breach, steps: Vec::new(), last: None };
         let clues = &turns.clues;
         // A time limit ends in an arbitrary event.
         let is_standstill = clues.iter().any(|clue| matches!(clue, Clue::Progress(..)));
@@ -71,7 +71,7 @@ impl Trail {
 
     /// Returns the turn that has sent a wrong answer in an event.
     pub(crate) fn of_answer(turns: &Turns<'_>, breach: &Breach, sent: EventNumber, describe: Describe<'_>) -> Self {
-        let mut tracer = Tracer { turns, breach, steps: Vec::new(), last: None };
+        let mut tracer = ClueTracer { turns, breach, steps: Vec::new(), last: None };
         if let Some(answer) = turns.actions.iter().rfind(|action| action.moment.number() == sent) {
             tracer.add(answer).remark(answer.before.to_string());
         }
@@ -79,7 +79,7 @@ impl Trail {
     }
 }
 
-impl Tracer<'_> {
+impl ClueTracer<'_> {
     fn follow(&mut self, clue: Clue) {
         match clue {
             Clue::Entry(node, index) => self.entry(node, index),
@@ -101,8 +101,8 @@ impl Tracer<'_> {
         }
     }
 
-    fn finish(self, incidents: &[Incident], describe: Describe<'_>) -> Trail {
-        let (turns, mut trail) = (self.turns, Trail::default());
+    fn finish(self, incidents: &[Incident], describe: Describe<'_>) -> CausalTurns {
+        let (turns, mut causal_turns) = (self.turns, CausalTurns::default());
         for step in &self.steps {
             let is_last = self.last == Some(step.turn);
             let Turn { node, began, input, .. } = turns.all[step.turn];
@@ -110,15 +110,15 @@ impl Tracer<'_> {
             if is_last {
                 let events =
                     began.number()..turns.all.get(step.turn + 1).map_or(EventNumber::MAX, |next| next.began.number());
-                trail.last = Some(LastTurn { node, events, line });
+                causal_turns.last = Some(ViolatingTurn { node, events, line });
             } else {
-                trail.lines.push(line);
+                causal_turns.lines.push(line);
             }
             if matches!(input, Input::Boot) {
-                trail.lines.extend(faults_before(turns, step.turn, incidents));
+                causal_turns.lines.extend(faults_before(turns, step.turn, incidents));
             }
         }
-        trail
+        causal_turns
     }
 }
 

@@ -12,7 +12,7 @@ use std::fmt::Display;
 
 /// A turning point of one node.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Point<'a> {
+pub(crate) enum TurningPoint<'a> {
     /// The node boots, for the first time or again.
     Boots {
         again: bool,
@@ -80,7 +80,7 @@ pub(crate) enum Stop {
     Trap,
 }
 
-impl Point<'_> {
+impl TurningPoint<'_> {
     /// The point at which a node boots again.
     pub(crate) const RESTARTS: Self = Self::Boots { again: true };
 
@@ -107,50 +107,52 @@ impl Point<'_> {
 pub(crate) fn of<'a, 'n>(
     observed: &Observed<'a>,
     before: impl FnOnce(NodeId) -> Option<&'n Node>,
-) -> Option<(NodeId, Point<'a>)> {
+) -> Option<(NodeId, TurningPoint<'a>)> {
     let node = observed.event.node()?;
     let point = match observed.event {
-        Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => Point::Signal(signal),
+        Event::Cause(cause) if let Input::Signal { signal, .. } = cause.input() => TurningPoint::Signal(signal),
         Event::Cause(cause) => of_cause(cause, before(node)?)?,
-        Event::Effect(Effect::Halted { .. }) => Point::Stops(Stop::Halt),
-        Event::Effect(Effect::Trapped { .. }) => Point::Stops(Stop::Trap),
+        Event::Effect(Effect::Halted { .. }) => TurningPoint::Stops(Stop::Halt),
+        Event::Effect(Effect::Trapped { .. }) => TurningPoint::Stops(Stop::Trap),
         Event::Effect(_) => of_note(&observed.note?.body, before(node)?)?,
     };
     Some((node, point))
 }
 
-fn of_cause(cause: &Cause, before: &Node) -> Option<Point<'static>> {
+fn of_cause(cause: &Cause, before: &Node) -> Option<TurningPoint<'static>> {
     Some(match (cause, before.state) {
-        (Cause::Boot { .. }, _) => Point::Boots { again: before.boots > 0 },
-        (Cause::Crash { .. }, State::Up | State::Paused) => Point::Stops(Stop::Crash),
-        (Cause::Decide { decision: Decision::Crash, .. }, State::Up | State::Paused) => Point::Stops(Stop::CrashInTurn),
-        (Cause::Pause { .. }, State::Up) => Point::Pauses,
-        (Cause::Resume { .. }, State::Paused) => Point::Resumes,
+        (Cause::Boot { .. }, _) => TurningPoint::Boots { again: before.boots > 0 },
+        (Cause::Crash { .. }, State::Up | State::Paused) => TurningPoint::Stops(Stop::Crash),
+        (Cause::Decide { decision: Decision::Crash, .. }, State::Up | State::Paused) => {
+            TurningPoint::Stops(Stop::CrashInTurn)
+        }
+        (Cause::Pause { .. }, State::Up) => TurningPoint::Pauses,
+        (Cause::Resume { .. }, State::Paused) => TurningPoint::Resumes,
         _ => return None,
     })
 }
 
-fn of_note<'a>(body: &'a Body, before: &Node) -> Option<Point<'a>> {
+fn of_note<'a>(body: &'a Body, before: &Node) -> Option<TurningPoint<'a>> {
     let leads = before.role == Some(Role::Leader);
     Some(match *body {
         Body::Role { role, term, leader } => match role {
-            Role::Candidate if before.role == Some(Role::PreCandidate) => Point::Stands { term },
-            Role::Candidate => Point::Asks { term, is_pre_vote: false },
-            Role::PreCandidate => Point::Asks { term: term.saturating_add(1), is_pre_vote: true },
+            Role::Candidate if before.role == Some(Role::PreCandidate) => TurningPoint::Stands { term },
+            Role::Candidate => TurningPoint::Asks { term, is_pre_vote: false },
+            Role::PreCandidate => TurningPoint::Asks { term: term.saturating_add(1), is_pre_vote: true },
             // A leader that changes the members notes its role again.
             Role::Leader if leads => return None,
-            Role::Leader => Point::Leads { term },
-            Role::Follower | Role::Learner if leads => Point::StepsDown { role, term, leader },
-            Role::Follower | Role::Learner => Point::Follows { term, leader },
+            Role::Leader => TurningPoint::Leads { term },
+            Role::Follower | Role::Learner if leads => TurningPoint::StepsDown { role, term, leader },
+            Role::Follower | Role::Learner => TurningPoint::Follows { term, leader },
         },
-        Body::Refused { peer, ref refusal } => Point::Refuses { peer, refusal },
+        Body::Refused { peer, ref refusal } => TurningPoint::Refuses { peer, refusal },
         Body::Truncate { from } if from <= before.log.last() => {
-            Point::Drops { first: from.max(1), last: before.log.last() }
+            TurningPoint::Drops { first: from.max(1), last: before.log.last() }
         }
-        Body::Install { index, term, .. } => Point::Installs { index, term },
+        Body::Install { index, term, .. } => TurningPoint::Installs { index, term },
         // Other nodes note a configuration too, for example when they boot.
         Body::Config { index, ref voters, ref outgoing, ref learners } if leads && index > 0 => {
-            Point::Members { index, voters, outgoing, learners }
+            TurningPoint::Members { index, voters, outgoing, learners }
         }
         _ => return None,
     })
@@ -175,6 +177,6 @@ mod tests {
     #[test]
     fn a_node_that_is_down_does_not_crash() {
         let crash = |state| of_cause(&Cause::Crash { node: 1 }, &Node { state, ..Node::default() });
-        assert_eq!((crash(State::Paused), crash(State::Halted)), (Some(Point::Stops(Stop::Crash)), None));
+        assert_eq!((crash(State::Paused), crash(State::Halted)), (Some(TurningPoint::Stops(Stop::Crash)), None));
     }
 }

@@ -1,6 +1,6 @@
 //! Follows clues about votes, elections, leases and changes of the members.
 
-use super::tracer::Tracer;
+use super::clue_tracer::ClueTracer;
 use super::turns::{Action, StateBefore};
 use crate::phrases::node_names;
 use raftbox_abi::note::{Body, Role};
@@ -9,7 +9,7 @@ use raftbox_event::{EventNumber, NodeId};
 /// The most messages to a candidate that an account has.
 const MESSAGES_MAX: usize = 3;
 
-impl<'t> Tracer<'t> {
+impl<'t> ClueTracer<'t> {
     /// Returns the last note in which a node takes a role in a term.
     fn role(&self, node: NodeId, role: Role, term: u64) -> Option<&'t Action<'t>> {
         let is_it = |body: &Body| matches!(*body, Body::Role { role: is, term: of, .. } if (is, of) == (role, term));

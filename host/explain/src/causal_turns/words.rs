@@ -2,7 +2,7 @@
 //!
 //! An example: `S2 gets "vote term=3" from S1 and votes for S1 in term 3; its log ends with 7@2, and that of S1 with 5@2`.
 
-use super::tracer::TracedTurn;
+use super::clue_tracer::TracedTurn;
 use super::turns::{Act, Action, Input, Turn, Turns};
 use crate::account_line::{ActionKind, Line};
 use crate::incident::{Category, Incident};

@@ -1,6 +1,6 @@
 //! Follows clues about log entries: who created an entry, which nodes stored or lost it, and who committed it.
 
-use super::tracer::Tracer;
+use super::clue_tracer::ClueTracer;
 use super::turns::{Action, Turns};
 use crate::phrases::node_names;
 use raftbox_abi::note::Body;
@@ -65,7 +65,7 @@ fn history<'t>(turns: &'t Turns<'t>, node: NodeId, index: u64) -> Vec<Changed<'t
     all
 }
 
-impl<'t> Tracer<'t> {
+impl<'t> ClueTracer<'t> {
     /// Adds the last of some changes of an entry. The earlier ones show whether it was durable.
     fn change(&mut self, index: u64, changes: &[Changed<'t>]) {
         let Some((&Changed { action, change, term }, earlier)) = changes.split_last() else { return };
