@@ -1,6 +1,6 @@
 //! Failures that do not fail their run, because a fault or the scenario explains them.
 
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use std::fmt;
 
 /// A failure that does not count.

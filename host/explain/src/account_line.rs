@@ -1,6 +1,6 @@
 //! One line in the account of a failure, such as "0.412 s ! S2 commits the entries up to 7", with its places in the source.
 
-use raftbox_event::{Endpoint, Micros, NodeId, printable};
+use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, printable};
 use raftbox_observe::EventRef;
 use raftbox_observe::source::{Frame, Stack};
 use serde::{Deserialize, Serialize};

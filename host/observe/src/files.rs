@@ -4,7 +4,7 @@ use crate::unsynced::{self, Unsynced};
 use crate::{EventRef, Observed};
 use raftbox_event::units::seconds;
 use raftbox_event::{
-    Cause, DiskFault, Effect, Event, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, node_index,
+    Cause, DiskFault, Effect, Event, EventNumber, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, node_index,
 };
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,6 +1,6 @@
 //! Call stacks with source locations, which show where a node's code caused an event or is blocked.
 
-use raftbox_event::NodeId;
+use raftbox_event::{EventNumber, NodeId};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;

@@ -435,7 +435,7 @@ impl Files {
         if self.mappings.of(inode).count() < 2 {
             return self.write(inode, offset, new, now);
         }
-        let old = &self.bytes(inode)?[mappings::small(offset)..];
+        let old = &self.bytes(inode)?[mappings::saturating_usize(offset)..];
         let (differs, mut start) = (Vec::from_iter(old.iter().zip(new).map(|(old, new)| old != new)), 0);
         for run in differs.chunk_by(PartialEq::eq) {
             if run[0] {

@@ -4,7 +4,7 @@ use crate::engine::{Abort, Engine};
 use crate::simulation::recorded_world;
 use crate::world::turn::Turn;
 use raftbox_event::datagram::Packet;
-use raftbox_event::{Cause, Effect, Event, Micros, trace};
+use raftbox_event::{Cause, Effect, Event, EventNumber, Micros, trace};
 use raftbox_observe::source::{FileRead, Frame, Sources, Stack, Waiter};
 use raftbox_scenario::plan::Header;
 use std::collections::BTreeSet;

@@ -13,7 +13,7 @@ use crate::quorum::Configuration;
 use crate::tree::{Id, ROOT};
 use crate::{RaftJudge, Sight, Sighting, Wording, commit_rule};
 use raftbox_abi::note::{Body, EntryKind, Note, Role};
-use raftbox_event::{Cause, Effect, Event, NodeId};
+use raftbox_event::{Cause, Effect, Event, EventNumber, NodeId};
 use raftbox_observe::facts::{Change, Start};
 use raftbox_observe::{EventRef, Observed};
 

@@ -230,7 +230,7 @@ impl Traffic {
                 self.runs.extend(observed.event.node().map(|node| (node, observed.moment())));
             }
             Event::Effect(Effect::Moot { .. }) => {
-                _ = self.runs.pop_if(|(_, cause)| cause.number().next() == observed.number())
+                _ = self.runs.pop_if(|(_, cause)| cause.number().next() == observed.number());
             }
             _ => {}
         }

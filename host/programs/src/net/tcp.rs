@@ -38,12 +38,12 @@ mod tests;
 mod timers;
 
 pub(crate) use super::ip::{Ip, LOCALHOST};
-#[cfg(test)]
-use crate::nanos::Nanos;
 pub(crate) use options::SocketOption;
+#[cfg(test)]
 use segment::describe;
 
 use crate::errno::{Errno, SyscallResult};
+use crate::nanos::Nanos;
 use crate::random::unusual::SegmentSizes;
 use connection::{Connection, Stage};
 use options::Options;

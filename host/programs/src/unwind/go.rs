@@ -175,10 +175,10 @@ impl Tables {
     fn add_frames(&self, memory: Memory<'_>, function: u64, mut offset: u64, all: &mut Vec<Found>) -> Option<()> {
         for _ in 0..DEPTH_MAX {
             let inlined = self.inlined(memory, function, offset);
-            let name = memory.read_str(self.names + memory.half(inlined.unwrap_or(function).checked_add(NAME)?)?)?;
+            let name = memory.text(self.names + memory.half(inlined.unwrap_or(function).checked_add(NAME)?)?)?;
             let file = memory.half(function + UNIT)?
                 + u64::from(u32::try_from(self.value(memory, function + FILES, offset)?).ok()?);
-            let file = memory.read_str(self.files + memory.half(self.units + 4 * file)?)?;
+            let file = memory.text(self.files + memory.half(self.units + 4 * file)?)?;
             all.extend(self.found(name, file, self.value(memory, function + LINES, offset)?.try_into().ok()?));
             let Some(inlined) = inlined else { break };
             offset = memory.half(inlined + 8)?;
@@ -220,7 +220,7 @@ impl Tables {
         (1..64).filter_map(|place| memory.pointer(thread + 8 * place)).find_map(|other| {
             memory.word(other + THREAD).filter(|of| *of == thread)?;
             let function = self.function(memory, memory.word(other + SAVED_ADDRESS)?)?;
-            let name = memory.read_str(self.names + memory.half(function + NAME)?)?;
+            let name = memory.text(self.names + memory.half(function + NAME)?)?;
             memory.pointer(other + SAVED_POINTER).filter(|pointer| *pointer > 0 && name == "runtime.systemstack_switch")
         })
     }
@@ -237,7 +237,7 @@ impl Tables {
         let (mut all, mut called) = (Vec::new(), None);
         let mut next = || {
             let (function, offset) = (self.function(memory, address)?, address & 0xffff);
-            let name = memory.read_str(self.names + memory.half(function + NAME)?)?;
+            let name = memory.text(self.names + memory.half(function + NAME)?)?;
             // A stack ends with one of these.
             (!["runtime.goexit", "runtime.mstart", "runtime.mcall", "runtime.morestack"].contains(&name))
                 .then_some(())?;
@@ -259,7 +259,7 @@ impl Tables {
         let goroutines = words.zip((0..).step_by(8)).filter(|(word, at)| word.wrapping_add(ITSELF) == *at);
         let waiter = |(goroutine, _): (u64, u64)| {
             let address = memory.word(goroutine + SAVED_ADDRESS)?;
-            if memory.read_str(self.names + memory.half(self.function(memory, address)? + NAME)?)? != "runtime.gopark" {
+            if memory.text(self.names + memory.half(self.function(memory, address)? + NAME)?)? != "runtime.gopark" {
                 return None;
             }
             let (all, called) = self.walk(memory, address, memory.word(goroutine + SAVED_POINTER)?.checked_sub(8)?);

@@ -154,7 +154,7 @@ impl<'a> Layout<'a> {
     fn add_lane(&mut self, account: &'a FailureAccount, lane: Lane) {
         let seam = self.strips.len();
         // The event at which each band is free again.
-        let mut ends = vec![0];
+        let mut ends = vec![EventNumber::FIRST];
         let events = || account.steps().map(Line::event_number);
         let first = events().chain(self.arrows.iter().map(|arrow| arrow.sent)).min().unwrap_or(EventNumber::FIRST);
         for span in account.spans.iter().filter(|span| span.lane == lane) {
@@ -254,7 +254,7 @@ impl<'a> Layout<'a> {
                 claim(moment, self.seam(arrow)..=self.seam(arrow), half + SLANT / 2, half);
             }
         }
-        claim((EventNumber::MAX, 0), EventNumber::FIRST..=side, 0, 0);
+        claim((EventNumber::MAX, 0), 0..=side, 0, 0);
         all
     }
 

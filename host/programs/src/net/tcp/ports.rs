@@ -4,6 +4,7 @@ use super::{Address, Ip, LOCALHOST, Route, SocketId, Sockets};
 use crate::errno::{Errno, SyscallResult};
 use crate::net::freed::EPHEMERAL_PORTS;
 use crate::net::ip::{is_loopback, is_wildcard, localhost_of, overlap};
+use std::ops::RangeInclusive;
 
 /// Spreads the bits of a number (the finaliser of SplitMix64).
 pub(super) fn mix(value: u64) -> u64 {
