@@ -9,7 +9,6 @@ use crate::rules::{self, APPLYING, DURABLE_TERM, HAS_VOTES, KEEPS, LabRule, Leve
 use raftbox_check::Breach;
 use raftbox_event::NodeId;
 use raftbox_explain::failure::{FailureAccount, LabHints};
-use raftbox_observe::EventRef;
 
 impl LabCluster {
     /// Reports that the server's present step, at `place`, breaks a rule. `evidence` has the earlier lines that prove it.
@@ -46,8 +45,9 @@ impl LabCluster {
         for rule in rules::OF_JUDGE {
             if let Some(breach) = self.journal.judge.breach_of(rule.name).cloned() {
                 // A step has several notes, and the account ends with the last one. The rule names the section of the paper.
-                let EventRef { event, at } = self.journal.last_event();
-                self.report_breach(rule, id, place, Breach { event, at, section: None, ..breach }, evidence);
+                let last = self.journal.last_event();
+                let breach = Breach { event: last.number(), at: last.at, section: None, ..breach };
+                self.report_breach(rule, id, place, breach, evidence);
             }
         }
     }
