@@ -11,7 +11,7 @@ mod membership;
 mod quantity;
 mod subject;
 
-use crate::step::{Name, Target};
+use crate::names::{Name, Target};
 use crate::stored::Carried;
 pub use facts::Facts;
 pub use quantity::{OfNode, Quantity, Value};

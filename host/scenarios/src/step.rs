@@ -12,7 +12,6 @@ mod describe;
 #[doc(hidden)]
 pub mod encode;
 mod large;
-mod names;
 mod verbs;
 
 use super::Scenario;
@@ -21,11 +20,11 @@ use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
+pub use crate::names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
 pub use act::{Act, Ask, Damage, Later, Mail, Place, Question, Syncs, Task};
 #[doc(hidden)]
 pub use act::{READ_MODES, isolated, separated};
 pub use large::{Kept, Large, OldMessage, Request, Talk};
-pub use names::{CrashPoint, CrashPoint as Moment, Jump, Message, Name, Survive, Sync, Target};
 pub use raftbox_abi::note::ReadMode;
 pub(crate) use verbs::Table;
 

@@ -3,7 +3,7 @@
 use super::membership::Membership;
 use super::quantity::{OfNode, Quantity, Value};
 use super::{Fact, Relation};
-use crate::step::Target;
+use crate::names::Target;
 use raftbox_abi::client::{Attempt, Operation, Outcome, Reply, Request};
 use raftbox_abi::note::{Body, EntryKind, Note, Refusal, Role, kind};
 use raftbox_check::needs::NoteKinds;

@@ -1,7 +1,7 @@
 //! The quantities of a run, and their values.
 
 use crate::mistake::{nearest, unknown};
-use crate::step::Name;
+use crate::names::Name;
 use raftbox_event::units::Span;
 use raftbox_event::{ClientId, Endpoint, NodeId};
 use std::fmt;

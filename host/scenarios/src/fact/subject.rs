@@ -3,7 +3,7 @@
 
 use super::Facts;
 use super::quantity::{NODE, NUMBER, OfNode, Quantity, TIME, Value};
-use crate::step::{Name, Target};
+use crate::names::{Name, Target};
 use raftbox_event::{Endpoint, NodeId};
 use std::fmt;
 use std::str::FromStr;

@@ -1,8 +1,8 @@
 //! The actions of steps.
 
 use super::large::Large;
-use super::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use crate::fact::Fact;
+use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use crate::{Replacement, Scenario};
 use raftbox_abi::note::ReadMode;
 use raftbox_check::family;

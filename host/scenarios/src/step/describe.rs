@@ -1,7 +1,7 @@
 //! The words for a step's keys in its sentence.
 
 use crate::fact::Fact;
-use crate::step::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
+use crate::names::{CrashPoint, Jump, Message, Name, Survive, Sync, Target};
 use raftbox_event::units::Span;
 
 /// The words for a key's value.

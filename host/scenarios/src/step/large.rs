@@ -1,6 +1,6 @@
 //! Large steps. Each is a whole exchange of the protocol, such as an election, in which only some nodes talk.
 
-use super::names::{Survive, Target};
+use crate::names::{Survive, Target};
 use raftbox_event::{Endpoint, NodeId, names};
 use raftbox_observe::members::NodeSet;
 

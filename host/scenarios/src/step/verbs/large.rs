@@ -2,9 +2,9 @@
 
 use super::{Table, misfit};
 use crate::mistake::unknown;
+use crate::names::{Name, Survive, Target};
 use crate::step::act::Act;
 use crate::step::large::{Kept, Large, OldMessage, Request, Talk};
-use crate::step::names::{Name, Survive, Target};
 use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
 use raftbox_observe::members::NodeSet;
 

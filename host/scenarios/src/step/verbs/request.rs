@@ -2,8 +2,8 @@
 
 use super::{Table, misfit};
 use crate::mistake::unknown;
+use crate::names::{Name, Target};
 use crate::step::act::{Act, Ask, Question, READ_MODES};
-use crate::step::names::{Name, Target};
 use raftbox_abi::note::ReadMode;
 use raftbox_event::{ClientId, Endpoint, NodeId};
 
