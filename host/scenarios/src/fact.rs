@@ -11,8 +11,8 @@ mod membership;
 mod quantity;
 mod subject;
 
+use crate::compat::stored::Carried;
 use crate::names::{Name, Target};
-use crate::stored::Carried;
 pub use facts::Facts;
 pub use quantity::{OfNode, Quantity, Value};
 use raftbox_event::as_text;
@@ -76,7 +76,8 @@ pub struct Fact {
     subject: QuantityRef,
     relation: Relation,
     value: Operand,
-    /// In a [stored](crate::stored) step, a newer action that the released `Act` has no variant for. Otherwise `None`.
+    /// `None`, except in a [stored](crate::compat::stored) step. The released `Act` cannot get more variants, so it
+    /// keeps each newer action in this private field of an `expect`. Only `compat` looks inside.
     pub(crate) carried: Option<Box<Carried>>,
 }
 

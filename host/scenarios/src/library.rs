@@ -1,7 +1,8 @@
 //! The built-in scenarios, and the profiles with the defaults for scenarios.
 
 use super::mistake::{nearest, unknown};
-use super::{Mistake, Scenario, parted, stored};
+use super::{Mistake, Scenario, parted};
+use crate::compat::stored;
 
 /// The profiles: a name, and the text with the defaults.
 pub const PROFILES: &[(&str, &str)] = &[

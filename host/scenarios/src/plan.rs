@@ -5,8 +5,8 @@
 
 mod identity;
 
+use crate::Scenario;
 use crate::step::Step;
-use crate::{Scenario, stored};
 use sha2::{Digest as _, Sha256};
 use std::fmt::Write as _;
 
@@ -33,9 +33,9 @@ pub struct Header {
 }
 
 /// The start of an identity, with the number of the scheduler's rules.
-const RULES: &[u8] = b"{\"rules\":5,";
-const RULES_OF_FORMAT_4: &[u8] = b"{\"rules\":4,";
-const RULES_OF_FORMAT_3: &[u8] = b"{\"rules\":3,";
+pub(crate) const RULES: &[u8] = b"{\"rules\":5,";
+/// The same for a cluster of programs.
+const RULES_OF_PROGRAMS: &[u8] = b"{\"rules\":4,";
 
 /// The SHA-256 of a guest, in hex.
 #[must_use]
@@ -59,73 +59,29 @@ impl Header {
         Self { abi: raftbox_abi::VERSION, guests, plan }
     }
 
-    /// The identity of the run, with which its digest starts: the [stored] form of everything that determines the run. It has no
-    /// names, descriptions or expectations, so these do not change a digest.
+    /// The identity of the run, with which its digest starts: the [stored](crate::compat::stored) form of everything
+    /// that determines the run. It has no names, descriptions or expectations, so these do not change a digest.
     ///
     /// It also names the rules of the scheduler. When they change, the same plan makes another run, so `RULES` and the
-    /// formats of run files and links get a new number, and the older rules stay for the older formats. The rules for programs are
-    /// still those of format 4, so their digests are too.
+    /// formats of run files and links get a new number, and the older rules stay for the older formats. The rules for
+    /// programs are still those of format 4, so their digests are too.
     ///
     /// # Panics
     /// Never: every field has a JSON form.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
-        let rules = if self.plan.scenario.has_programs() { RULES_OF_FORMAT_4 } else { RULES };
-        [rules, &self.bytes_of_format_2()[1..]].concat()
+        let rules = if self.plan.scenario.has_programs() { RULES_OF_PROGRAMS } else { RULES };
+        self.identity_with_rules(rules)
     }
 
-    /// The header in an identity of any format. `None` if the bytes are none.
-    pub fn of_identity(identity: &[u8]) -> Option<Self> {
-        let stored: stored::Header = match [RULES, RULES_OF_FORMAT_4, RULES_OF_FORMAT_3]
-            .into_iter()
-            .find_map(|rules| identity.strip_prefix(rules))
-        {
-            Some(rest) => serde_json::from_slice(&[b"{", rest].concat()).ok()?,
-            None => serde_json::from_slice(identity).ok()?,
-        };
-        Some(stored.load())
+    /// Returns the identity with a prefix such as [`RULES`] in place of its opening brace.
+    pub(crate) fn identity_with_rules(&self, rules: &[u8]) -> Vec<u8> {
+        [rules, &self.identity_without_rules()[1..]].concat()
     }
 
-    /// The format of run files and links that first had this form of identity.
-    #[must_use]
-    pub fn format_of(&self, identity: &[u8]) -> u8 {
-        match identity {
-            _ if identity.starts_with(RULES) => 5,
-            _ if identity.starts_with(RULES_OF_FORMAT_4) => 4,
-            _ if identity.starts_with(RULES_OF_FORMAT_3) => 3,
-            _ if identity == self.bytes_of_format_1() => 1,
-            _ => 2,
-        }
-    }
-
-    /// The identity in a format of run files and links.
-    #[must_use]
-    pub fn identity(&self, format: u8) -> Vec<u8> {
-        match format {
-            1 => self.bytes_of_format_1(),
-            2 => self.bytes_of_format_2(),
-            3 => [RULES_OF_FORMAT_3, &self.bytes_of_format_2()[1..]].concat(),
-            4 => [RULES_OF_FORMAT_4, &self.bytes_of_format_2()[1..]].concat(),
-            _ => self.bytes(),
-        }
-    }
-
-    /// The identity in format 2, of release 0.1.1, which does not name the rules of the scheduler.
-    ///
-    /// # Panics
-    /// Never: every field has a JSON form.
-    #[must_use]
-    pub fn bytes_of_format_2(&self) -> Vec<u8> {
+    /// Returns a JSON object with the parts of the header that determine the run.
+    pub(crate) fn identity_without_rules(&self) -> Vec<u8> {
         serde_json::to_vec(&identity::of(self).store()).expect("every field has a JSON form")
-    }
-
-    /// The identity in format 1, of release 0.1.0: the JSON of the whole header, descriptions included.
-    ///
-    /// # Panics
-    /// Never: every field has a JSON form.
-    #[must_use]
-    pub fn bytes_of_format_1(&self) -> Vec<u8> {
-        serde_json::to_vec(&self.store()).expect("every field has a JSON form")
     }
 
     /// The number of clients, including the auditor.

@@ -6,6 +6,7 @@ mod read;
 mod unused;
 
 pub(crate) use read::lay;
+pub use read::strip;
 pub use unused::SHRUNK_MARK;
 
 use crate::expectation::Expect;

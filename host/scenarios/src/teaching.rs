@@ -3,13 +3,13 @@
 //! | file | concept |
 //! |---|---|
 //! | `file` | reads the beats of a file |
-//! | `steps` | makes beats of the steps of a [released lesson](crate::lesson) |
+//! | `challenge` | tasks with a broken node and few moves |
 //! | `subject` | the parts of the figure that a beat shows |
 //! | `library` | the built-in lessons |
 
+pub mod challenge;
 mod file;
 mod library;
-mod steps;
 mod subject;
 
 pub use library::{LECTURE, LESSONS};

@@ -3,7 +3,7 @@
 //!
 //! Details: [`raftbox_scenario`].
 
-pub use raftbox_scenario::stored::{
+pub use raftbox_scenario::compat::stored::{
     AddedClient, AddedClock, AddedDisk, AddedFaults, AddedKeys, Clocks, Disk, Faults, Program, Scenario,
 };
 pub use raftbox_scenario::{
@@ -37,20 +37,22 @@ pub mod fact {
 
 /// Decides whether a run succeeded. Every command and search uses this rule, for guests and for programs.
 pub mod judgement {
+    pub use raftbox_scenario::compat::released::failures::{Broken, broken};
     pub use raftbox_scenario::judgement::EXPECTATION;
-    pub use raftbox_scenario::released::failures::{Broken, broken};
 }
 
 /// Lessons: explanations of a scenario, step by step with its run.
 ///
-/// Details: [`raftbox_scenario::lesson`].
+/// Details: [`raftbox_scenario::compat::lesson`].
 pub mod lesson {
-    pub use raftbox_scenario::lesson::{Focus, Goal, LESSONS, Lesson, LessonFile, Question, Scene, Shown, is_reached};
+    pub use raftbox_scenario::compat::lesson::{
+        Focus, Goal, LESSONS, Lesson, LessonFile, Question, Scene, Shown, is_reached,
+    };
 
     /// Challenges: use a broken node to violate a property in few moves. The checkers judge, and the link to the run
     /// proves it.
     pub mod challenge {
-        pub use raftbox_scenario::lesson::challenge::{CHALLENGES, Challenge, PRACTICE};
+        pub use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge, PRACTICE};
     }
 }
 
@@ -66,28 +68,28 @@ pub mod node_settings {
 
 /// The inputs of a run: a scenario, a seed, and interventions.
 pub mod plan {
+    pub use raftbox_scenario::compat::stored::{Header, Plan};
     pub use raftbox_scenario::plan::sha256;
-    pub use raftbox_scenario::stored::{Header, Plan};
 }
 
 /// Scenarios and guests of earlier releases, so that their links and run files always work.
 pub mod release {
     #[cfg(feature = "archive")]
-    pub use raftbox_scenario::release::guest;
+    pub use raftbox_scenario::compat::kept_releases::guest;
+    pub use raftbox_scenario::compat::kept_releases::{NODE, RELEASES, Release, Texts, with_guest};
+    pub use raftbox_scenario::compat::released::plans::release_of as of;
     #[doc(hidden)]
-    pub use raftbox_scenario::release::strip;
-    pub use raftbox_scenario::release::{NODE, RELEASES, Release, Texts, with_guest};
-    pub use raftbox_scenario::released::plans::release_of as of;
+    pub use raftbox_scenario::strip;
 
     /// Archives: many files, compressed together. Guests are similar, so forty of them need little more space than one.
     #[cfg(feature = "archive")]
     pub mod archive {
-        pub use raftbox_scenario::release::archive::unpack;
+        pub use raftbox_scenario::archive::unpack;
     }
 
     /// Gzip compression for guests and old scenarios. Every browser can read it.
     pub mod gzip {
-        pub use raftbox_scenario::release::gzip::{pack, unpack};
+        pub use raftbox_scenario::gzip::{pack, unpack};
     }
 }
 
@@ -106,13 +108,13 @@ pub mod setup {
 ///
 /// Details: [`raftbox_scenario::step`].
 pub mod step {
+    pub use raftbox_scenario::compat::stored::{Act, AddedAct, Step};
     pub use raftbox_scenario::step::{
         Ask, CrashPoint, Damage, Jump, Later, Mail, Message, Moment, Name, Place, Question, ReadMode, Survive, Sync,
         Syncs, Target, When,
     };
     #[doc(hidden)]
     pub use raftbox_scenario::step::{READ_MODES, isolated, separated};
-    pub use raftbox_scenario::stored::{Act, AddedAct, Step};
 
     #[doc(hidden)]
     pub mod encode {
@@ -123,6 +125,6 @@ pub mod step {
 /// The mix of faults of a seed, where each seed is to have its own (swarm testing: Groce et al., 2012), and the
 /// settings of its nodes.
 pub mod swarm {
-    pub use raftbox_scenario::released::plans::{mix, told};
+    pub use raftbox_scenario::compat::released::plans::{mix, told};
     pub use raftbox_scenario::swarm::FAULTS_OF_GUESTS;
 }

@@ -2,7 +2,7 @@
 
 use super::form::nested;
 use super::*;
-use crate::lesson::{Lesson, LessonFile};
+use crate::compat::lesson::{Lesson, LessonFile};
 use crate::{Declaration, Scenario};
 use std::collections::BTreeMap;
 

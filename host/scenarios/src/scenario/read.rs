@@ -15,6 +15,19 @@ pub(crate) fn lay(under: &mut toml::Table, over: &toml::Table) {
     }
 }
 
+/// Removes the values from a table that are equal in another table.
+#[doc(hidden)]
+pub fn strip(table: &mut toml::Table, base: &toml::Table) {
+    table.retain(|key, value| match (value, base.get(key)) {
+        (toml::Value::Table(table), Some(toml::Value::Table(base))) => {
+            strip(table, base);
+            !table.is_empty()
+        }
+        (value, Some(base)) => value != base,
+        (_, None) => true,
+    });
+}
+
 impl Scenario {
     /// Reads a scenario, and fills in the defaults of its profile, or of the given one. Mistakes are reported with the
     /// name `file`.

@@ -1,10 +1,11 @@
 //! The file of a lesson with beats.
 
 use super::{About, Beat, FigureParts, Lesson, Level, OPTIONS_MAX, Question, Rule, Source, Switch, Task};
+use crate::compat::lesson::LessonFile;
+use crate::compat::stored;
 use crate::fact::Fact;
-use crate::lesson::LessonFile;
 use crate::reader::{parse, read_table};
-use crate::{Mistake, WrongKey, parted, stored, whole};
+use crate::{Mistake, WrongKey, parted, whole};
 use raftbox_event::units::Span;
 use serde::Deserialize;
 use serde::de::{self, Deserializer, SeqAccess, Visitor};

@@ -1,6 +1,5 @@
 //! The parts of the figure that a beat shows.
 
-use crate::lesson::Focus;
 use crate::mistake::unknown;
 use crate::step::Name;
 use raftbox_event::{ClientId, Endpoint, NodeId};
@@ -141,19 +140,5 @@ impl FigureParts {
         let servers = self.servers.iter().chain(&deciding).copied().map(Endpoint::Node);
         let mut all = servers.chain(self.clients.iter().copied().map(Endpoint::Client));
         all.try_for_each(|one| Name(one).check(nodes, clients))
-    }
-}
-
-impl From<&Focus> for FigureParts {
-    fn from(focus: &Focus) -> Self {
-        let details =
-            [(focus.data, Detail::Data), (focus.members, Detail::Members), (focus.conflict, Detail::Conflict)];
-        Self {
-            details: details.into_iter().filter_map(|(is_shown, detail)| is_shown.then_some(detail)).collect(),
-            entry: focus.entry,
-            clients: focus.clients.clone(),
-            all_clients: focus.all_clients,
-            ..Self::default()
-        }
     }
 }

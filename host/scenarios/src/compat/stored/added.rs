@@ -30,7 +30,7 @@ tables! {
     /// repository describes them.
     ///
     /// ```
-    /// # mod raftbox { pub use raftbox_scenario::stored as scenario; }
+    /// # mod raftbox { pub use raftbox_scenario::compat::stored as scenario; }
     /// use raftbox::scenario::Scenario;
     ///
     /// let text = "program.go = './server'\nfaults.kill = { every = '3s', lasts = '1s' }";

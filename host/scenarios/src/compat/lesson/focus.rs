@@ -8,7 +8,7 @@ use std::str::FromStr;
 /// The subject of a step. It always has the role and the term of each node.
 ///
 /// ```
-/// # mod raftbox { pub use raftbox_scenario as scenario; }
+/// # mod raftbox { pub use raftbox_scenario::compat as scenario; }
 /// use raftbox::scenario::lesson::Focus;
 ///
 /// let focus: Focus = "entry 4, votes, C1".parse().unwrap();

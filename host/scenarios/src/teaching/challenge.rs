@@ -1,8 +1,8 @@
 //! Challenges: use a broken node to violate a property in few moves. The checkers judge, and the link to the run proves
 //! it.
 
-use super::Goal;
 use crate::Mistake;
+use crate::compat::lesson::Goal;
 use serde::Deserialize;
 
 /// The scenario whose variants the challenges use.

@@ -1,6 +1,7 @@
 //! Tests that the stored form loses nothing.
 
-use crate::{GUIDE, LIBRARY, Scenario, Setting, stored, variants};
+use crate::compat::stored;
+use crate::{GUIDE, LIBRARY, Scenario, Setting, variants};
 use std::collections::BTreeSet;
 
 /// A cluster with each key that the stored types have no field for.

@@ -4,9 +4,11 @@
 //! `host/scenarios/releases` keeps the compressed scenarios and guests of each release, and an old run unpacks them.
 //! `cargo web keep VERSION` writes that folder.
 
+// FORWARD: raftbox_scenario::archive
 #[cfg(feature = "archive")]
-pub mod archive;
-pub mod gzip;
+pub use crate::archive;
+// FORWARD: raftbox_scenario::{gzip, strip}
+pub use crate::{gzip, strip};
 
 use crate::plan::Header;
 use crate::{Library, Mistake, Scenario};
@@ -31,7 +33,7 @@ macro_rules! releases {
         /// The [`Texts`] of a release, compressed.
         fn packed_texts(version: &str) -> &'static [u8] {
             match version {
-                $($version => include_bytes!(concat!("../releases/", $version, "/texts.json.gz")),)*
+                $($version => include_bytes!(concat!("../../releases/", $version, "/texts.json.gz")),)*
                 other => unreachable!("there was no release {other}"),
             }
         }
@@ -40,7 +42,7 @@ macro_rules! releases {
         #[cfg(feature = "archive")]
         fn packed_guests(version: &str) -> &'static [u8] {
             match version {
-                $($version => include_bytes!(concat!("../releases/", $version, "/guests.br")),)*
+                $($version => include_bytes!(concat!("../../releases/", $version, "/guests.br")),)*
                 other => unreachable!("there was no release {other}"),
             }
         }
@@ -85,9 +87,8 @@ impl Release {
     }
 
     /// Returns a scenario as this release has it: the built-in scenario of the same name in this release, with the
-    /// changes that `scenario` makes to today's. A user's own scenario gets the profile of this release instead. Returns
-    /// `None` if this release cannot read the result.
-    /// `today` has the texts of this version.
+    /// changes that `scenario` makes to today's. A user's own scenario gets the profile of this release instead.
+    /// Returns `None` if this release cannot read the result. `today` has the texts of this version.
     #[doc(hidden)]
     pub fn version_from(&self, today: Library<'_>, scenario: &Scenario) -> Option<Scenario> {
         let profile = Some(&*scenario.profile);
@@ -129,19 +130,6 @@ impl Release {
     }
 }
 
-/// Removes the values from a table that are equal in another table.
-#[doc(hidden)]
-pub fn strip(table: &mut toml::Table, base: &toml::Table) {
-    table.retain(|key, value| match (value, base.get(key)) {
-        (toml::Value::Table(table), Some(toml::Value::Table(base))) => {
-            strip(table, base);
-            !table.is_empty()
-        }
-        (value, Some(base)) => value != base,
-        (_, None) => true,
-    });
-}
-
 /// Makes the changes between two tables, `old` and `new`, in a third one.
 fn rebase(old: &toml::Table, new: &toml::Table, third: &mut toml::Table) {
     for key in old.keys().chain(new.keys()) {
@@ -171,6 +159,7 @@ pub fn with_guest(first: [u8; 4]) -> Option<&'static Release> {
 
 /// The earlier release whose guests made a run, if there is one.
 #[must_use]
+// RENAME: release_of_run
 pub fn of(header: &Header) -> Option<&'static Release> {
     let guest = header.guests.first()?;
     earlier().find(|release| release.texts().guests.iter().any(|(_, sha256)| sha256 == guest))

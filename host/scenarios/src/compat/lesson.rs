@@ -1,12 +1,12 @@
-//! Lessons in the format of release 0.1.3, which has steps. `teaching` converts them to the current format, which has beats.
+//! Lessons in the format of release 0.1.3, which has steps. `convert` turns them into the beats of `teaching`.
 //!
 //! Each step covers a part of the run of a scenario. Some steps first ask a question, which the
 //! run answers: each option is a [fact](crate::fact) about the run of the scenario or a variant, and exactly
-//! one of them is true. A goal is a task for the student; facts and checkers notice when it is reached. A [`challenge`] is a goal with a
+//! one of them is true. A goal is a task for the student; facts and checkers notice when it is reached. A challenge is a goal with a
 //! broken node and a limited number of moves.
 //!
 //! ```
-//! # mod raftbox { pub use raftbox_scenario as scenario; }
+//! # mod raftbox { pub use raftbox_scenario::compat as scenario; }
 //! use raftbox::scenario::lesson::{LESSONS, Lesson};
 //!
 //! let (name, _) = LESSONS[0];
@@ -15,15 +15,17 @@
 //! assert!(lesson.question.iter().all(|question| question.options.len() >= 2));
 //! ```
 
-pub mod challenge;
+mod convert;
 mod file;
 mod focus;
 
+// FORWARD: raftbox_scenario::teaching::challenge
+pub use crate::teaching::challenge;
 pub use file::{LessonFile, Scene};
 pub use focus::Focus;
 
+use crate::compat::stored;
 use crate::fact::{Fact, Facts};
-use crate::stored;
 use crate::{Mistake, whole};
 use raftbox_check::Verdict;
 use raftbox_event::units::Span;
@@ -31,46 +33,46 @@ use serde::Deserialize;
 
 /// The lessons of release 0.1.3 in reading order: the name of the scenario, and the text.
 pub const LESSONS: &[(&str, &str)] = &[
-    ("first-election", include_str!("../releases/0.1.3/lessons/first-election.toml")),
-    ("log-replication", include_str!("../releases/0.1.3/lessons/log-replication.toml")),
-    ("first-write", include_str!("../releases/0.1.3/lessons/first-write.toml")),
-    ("leader-crash", include_str!("../releases/0.1.3/lessons/leader-crash.toml")),
-    ("two-leaders", include_str!("../releases/0.1.3/lessons/two-leaders.toml")),
-    ("split-vote", include_str!("../releases/0.1.3/lessons/split-vote.toml")),
-    ("election-timeout", include_str!("../releases/0.1.3/lessons/election-timeout.toml")),
-    ("denied-vote", include_str!("../releases/0.1.3/lessons/denied-vote.toml")),
-    ("election-restriction", include_str!("../releases/0.1.3/lessons/election-restriction.toml")),
-    ("vote-lost", include_str!("../releases/0.1.3/lessons/vote-lost.toml")),
-    ("figure-7", include_str!("../releases/0.1.3/lessons/figure-7.toml")),
-    ("late-append", include_str!("../releases/0.1.3/lessons/late-append.toml")),
-    ("heartbeat", include_str!("../releases/0.1.3/lessons/heartbeat.toml")),
-    ("commit-beyond", include_str!("../releases/0.1.3/lessons/commit-beyond.toml")),
-    ("rolled-back", include_str!("../releases/0.1.3/lessons/rolled-back.toml")),
-    ("figure-8", include_str!("../releases/0.1.3/lessons/figure-8.toml")),
-    ("silent-leader", include_str!("../releases/0.1.3/lessons/silent-leader.toml")),
-    ("slow-leader-disk", include_str!("../releases/0.1.3/lessons/slow-leader-disk.toml")),
-    ("disruptive-rejoin", include_str!("../releases/0.1.3/lessons/disruptive-rejoin.toml")),
-    ("removed-server", include_str!("../releases/0.1.3/lessons/removed-server.toml")),
-    ("partial-partition", include_str!("../releases/0.1.3/lessons/partial-partition.toml")),
-    ("one-link-down", include_str!("../releases/0.1.3/lessons/one-link-down.toml")),
-    ("check-quorum", include_str!("../releases/0.1.3/lessons/check-quorum.toml")),
-    ("stalled-disk", include_str!("../releases/0.1.3/lessons/stalled-disk.toml")),
-    ("stale-read", include_str!("../releases/0.1.3/lessons/stale-read.toml")),
-    ("follower-read", include_str!("../releases/0.1.3/lessons/follower-read.toml")),
-    ("slow-clock", include_str!("../releases/0.1.3/lessons/slow-clock.toml")),
-    ("duplicate-request", include_str!("../releases/0.1.3/lessons/duplicate-request.toml")),
-    ("duplicate-after-snapshot", include_str!("../releases/0.1.3/lessons/duplicate-after-snapshot.toml")),
-    ("session-expired", include_str!("../releases/0.1.3/lessons/session-expired.toml")),
-    ("empty-voter", include_str!("../releases/0.1.3/lessons/empty-voter.toml")),
-    ("empty-voter-at-once", include_str!("../releases/0.1.3/lessons/empty-voter-at-once.toml")),
-    ("single-server-change", include_str!("../releases/0.1.3/lessons/single-server-change.toml")),
-    ("joint-consensus", include_str!("../releases/0.1.3/lessons/joint-consensus.toml")),
-    ("remove-leader", include_str!("../releases/0.1.3/lessons/remove-leader.toml")),
-    ("removal-uncommitted", include_str!("../releases/0.1.3/lessons/removal-uncommitted.toml")),
-    ("leadership-transfer", include_str!("../releases/0.1.3/lessons/leadership-transfer.toml")),
-    ("lost-disk", include_str!("../releases/0.1.3/lessons/lost-disk.toml")),
-    ("snapshot-sent", include_str!("../releases/0.1.3/lessons/snapshot-sent.toml")),
-    ("snapshot-race", include_str!("../releases/0.1.3/lessons/snapshot-race.toml")),
+    ("first-election", include_str!("../../releases/0.1.3/lessons/first-election.toml")),
+    ("log-replication", include_str!("../../releases/0.1.3/lessons/log-replication.toml")),
+    ("first-write", include_str!("../../releases/0.1.3/lessons/first-write.toml")),
+    ("leader-crash", include_str!("../../releases/0.1.3/lessons/leader-crash.toml")),
+    ("two-leaders", include_str!("../../releases/0.1.3/lessons/two-leaders.toml")),
+    ("split-vote", include_str!("../../releases/0.1.3/lessons/split-vote.toml")),
+    ("election-timeout", include_str!("../../releases/0.1.3/lessons/election-timeout.toml")),
+    ("denied-vote", include_str!("../../releases/0.1.3/lessons/denied-vote.toml")),
+    ("election-restriction", include_str!("../../releases/0.1.3/lessons/election-restriction.toml")),
+    ("vote-lost", include_str!("../../releases/0.1.3/lessons/vote-lost.toml")),
+    ("figure-7", include_str!("../../releases/0.1.3/lessons/figure-7.toml")),
+    ("late-append", include_str!("../../releases/0.1.3/lessons/late-append.toml")),
+    ("heartbeat", include_str!("../../releases/0.1.3/lessons/heartbeat.toml")),
+    ("commit-beyond", include_str!("../../releases/0.1.3/lessons/commit-beyond.toml")),
+    ("rolled-back", include_str!("../../releases/0.1.3/lessons/rolled-back.toml")),
+    ("figure-8", include_str!("../../releases/0.1.3/lessons/figure-8.toml")),
+    ("silent-leader", include_str!("../../releases/0.1.3/lessons/silent-leader.toml")),
+    ("slow-leader-disk", include_str!("../../releases/0.1.3/lessons/slow-leader-disk.toml")),
+    ("disruptive-rejoin", include_str!("../../releases/0.1.3/lessons/disruptive-rejoin.toml")),
+    ("removed-server", include_str!("../../releases/0.1.3/lessons/removed-server.toml")),
+    ("partial-partition", include_str!("../../releases/0.1.3/lessons/partial-partition.toml")),
+    ("one-link-down", include_str!("../../releases/0.1.3/lessons/one-link-down.toml")),
+    ("check-quorum", include_str!("../../releases/0.1.3/lessons/check-quorum.toml")),
+    ("stalled-disk", include_str!("../../releases/0.1.3/lessons/stalled-disk.toml")),
+    ("stale-read", include_str!("../../releases/0.1.3/lessons/stale-read.toml")),
+    ("follower-read", include_str!("../../releases/0.1.3/lessons/follower-read.toml")),
+    ("slow-clock", include_str!("../../releases/0.1.3/lessons/slow-clock.toml")),
+    ("duplicate-request", include_str!("../../releases/0.1.3/lessons/duplicate-request.toml")),
+    ("duplicate-after-snapshot", include_str!("../../releases/0.1.3/lessons/duplicate-after-snapshot.toml")),
+    ("session-expired", include_str!("../../releases/0.1.3/lessons/session-expired.toml")),
+    ("empty-voter", include_str!("../../releases/0.1.3/lessons/empty-voter.toml")),
+    ("empty-voter-at-once", include_str!("../../releases/0.1.3/lessons/empty-voter-at-once.toml")),
+    ("single-server-change", include_str!("../../releases/0.1.3/lessons/single-server-change.toml")),
+    ("joint-consensus", include_str!("../../releases/0.1.3/lessons/joint-consensus.toml")),
+    ("remove-leader", include_str!("../../releases/0.1.3/lessons/remove-leader.toml")),
+    ("removal-uncommitted", include_str!("../../releases/0.1.3/lessons/removal-uncommitted.toml")),
+    ("leadership-transfer", include_str!("../../releases/0.1.3/lessons/leadership-transfer.toml")),
+    ("lost-disk", include_str!("../../releases/0.1.3/lessons/lost-disk.toml")),
+    ("snapshot-sent", include_str!("../../releases/0.1.3/lessons/snapshot-sent.toml")),
+    ("snapshot-race", include_str!("../../releases/0.1.3/lessons/snapshot-race.toml")),
 ];
 
 /// The explanation of a scenario.

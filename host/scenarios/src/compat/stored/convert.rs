@@ -13,10 +13,11 @@
 //! so runs without it keep their digests.
 
 use super::added::{AddedAct, AddedKeys, is_default};
+use crate::compat::stored;
 use crate::fact::Fact;
 use crate::plan::{Header, Plan};
 use crate::step::{Act, Name, Step};
-use crate::{Clocks, Disk, Faults, Program, Scenario, Setting, WrongKey, stored};
+use crate::{Clocks, Disk, Faults, Program, Scenario, Setting, WrongKey};
 use raftbox_event::Endpoint;
 use serde::Serialize;
 use serde::de::DeserializeOwned;

@@ -1,8 +1,7 @@
 //! The released form of scenarios and plans. Run files, links and packs contain it, and `raftbox` exports it.
 //!
-//! These types never change: users build them from all their fields, and their JSON is the identity of a run. Each has an open type
-//! with the same name, on which the rest of raftbox works. `load` converts to the open type, and `store` converts back. Tables that
-//! have not changed, such as [`Network`](crate::Network), belong to both.
+//! These types never change. Each has an open twin with the same name, on which the rest of raftbox works, and the
+//! [parent module](super) explains why. `load` converts to the open type, and `store` converts back.
 //!
 //! | file | content |
 //! |---|---|

@@ -1,7 +1,7 @@
 //! The released methods of the stored types. Each converts, and calls the method of the open type.
 
 use super::{Clocks, Disk, Faults, Header, Plan, Program, Scenario, Step, load_steps};
-use crate::release::Release;
+use crate::compat::kept_releases::Release;
 use crate::setup::Setup;
 use crate::{Declaration, Library, Mistake, Setting};
 use raftbox_check::programs::Programs;

@@ -1,9 +1,9 @@
 //! Failures and expectations in the form of earlier releases, which is text.
 
+use crate::compat::stored::Scenario;
 use crate::expectation::{Expect, Expectation, Expectations, NOT_APPLICABLE};
 use crate::fact::Facts;
 use crate::judgement::{Failure, failures};
-use crate::stored::Scenario;
 use raftbox_check::{Breach, Ruling, Verdict};
 use raftbox_observe::EventRef;
 use serde::{Deserialize, Serialize};

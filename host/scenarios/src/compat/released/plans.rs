@@ -1,9 +1,9 @@
-//! The released functions that take [stored](crate::stored) scenarios and plans.
+//! The released functions that take [stored](crate::compat::stored) scenarios and plans.
 
 use crate::Mistake;
-use crate::lesson::LessonFile;
-use crate::release::{self, Release};
-use crate::stored::{Header, Scenario};
+use crate::compat::kept_releases::{self, Release};
+use crate::compat::lesson::LessonFile;
+use crate::compat::stored::{Header, Scenario};
 use crate::{swarm, teaching, whole};
 
 /// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it draws.
@@ -21,7 +21,7 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
 /// The earlier release whose guests made a run, if there is one.
 #[must_use]
 pub fn release_of(header: &Header) -> Option<&'static Release> {
-    release::of(&header.load())
+    kept_releases::of(&header.load())
 }
 
 impl LessonFile {

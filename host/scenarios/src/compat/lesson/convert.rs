@@ -1,7 +1,7 @@
 //! Makes beats of the steps of a released lesson. A step is a beat, and its question is one more beat before it.
 
-use super::{About, Beat, FigureParts, Lesson, Level, Question, Task};
-use crate::lesson::{Goal, LessonFile};
+use super::{Focus, Goal, LessonFile};
+use crate::teaching::{About, Beat, Detail, FigureParts, Lesson, Level, Question, Task};
 
 impl From<LessonFile> for Lesson {
     fn from(file: LessonFile) -> Self {
@@ -32,6 +32,20 @@ impl From<LessonFile> for Lesson {
         };
         let task = lesson.goal.map(task);
         Self { about, scenario, sides: vec![beats], exercise: Vec::new(), task, source }
+    }
+}
+
+impl From<&Focus> for FigureParts {
+    fn from(focus: &Focus) -> Self {
+        let details =
+            [(focus.data, Detail::Data), (focus.members, Detail::Members), (focus.conflict, Detail::Conflict)];
+        Self {
+            details: details.into_iter().filter_map(|(is_shown, detail)| is_shown.then_some(detail)).collect(),
+            entry: focus.entry,
+            clients: focus.clients.clone(),
+            all_clients: focus.all_clients,
+            ..Self::default()
+        }
     }
 }
 
