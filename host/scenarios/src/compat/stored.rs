@@ -7,12 +7,14 @@
 //! |---|---|
 //! | `types` | the types |
 //! | `convert` | `load` and `store`. Only this file knows where the stored types keep newer keys and verbs |
+//! | `packed_keys` | packs newer keys into JSON, for `convert` |
 //! | `added` | the keys of release 0.1.3, as its users see them |
 //! | `methods` | the released methods, which call those of the open types |
 
 mod added;
 mod convert;
 mod methods;
+mod packed_keys;
 #[cfg(test)]
 mod tests;
 mod types;

@@ -1,4 +1,20 @@
-//! The keys and the verb that release 0.1.3 added, as its users see them.
+//! Gives users of the crate `raftbox` the scenario keys and the verb that release 0.1.3 added.
+//!
+//! The exported [`Scenario`](super::Scenario) and [`Act`](super::Act) are the *stored* types. They were released before
+//! 0.1.3, and another field or variant would break code that builds or matches them. So a stored scenario keeps these
+//! keys as JSON, in one entry of its map of node settings:
+//!
+//! ```text
+//! in the file:   faults.kill = { every = "3s", lasts = "1s" }
+//! stored:        node["added keys"] = {"faults":{"kill":{"every":"3s","lasts":"1s"}}}
+//! for the user:  scenario.added().faults.kill
+//! ```
+//!
+//! [`AddedKeys`] is that JSON as a struct. `Scenario::added` parses it, and `Scenario::set_added` writes it back.
+//! Likewise, `Act::added` returns the verb `kill` as an [`AddedAct`]. These methods are in `convert.rs`.
+//!
+//! raftbox itself works on the *open* types, such as [`crate::Scenario`], which have an ordinary field for each key.
+//! Add no key here: those of later releases have another entry, and no exported type.
 
 #![allow(missing_docs, reason = "the open types describe the keys, and the manual is generated from them")]
 
@@ -8,14 +24,15 @@ use raftbox_event::units::Size;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
+/// Whether a key has the default of its type. The JSON omits such a key, so runs without it keep their digests.
 pub(super) fn is_default<T: Default + PartialEq>(value: &T) -> bool {
     *value == T::default()
 }
 
-/// Defines tables whose keys are all optional.
-macro_rules! tables {
-    ($($(#[$about:meta])* $name:ident { $($key:ident: $type:ty,)* })*) => {$(
-        $(#[$about])*
+/// Defines a struct for each table. All its fields are public, and optional in the JSON.
+macro_rules! optional_tables {
+    ($($(#[$doc:meta])* $name:ident { $($key:ident: $type:ty,)* })*) => {$(
+        $(#[$doc])*
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
         #[non_exhaustive]
@@ -25,12 +42,12 @@ macro_rules! tables {
     )*};
 }
 
-tables! {
-    /// The keys that [`Scenario`](super::Scenario) has no field for, in the shape that they have in a file. `docs/clusters.md` in the
-    /// repository describes them.
+optional_tables! {
+    /// The keys that [`Scenario`](super::Scenario) has no field for, in the shape that they have in a file.
+    /// `docs/clusters.md` in the repository describes them.
     ///
     /// ```
-    /// # mod raftbox { pub use raftbox_scenario::compat::stored as scenario; }
+    /// # mod raftbox { pub use raftbox_scenario::stored as scenario; }
     /// use raftbox::scenario::Scenario;
     ///
     /// let text = "program.go = './server'\nfaults.kill = { every = '3s', lasts = '1s' }";
@@ -46,9 +63,11 @@ tables! {
         clock: AddedClock,
         client: AddedClient,
     }
+
     /// The kinds of random faults that [`Faults`](super::Faults) has no field for. A file has them in the same table.
     ///
-    /// Each has draws of its own, so it changes no other fault of a seed. Bursts do not have them.
+    /// Each kind draws its own random numbers, so it changes no other fault of a seed. The fault `burst`, which
+    /// combines other kinds, never uses these.
     AddedFaults {
         kill: Option<Recurring>,
         terminate: Option<Recurring>,
@@ -57,6 +76,7 @@ tables! {
         leader: Option<Recurring>,
         after: Option<AfterLines>,
     }
+
     /// The added keys of `[disk]`.
     AddedDisk {
         names: Option<String>,
@@ -64,10 +84,12 @@ tables! {
         stale_cache: bool,
         rot: Vec<String>,
     }
+
     /// The added keys of `[clock]`.
     AddedClock {
         date: Option<String>,
     }
+
     /// The added keys of `[client]`, for the built-in client.
     AddedClient {
         headers: BTreeMap<String, String>,
@@ -87,14 +109,15 @@ impl AddedFaults {
     /// The names of all kinds.
     pub const KINDS: &[&str] = &["kill", "terminate", "blackout", "bridge", "leader", "after"];
 
-    /// Whether the scenario has a kind, which `without` can switch off.
+    /// Whether the kind with this name is set. An unknown name gives `false`.
     #[must_use]
     pub fn has(&self, kind: &str) -> bool {
-        self.clone().leave_out(kind)
+        // Removing it from a copy saves a second list of the names.
+        self.clone().remove(kind)
     }
 
     /// Removes a kind, and returns whether it was there.
-    pub(super) fn leave_out(&mut self, kind: &str) -> bool {
+    pub(super) fn remove(&mut self, kind: &str) -> bool {
         match kind {
             "kill" => self.kill.take().is_some(),
             "terminate" => self.terminate.take().is_some(),

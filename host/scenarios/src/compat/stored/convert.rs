@@ -1,137 +1,86 @@
-//! Converts between the open types and the stored ones.
+//! Converts between the open types and their stored twins.
 //!
-//! The stored types cannot get more fields or variants. So they keep newer data in places that no file can use:
+//! raftbox works on the *open* types, such as [`Scenario`], which grow with each release. Run files, links and users of
+//! the library have the *stored* types, such as [`stored::Scenario`], which must never change. `store` converts from
+//! open to stored, and `load` converts back. In this file, a type without `stored::` is the open one.
 //!
-//! | data | place |
+//! Both functions copy the fields that the twins share. A stored type keeps all newer data where no user's file can put
+//! anything:
+//!
+//! | newer data | where the stored type keeps it |
 //! |---|---|
-//! | most keys | JSON in two entries of `node`, under names that no setting can have |
-//! | `start`, `restart` and later keys of a program | entries of `log`, under names that no rule can have |
-//! | `[setup]` | one more client, with a mark in its `log` |
-//! | verbs | a private field in the fact of an `expect` |
+//! | most keys | as JSON in two entries of the settings `node`, under names that no setting can have |
+//! | `start`, `restart` and later keys of a program | in its log rules `log`, under names that no rule can have |
+//! | the program `[setup]` | as one more client, with a mark in its `log` |
+//! | the verbs of steps | in a private field of the fact of an `expect` step |
 //!
-//! A new key needs one line in [`later_keys`]. A new verb needs nothing here. A key is not stored while it has the default of its type,
-//! so runs without it keep their digests.
+//! A new key needs its name in [`later_keys`]. A new verb needs nothing here. A key is not stored while it has the
+//! default of its type, so runs without it keep their digests.
 
-use super::added::{AddedAct, AddedKeys, is_default};
+use super::added::{AddedAct, AddedKeys};
+use super::packed_keys::{JsonField, PackedKeys, TableFields};
 use crate::compat::stored;
 use crate::fact::Fact;
 use crate::plan::{Header, Plan};
 use crate::step::{Act, Name, Step};
 use crate::{Clocks, Disk, Faults, Program, Scenario, Setting, WrongKey};
 use raftbox_event::Endpoint;
-use serde::Serialize;
-use serde::de::DeserializeOwned;
-use serde_json::Value;
-use std::collections::BTreeMap;
 use std::str::FromStr;
 
-/// Lists fields as [`Keys`]: `keys!(disk: a b)`, or `keys!(scenario.disk: a b)` for a table within another.
+// The entries in `node` of a stored scenario. The name of a real setting has no space.
+const ADDED_KEYS: PackedKeys<Scenario> = PackedKeys { entry_name: "added keys", list_fields: added_keys };
+const LATER_KEYS: PackedKeys<Scenario> = PackedKeys { entry_name: "later keys", list_fields: later_keys };
+
+// The entries in `log` of a stored program. The name of a real rule has no parentheses.
+const LATER_PROGRAM_KEYS: PackedKeys<Program> =
+    PackedKeys { entry_name: "(later keys)", list_fields: later_keys_of_program };
+const START_ENTRY: &str = "(start)";
+const RESTART_ENTRY: &str = "(restart)";
+const SETUP_MARK: &str = "(setup)";
+
+/// Lists fields as [`TableFields`]. For example, `keys!(scenario.disk: size rot)` has the name `"disk"`, and borrows
+/// `scenario.disk.size` and `scenario.disk.rot`.
 macro_rules! keys {
     ($table:ident: $($key:ident)*) => {
-        (stringify!($table), vec![$((stringify!($key), &mut $table.$key as &mut dyn Key)),*])
+        TableFields {
+            name: stringify!($table),
+            fields: vec![$((stringify!($key), &mut $table.$key as &mut dyn JsonField)),*],
+        }
     };
     ($outer:ident.$table:ident: $($key:ident)*) => {
-        (stringify!($table), vec![$((stringify!($key), &mut $outer.$table.$key as &mut dyn Key)),*])
+        TableFields {
+            name: stringify!($table),
+            fields: vec![$((stringify!($key), &mut $outer.$table.$key as &mut dyn JsonField)),*],
+        }
     };
 }
 
-/// The keys after release 0.1.3, with one `keys!` for each table. Their order is part of a digest, so a new one goes to the end.
-fn later_keys(scenario: &mut Scenario) -> Vec<Keys<'_>> {
+/// The keys after release 0.1.3, with one `keys!` for each table. Their order is part of a digest, so a new one goes to
+/// the end.
+fn later_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
     vec![keys!(scenario: excuses learners operator known), keys!(scenario.faults: walk upgrade unsafe_replace rare)]
 }
 
-/// The same for the table of any program.
-fn later_keys_of_program(program: &mut Program) -> Vec<Keys<'_>> {
+/// The keys of a program's table after release 0.1.3. A new one goes to the end here too.
+fn later_keys_of_program(program: &mut Program) -> Vec<TableFields<'_>> {
     vec![keys!(program: missing group version upgrade tap syncs request delete stale_reads)]
 }
 
 /// The keys of release 0.1.3. [`AddedKeys`] reads the same JSON, so this list cannot grow.
-fn added_keys(scenario: &mut Scenario) -> Vec<Keys<'_>> {
-    let mut all = vec![
+fn added_keys(scenario: &mut Scenario) -> Vec<TableFields<'_>> {
+    let mut tables = vec![
         keys!(scenario.faults: kill terminate blackout bridge leader after),
         keys!(scenario.disk: names size stale_cache rot),
         keys!(scenario.clock: date),
     ];
     if let Some(client) = &mut scenario.client {
-        all.push(keys!(client: headers answer mismatch rejected unknown padding workload release state admin));
+        tables.push(keys!(client: headers answer mismatch rejected unknown padding workload release state admin));
     }
-    all
+    tables
 }
 
-/// The name of a table, and some of its fields with their names.
-type Keys<'a> = (&'static str, Vec<(&'static str, &'a mut dyn Key)>);
-
-/// An entry of `node` or `log` that has some keys of a `T`.
-struct Entry<T> {
-    name: &'static str,
-    keys: fn(&mut T) -> Vec<Keys<'_>>,
-}
-
-const ADDED: Entry<Scenario> = Entry { name: "added keys", keys: added_keys };
-const LATER: Entry<Scenario> = Entry { name: "later keys", keys: later_keys };
-
-// The entries of `log`.
-const LATER_OF_PROGRAM: Entry<Program> = Entry { name: "(later keys)", keys: later_keys_of_program };
-const START: &str = "(start)";
-const RESTART: &str = "(restart)";
-const SETUP: &str = "(setup)";
-
-/// A field that is stored as JSON.
-trait Key {
-    fn to_json(&self) -> Option<String>;
-    fn set(&mut self, json: &Value) -> serde_json::Result<()>;
-}
-
-impl<T: Default + PartialEq + Serialize + DeserializeOwned> Key for T {
-    fn to_json(&self) -> Option<String> {
-        (!is_default(self)).then(|| serde_json::to_string(self).expect("every field has a JSON form"))
-    }
-
-    fn set(&mut self, json: &Value) -> serde_json::Result<()> {
-        T::deserialize(json).map(|value| *self = value)
-    }
-}
-
-/// Returns a JSON object with those members that have a value, in this order.
-fn object(members: &mut dyn Iterator<Item = (&str, Option<String>)>) -> Option<String> {
-    let members = Vec::from_iter(members.filter_map(|(name, json)| Some(format!("\"{name}\":{}", json?))));
-    (!members.is_empty()).then(|| format!("{{{}}}", members.join(",")))
-}
-
-impl<T> Entry<T> {
-    /// Returns the name and the JSON of the entry, unless all its keys have their defaults.
-    fn store(&self, from: &mut T) -> Option<(String, String)> {
-        let table =
-            |(table, keys): Keys<'_>| (table, object(&mut keys.iter().map(|(name, key)| (*name, key.to_json()))));
-        Some((self.name.into(), object(&mut (self.keys)(from).into_iter().map(table))?))
-    }
-
-    fn load(&self, json: Option<String>, into: &mut T, mistakes: &mut Vec<WrongKey>) {
-        let Some(json) = json else { return };
-        let unknown = |what: String| WrongKey {
-            key: "node".into(),
-            what: format!("a later release of raftbox wrote this scenario: {what}"),
-        };
-        let tables: BTreeMap<String, serde_json::Map<String, Value>> = match serde_json::from_slice(json.as_bytes()) {
-            Ok(tables) => tables,
-            Err(error) => return mistakes.push(unknown(error.to_string())),
-        };
-        let mut known = (self.keys)(into);
-        for (table, values) in tables {
-            for (name, value) in values {
-                let mut fields = known.iter_mut().filter(|(own, _)| *own == table).flat_map(|(_, keys)| keys);
-                let key = format!("{table}.{name}");
-                match fields.find(|(own, _)| *own == name).map(|(_, field)| field.set(&value)) {
-                    Some(Ok(())) => {}
-                    Some(Err(error)) => mistakes.push(WrongKey { key, what: error.to_string() }),
-                    None => mistakes.push(unknown(format!("unknown key `{key}`"))),
-                }
-            }
-        }
-    }
-}
-
-/// Defines two functions that copy the fields which an open type and its stored one have in common. The caller fills in the others.
+/// Defines `store_common` and `load_common` for each pair of twins. They clone the listed fields, and give all others
+/// their defaults. The stored fields after `converted` cannot simply be cloned, so the caller fills them in.
 macro_rules! common_fields {
     ($($name:ident: $($field:ident)* $(; converted $($converted:ident)*)?),*) => {$(
         impl $name {
@@ -165,8 +114,12 @@ impl Scenario {
     #[must_use]
     pub fn store(&self) -> stored::Scenario {
         let mut with_entries = self.clone();
-        let entries = [ADDED, LATER].map(|entry| entry.store(&mut with_entries));
-        with_entries.node.extend(entries.into_iter().flatten().map(|(name, json)| (name, Setting::Text(json))));
+        for keys in [ADDED_KEYS, LATER_KEYS] {
+            if let Some(json) = keys.pack(&mut with_entries) {
+                with_entries.node.insert(keys.entry_name.into(), Setting::Text(json));
+            }
+        }
+
         stored::Scenario {
             program: self.program.as_ref().map(Program::store),
             client: self.store_clients(),
@@ -178,37 +131,52 @@ impl Scenario {
         }
     }
 
-    /// Stores `[client]`, with `[setup]` as the last client.
+    /// Stores `[client]`, with `[setup]` as the last client. [`take_setup`] undoes this.
+    ///
+    /// ```text
+    /// open                          stored
+    /// client = { count = 2, .. }    client = { count = 3, .. }
+    /// setup = { go = "init" }       client.other = [{ go = "init", nodes = ["C3"], log."(setup)" = "" }]
+    /// ```
     fn store_clients(&self) -> Option<stored::Program> {
         let client = self.client.as_ref().map(Program::store);
         let Some(mut setup) = self.setup.as_ref().map(Program::store) else { return client };
-        setup.log.insert(SETUP.into(), String::new());
+        setup.log.insert(SETUP_MARK.into(), String::new());
+
+        // Without a real client, the setup is the whole table.
         let Some(mut client) = client else { return Some(setup) };
+
         let count = self.client_programs().saturating_add(1);
-        (client.count, setup.nodes) = (Some(count), vec![Name(Endpoint::Client(count))]);
+        client.count = Some(count);
+        setup.nodes = vec![Name(Endpoint::Client(count))];
         client.other.push(setup);
         Some(client)
     }
 }
 
 impl stored::Scenario {
-    /// Returns the open form of a scenario that has passed its [check](Self::check). It leaves out values that the check refuses.
+    /// Returns the open form of a scenario that has passed its [check](Self::check). It leaves out values that the
+    /// check refuses.
     #[doc(hidden)]
     #[must_use]
     pub fn load(&self) -> Scenario {
-        self.load_with(&mut Vec::new())
+        self.load_noting_mistakes(&mut Vec::new())
     }
 
     /// Checks a scenario from outside, and returns its open form.
     #[doc(hidden)]
     pub fn load_checked(&self) -> Result<Scenario, WrongKey> {
         let mut mistakes = Vec::new();
-        let scenario = self.load_with(&mut mistakes);
-        mistakes.into_iter().next().map_or_else(|| scenario.check(), Err)?;
+        let scenario = self.load_noting_mistakes(&mut mistakes);
+        if let Some(mistake) = mistakes.into_iter().next() {
+            return Err(mistake);
+        }
+        scenario.check()?;
         Ok(scenario)
     }
 
-    fn load_with(&self, mistakes: &mut Vec<WrongKey>) -> Scenario {
+    /// Returns the open form. A value that cannot be parsed keeps its default, and adds to `mistakes`.
+    fn load_noting_mistakes(&self, mistakes: &mut Vec<WrongKey>) -> Scenario {
         let mut client = self.client.as_ref().map(|client| client.load("client", mistakes));
         let mut scenario = Scenario {
             program: self.program.as_ref().map(|program| program.load("program", mistakes)),
@@ -220,8 +188,12 @@ impl stored::Scenario {
             step: load_steps(&self.step),
             ..self.load_common()
         };
-        for entry in [ADDED, LATER] {
-            entry.load(scenario.node.remove(entry.name).map(|json| json.to_string()), &mut scenario, mistakes);
+
+        // The entries must leave `node`, or the nodes would get them as settings.
+        for keys in [ADDED_KEYS, LATER_KEYS] {
+            if let Some(json) = scenario.node.remove(keys.entry_name) {
+                keys.unpack(&json.to_string(), &mut scenario, mistakes);
+            }
         }
         scenario
     }
@@ -229,78 +201,110 @@ impl stored::Scenario {
     /// Returns the keys that this type has no field for. Faults that are switched off are left out.
     #[must_use]
     pub fn added(&self) -> AddedKeys {
-        let read = |json: &Setting| serde_json::from_str(&json.to_string()).ok();
-        let mut added: AddedKeys = self.node.get(ADDED.name).and_then(read).unwrap_or_default();
+        let mut added = match self.node.get(ADDED_KEYS.entry_name) {
+            Some(json) => serde_json::from_str(&json.to_string()).unwrap_or_default(),
+            None => AddedKeys::default(),
+        };
         for kind in &self.faults.without {
-            added.faults.leave_out(kind);
+            added.faults.remove(kind);
         }
         added
     }
 
     /// Sets the keys that this type has no field for.
     pub fn set_added(&mut self, added: &AddedKeys) {
-        self.node.remove(ADDED.name);
-        self.node.extend(added.to_json().map(|json| (ADDED.name.into(), Setting::Text(json))));
+        self.node.remove(ADDED_KEYS.entry_name);
+        if let Some(json) = added.to_json() {
+            self.node.insert(ADDED_KEYS.entry_name.into(), Setting::Text(json));
+        }
     }
 }
 
 /// Removes `[setup]` from the stored clients, and returns it.
 fn take_setup(client: &mut Option<Program>) -> Option<Program> {
-    let unmark = |program: &mut Program| program.log.remove(SETUP).is_some();
-    client.take_if(unmark).or_else(|| {
-        let client = client.as_mut()?;
-        let setup = client.other.pop_if(unmark)?;
-        client.count = client.count.map(|count| count.saturating_sub(1));
-        Some(Program { nodes: Vec::new(), ..setup })
-    })
+    let remove_mark = |program: &mut Program| program.log.remove(SETUP_MARK).is_some();
+
+    // Without a real client, the setup is the whole table.
+    if let Some(setup) = client.take_if(remove_mark) {
+        return Some(setup);
+    }
+
+    // Otherwise it is the last of the other clients, and `count` includes its machine.
+    let client = client.as_mut()?;
+    let setup = client.other.pop_if(remove_mark)?;
+    client.count = client.count.map(|count| count.saturating_sub(1));
+    Some(Program { nodes: Vec::new(), ..setup })
 }
 
 impl Program {
+    /// Returns the stored form, which has the newer keys among its log rules.
     fn store(&self) -> stored::Program {
         let mut stored = self.store_common();
         stored.protocol = self.protocol.as_ref().map(ToString::to_string);
         stored.other = self.other.iter().map(Self::store).collect();
-        stored.log.extend(self.start.as_ref().map(|start| (START.into(), start.to_string())));
-        stored.log.extend(self.restart.as_ref().map(|restart| (RESTART.into(), restart.to_string())));
-        stored.log.extend(LATER_OF_PROGRAM.store(&mut self.clone()));
+
+        if let Some(start) = &self.start {
+            stored.log.insert(START_ENTRY.into(), start.to_string());
+        }
+        if let Some(restart) = &self.restart {
+            stored.log.insert(RESTART_ENTRY.into(), restart.to_string());
+        }
+        if let Some(json) = LATER_PROGRAM_KEYS.pack(&mut self.clone()) {
+            stored.log.insert(LATER_PROGRAM_KEYS.entry_name.into(), json);
+        }
         stored
     }
 }
 
 impl stored::Program {
+    /// Returns the open form. `table` is the path of this program in mistakes, such as `client.other.0`.
     fn load(&self, table: &str, mistakes: &mut Vec<WrongKey>) -> Program {
         let mut program = self.load_common();
-        program.protocol = parse(self.protocol.clone(), format!("{table}.protocol"), mistakes);
-        program.start = parse(program.log.remove(START), format!("{table}.start"), mistakes);
-        program.restart = parse(program.log.remove(RESTART), format!("{table}.restart"), mistakes);
-        LATER_OF_PROGRAM.load(program.log.remove(LATER_OF_PROGRAM.name), &mut program, mistakes);
-        for (place, other) in self.other.iter().enumerate() {
-            program.other.push(other.load(&format!("{table}.other.{place}"), mistakes));
+        program.protocol = parse_key(self.protocol.clone(), format!("{table}.protocol"), mistakes);
+
+        // Take the newer keys out of the log rules.
+        program.start = parse_key(program.log.remove(START_ENTRY), format!("{table}.start"), mistakes);
+        program.restart = parse_key(program.log.remove(RESTART_ENTRY), format!("{table}.restart"), mistakes);
+        if let Some(json) = program.log.remove(LATER_PROGRAM_KEYS.entry_name) {
+            LATER_PROGRAM_KEYS.unpack(&json, &mut program, mistakes);
+        }
+
+        for (index, other) in self.other.iter().enumerate() {
+            program.other.push(other.load(&format!("{table}.other.{index}"), mistakes));
         }
         program
     }
 }
 
-fn parse<T: FromStr<Err = String>>(text: Option<String>, key: String, mistakes: &mut Vec<WrongKey>) -> Option<T> {
-    text?.parse().map_err(|what| mistakes.push(WrongKey { key, what })).ok()
+/// Parses the text of an optional key. A wrong text gives `None`, and adds to `mistakes`.
+fn parse_key<T: FromStr<Err = String>>(text: Option<String>, key: String, mistakes: &mut Vec<WrongKey>) -> Option<T> {
+    match text?.parse() {
+        Ok(value) => Some(value),
+        Err(what) => {
+            mistakes.push(WrongKey { key, what });
+            None
+        }
+    }
 }
 
 /// An action that [`stored::Act`] has no variant for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Carried {
     act: Act,
-    /// The same action, if release 0.1.3 had it.
+    /// The same action, if release 0.1.3 had it. [`stored::Act::added`] returns a reference, so it must live here.
     added: Option<AddedAct>,
 }
 
-fn carry(act: Act) -> stored::Act {
+/// Stores a newer action inside an `expect` step whose fact is always true. A [`Fact`] has no public fields, so it can
+/// have one more without breaking users' code.
+fn wrap_in_expect(act: Act) -> stored::Act {
     let added = if let Act::Kill(node) = act { Some(AddedAct::Kill(node)) } else { None };
     let mut fact = Fact::always();
     fact.carried = Some(Box::new(Carried { act, added }));
     stored::Act::Expect(fact)
 }
 
-/// Defines the conversion of actions, from the variants that both types have.
+/// Defines `store` and `load` for actions. The listed variants exist in both twins, with the same fields.
 macro_rules! common_variants {
     ($($variant:ident $fields:tt)*) => {
         impl Act {
@@ -309,7 +313,7 @@ macro_rules! common_variants {
             pub fn store(self) -> stored::Act {
                 match self {
                     $(Self::$variant $fields => stored::Act::$variant $fields,)*
-                    newer => carry(newer),
+                    newer => wrap_in_expect(newer),
                 }
             }
         }
@@ -338,7 +342,7 @@ common_variants! {
 
 impl From<AddedAct> for stored::Act {
     fn from(AddedAct::Kill(node): AddedAct) -> Self {
-        carry(Act::Kill(node))
+        wrap_in_expect(Act::Kill(node))
     }
 }
 
@@ -346,7 +350,8 @@ impl stored::Act {
     /// Returns the added action that this one carries.
     #[must_use]
     pub fn added(&self) -> Option<&AddedAct> {
-        if let Self::Expect(fact) = self { fact.carried.as_ref()?.added.as_ref() } else { None }
+        let Self::Expect(fact) = self else { return None };
+        fact.carried.as_ref()?.added.as_ref()
     }
 }
 
