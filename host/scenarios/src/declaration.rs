@@ -1,6 +1,8 @@
-//! The declaration of a guest: the settings that are worth testing, and the random faults that not every Raft survives.
+//! Reads the declaration of a guest, and fits a scenario to it.
 //!
-//! A guest has it as a text in its module, so that raftbox can read it without running the guest:
+//! A *guest* is a Raft node written for raftbox. Its *declaration* names the settings that are worth testing, and the
+//! random faults that it survives although not every Raft does. The declaration is a text in the guest's module, so
+//! raftbox can read it without running the guest:
 //!
 //! ```toml
 //! survives = ["replace"]
@@ -9,10 +11,16 @@
 //! batch = [1, 8, 64]
 //! ```
 //!
-//! Tools that start new runs merge it into the scenario. So a plan is complete, and a replay needs no declaration.
+//! With this one, each seed draws one of three values for the setting `batch`, and the fault `replace` may happen.
 //!
-//! The built-in scenarios and profiles are written for the built-in node. For another guest, [`Scenario::fit`] replaces what
-//! is specific to that node. What a user's own file says stays.
+//! The built-in scenarios, and the *profiles* that supply defaults, are written for the built-in node. For another
+//! guest, [`Scenario::fit`] replaces the parts that are specific to that node. The order of precedence is:
+//!
+//! 1. the keys that a user's own file writes ([`OwnFile`]),
+//! 2. the declaration,
+//! 3. the built-in scenario or the profile.
+//!
+//! Tools fit the scenario before they start a new run. So a saved run is complete, and a replay needs no declaration.
 
 use super::mistake::{Mistake, find, unknown};
 use super::swarm::SNAPSHOT_BYTES;
@@ -20,11 +28,12 @@ use super::{Scenario, Setting, version};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 
-/// The random faults that only nodes with a declaration get. `replace` brings a member back under its old number, with an
-/// empty disk, which many Rafts forbid. The claim has a condition: [`raftbox_check::assumptions::NUMBERS`].
-const DECLARED: &[&str] = &["replace"];
+/// The random faults that only nodes with a declaration get. `replace` brings a member back under its old number, with
+/// an empty disk, which many Rafts forbid. The claim has a condition: [`raftbox_check::assumptions::NUMBERS`].
+const OPT_IN_FAULTS: &[&str] = &["replace"];
 
-/// The switches that a walk draws for any guest.
+/// The switches that a walk draws for any guest. A *walk* is a run of random large steps, such as whole elections.
+// RENAME: WALK_SWITCHES
 pub const SWITCHES: [&str; 5] = ["no_op", "pre_vote", "sticky_leader", "check_quorum", "lease"];
 
 /// The declaration of a guest.
@@ -41,7 +50,7 @@ pub struct Declaration {
 
 impl Declaration {
     /// Whether the guest survives this kind of fault.
-    fn has(&self, kind: &str) -> bool {
+    fn survives_fault(&self, kind: &str) -> bool {
         self.survives.iter().any(|survived| survived == kind)
     }
 
@@ -52,25 +61,33 @@ impl Declaration {
     pub fn read(text: &str) -> Result<Self, Mistake> {
         const FILE: &str = "declaration";
         let declaration: Self = crate::reader::read_file(FILE, text)?;
-        let mistake = |key: &str, what| Mistake::at(FILE, text, find(text, key), what);
-        if let Some(kind) = declaration.survives.iter().find(|kind| !DECLARED.contains(&kind.as_str())) {
-            return Err(mistake("survives", unknown("random fault to declare", kind, DECLARED)));
+        let mistake_at = |key: &str, what| Mistake::at(FILE, text, find(text, key), what);
+
+        for kind in &declaration.survives {
+            if !OPT_IN_FAULTS.contains(&kind.as_str()) {
+                return Err(mistake_at("survives", unknown("random fault to declare", kind, OPT_IN_FAULTS)));
+            }
         }
-        version::check_draws(&declaration.draw).map_err(|wrong| mistake(&wrong.key, wrong.what))?;
-        if let Some((key, _)) = declaration.draw.iter().find(|(_, values)| values.is_empty()) {
-            return Err(mistake(&format!("draw.{key}"), format!("{key} has no values; expected at least one")));
+
+        // The rules for `[draw]` are those of a scenario, except that no list may be empty.
+        version::check_draws(&declaration.draw).map_err(|wrong| mistake_at(&wrong.key, wrong.what))?;
+        for (key, values) in &declaration.draw {
+            if values.is_empty() {
+                return Err(mistake_at(&format!("draw.{key}"), format!("{key} has no values; expected at least one")));
+            }
         }
         Ok(declaration)
     }
 }
 
-/// The keys that a user's own scenario file writes.
+/// A user's own scenario file. A [`Scenario`] has all defaults filled in, so only this text shows which keys the user
+/// wrote.
 #[derive(Clone, Copy, Debug, Default)]
 #[doc(hidden)]
 pub struct OwnFile<'a> {
     /// The text of the file; empty for a built-in scenario.
     pub text: &'a str,
-    /// The variant in use.
+    /// The name of the table `[variant.NAME]` in use, which overrides keys of the file.
     pub variant: Option<&'a str>,
 }
 
@@ -79,79 +96,110 @@ impl OwnFile<'_> {
     #[doc(hidden)]
     #[must_use]
     pub fn has(&self, key: &str) -> bool {
-        let in_variant = |variant| find(self.text, &format!("variant.{variant}.{key}")).is_some();
-        !self.text.is_empty() && (find(self.text, key).is_some() || self.variant.is_some_and(in_variant))
+        if self.text.is_empty() {
+            return false;
+        }
+        let is_in_text = |path: &str| find(self.text, path).is_some();
+        is_in_text(key) || self.variant.is_some_and(|variant| is_in_text(&format!("variant.{variant}.{key}")))
     }
 }
 
 impl Scenario {
     /// Gives all nodes a setting. Seeds do not draw it then.
     #[doc(hidden)]
+    // RENAME: pin_setting
     pub fn set(&mut self, key: &str, setting: Setting) {
-        self.keep_snapshot_bytes(key);
+        if key == SNAPSHOT_BYTES {
+            self.stop_drawing_snapshot_bytes();
+        }
         self.node.insert(key.to_owned(), setting);
     }
 
-    /// Removes the sizes of snapshots that seeds draw, if a setting replaces them.
-    fn keep_snapshot_bytes(&mut self, key: &str) {
-        if let Some(compact) = self.faults.compact.as_mut().filter(|_| key == SNAPSHOT_BYTES) {
+    /// Removes the log sizes of the fault `compact`. Unlike a value from `[draw]`, a size that a seed draws from them
+    /// would override `snapshot_bytes` in `[node]`.
+    fn stop_drawing_snapshot_bytes(&mut self) {
+        if let Some(compact) = &mut self.faults.compact {
             compact.at.clear();
         }
     }
 
     /// Lets the settings in a user's own file win over those that seeds draw.
     #[doc(hidden)]
-    pub fn prefer(&mut self, written: OwnFile<'_>) {
-        if written.has("node.snapshot_bytes") && !written.has("faults.compact") {
-            self.keep_snapshot_bytes(SNAPSHOT_BYTES);
+    // RENAME: prefer_written_settings
+    pub fn prefer(&mut self, file: OwnFile<'_>) {
+        if file.has("node.snapshot_bytes") && !file.has("faults.compact") {
+            self.stop_drawing_snapshot_bytes();
         }
     }
 
-    /// Fits a built-in scenario to a guest with this declaration: seeds draw the settings of this guest, and only faults happen
-    /// that it survives.
+    /// Fits a built-in scenario to a guest with this declaration: seeds draw the settings of this guest, and only
+    /// faults happen that it survives.
     pub fn fit_guest(&mut self, declaration: &Declaration) {
-        self.fit_except(declaration, &|_| false);
+        self.fit_unwritten_keys(declaration, &|_| false);
     }
 
-    /// Fits a scenario to a guest with this declaration, except for what a user's own file says: seeds draw the settings of
-    /// this guest, and only faults happen that it survives.
+    /// Like [`fit_guest`](Self::fit_guest), but keeps each key that a user's own file writes.
     #[doc(hidden)]
-    pub fn fit(&mut self, declaration: &Declaration, written: OwnFile<'_>) {
-        self.fit_except(declaration, &|key| written.has(key));
+    pub fn fit(&mut self, declaration: &Declaration, file: OwnFile<'_>) {
+        self.fit_unwritten_keys(declaration, &|key| file.has(key));
     }
 
-    /// Fits a scenario to a guest, except for some keys. The page calls this without a reader for TOML.
-    fn fit_except(&mut self, declaration: &Declaration, has: &dyn Fn(&str) -> bool) {
-        let is_written = |key: &str| has(&format!("draw.{key}"));
-        // The keys stay, with empty lists: a link stores only the differences from the profile, and cannot remove a key.
-        let stays = |key: &str| is_written(key) || self.faults.walk && SWITCHES.contains(&key);
-        self.draw.iter_mut().filter(|(key, _)| !stays(key)).for_each(|(_, values)| values.clear());
+    /// Fits a scenario to a guest, except for the keys that the user wrote.
+    ///
+    /// It takes a function instead of an [`OwnFile`], so that the web page can call it without a parser for TOML.
+    fn fit_unwritten_keys(&mut self, declaration: &Declaration, is_written: &dyn Fn(&str) -> bool) {
+        let is_written_draw = |setting: &str| is_written(&format!("draw.{setting}"));
+
+        // Stop drawing the settings of the built-in node. Their keys stay, with empty lists: a share link stores only
+        // the differences from the profile, and cannot remove a key.
+        for (setting, values) in &mut self.draw {
+            let is_walk_switch = self.faults.walk && SWITCHES.contains(&setting.as_str());
+            if !is_written_draw(setting) && !is_walk_switch {
+                values.clear();
+            }
+        }
+
+        // Draw the guest's settings instead, but only if the scenario lets each seed vary its faults too.
         if self.faults.swarm || self.faults.walk {
-            let declared = declaration.draw.iter().filter(|(key, _)| !is_written(key));
-            self.draw.extend(declared.map(|(key, values)| (key.clone(), values.clone())));
+            for (setting, values) in &declaration.draw {
+                if !is_written_draw(setting) {
+                    self.draw.insert(setting.clone(), values.clone());
+                }
+            }
         }
-        for kind in self.left_to_declarations(has) {
-            self.faults.without.retain(|off| off != kind || !declaration.has(kind));
+
+        // Allow the faults that the guest has declared, and switch off the others.
+        for kind in self.faults_left_to_declarations(is_written) {
+            if declaration.survives_fault(kind) {
+                self.faults.without.retain(|switched_off| switched_off != kind);
+            }
         }
-        self.spare_except(declaration, has);
+        self.switch_off_undeclared_faults(declaration, is_written);
     }
 
-    /// Switches off the faults that another build in the cluster does not survive, unless a user's own file asks for them.
+    /// Switches off the faults that another build in the cluster does not survive, unless a user's own file asks for
+    /// them.
     #[doc(hidden)]
-    pub fn spare(&mut self, declaration: &Declaration, written: OwnFile<'_>) {
-        self.spare_except(declaration, &|key| written.has(key));
+    // RENAME: limit_faults_to
+    pub fn spare(&mut self, declaration: &Declaration, file: OwnFile<'_>) {
+        self.switch_off_undeclared_faults(declaration, &|key| file.has(key));
     }
 
-    fn spare_except(&mut self, declaration: &Declaration, has: &dyn Fn(&str) -> bool) {
-        for kind in self.left_to_declarations(has).filter(|kind| !declaration.has(kind)) {
-            self.faults.switch_off(kind).expect("it is a kind");
+    fn switch_off_undeclared_faults(&mut self, declaration: &Declaration, is_written: &dyn Fn(&str) -> bool) {
+        for kind in self.faults_left_to_declarations(is_written) {
+            if !declaration.survives_fault(kind) {
+                self.faults.switch_off(kind).expect("it is a kind");
+            }
         }
     }
 
-    /// Returns the faults that happen only if the guests declare them.
-    fn left_to_declarations<'a>(&self, has: &'a dyn Fn(&str) -> bool) -> impl Iterator<Item = &'static str> + use<'a> {
-        let is_forced = self.faults.unsafe_replace;
-        DECLARED.iter().copied().filter(move |kind| !is_forced && !has(&format!("faults.{kind}")))
+    /// Returns the faults that happen only if the guests declare them. A user overrides that by writing the fault's
+    /// key, or by `unsafe_replace`.
+    fn faults_left_to_declarations(&self, is_written: &dyn Fn(&str) -> bool) -> Vec<&'static str> {
+        if self.faults.unsafe_replace {
+            return Vec::new();
+        }
+        OPT_IN_FAULTS.iter().copied().filter(|kind| !is_written(&format!("faults.{kind}"))).collect()
     }
 }
 

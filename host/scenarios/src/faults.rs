@@ -1,27 +1,47 @@
-//! Random faults: their kinds, how often they happen, and how long they last.
+//! The table `[faults]` of a scenario: the kinds of random faults, how often they happen, and how long they last.
 //!
-//! Raft does not promise to survive `misdirect`, `lie`, `wipe` and `swap`, so `chaos` has none of them. `rot` damages a
-//! node permanently, since the node stops itself. So `rot` and these four hit at most `budget` nodes, always the same
-//! ones. If the members may change, they hit no node, since the majority is not known in advance.
+//! ```toml
+//! [faults]
+//! crash = { every = "2s", lasts = "500ms" }
+//! ```
+//!
+//! This file only describes and checks the faults. [`crate::swarm`] varies them for each seed, and the scheduler of
+//! `raftbox-sim` draws their times and their victims. They happen in the *fault window*, the first part of a run. The
+//! nodes are either *guests*, Raft nodes written for raftbox, or *programs*, ordinary servers.
+//!
+//! The call of `faults!` below has one row for each kind. It defines both the field of [`Faults`] and the variant of
+//! [`FaultKind`]. Other code asks for the kinds with a [`FaultTrait`], and keeps no list of its own. The manual is
+//! generated from the comments of the rows and fields.
+//!
+//! # Faults that could break a correct Raft
+//!
+//! Raft does not promise to survive `misdirect`, `lie`, `wipe` and `swap`, so the profile `chaos` has none of them.
+//! `rot` damages a node permanently, since the node stops itself. So `rot` and these four hit at most `budget` nodes,
+//! always the same ones. If the members may change, they hit no node, since the majority is not known in advance.
 //!
 //! `replace` always removes the same member. Two replaced nodes could elect a third one that does not know of their
 //! removal, since an empty disk does not remember a vote.
 //!
-//! The table in `faults!` has each kind once. Other code asks it for the kinds with a [`FaultTrait`], and keeps no list of its own.
 //! If Raft need not survive a kind, [`raftbox_check::assumptions`] names it too.
 
 use super::fact::Fact;
 use super::mistake::{Checked, unknown, wrong};
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::units::Ratio;
-use raftbox_event::units::{Size, Span, Spans};
+use raftbox_event::units::{Ratio, Size, Span, Spans};
 use serde::{Deserialize, Serialize};
 use std::ops::Not;
+
+/// The largest drift of a clock, in parts per million.
+pub(super) const DRIFT_MAX: u32 = 900_000;
+
+/// The shortest `every` of a fault, and the shortest `period` of a flapping link: 1 ms.
+const INTERVAL_MIN: Span = Span(1_000);
 
 /// A trait that several kinds of faults share.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultTrait {
-    /// It hits machines, and a program can be spared. If it hits several at once, its schedule asks `Scenario::spares` for each.
+    /// It hits machines, and the `without` of a program can spare its own. If the kind hits several machines at once,
+    /// its schedule asks `Scenario::spares` for each.
     Machine,
     /// It cuts links.
     Cut,
@@ -31,41 +51,59 @@ pub enum FaultTrait {
     Lasting,
     /// It is a request to a Raft guest. Programs have such a kind only if their operator has the request.
     Request,
-    /// Only programs have it. It has draws of its own, so it changes no other fault of a seed. Bursts do not have it.
+    /// Only programs have it. It draws its own random numbers, so it changes no other fault of a seed. A `burst` never
+    /// includes it.
+    // RENAME: ProgramsOnly
     OfPrograms,
-    /// A search reports a gap if it never happens, also with the profile `chaos`. The other kinds of `chaos` need not fit each cluster.
+    /// A search over seeds reports it as untested if it never happens, also with the profile `chaos`. The other kinds
+    /// of `chaos` need not fit each cluster.
     Required,
 }
 
-/// Defines the kinds. A row has the key in `[faults]` and its type, the variant with the key of its draws, and the traits.
+/// Defines [`Faults`] and [`FaultKind`] from one row for each kind:
+///
+/// ```text
+/// pause: Recurring = Pause(2) [Machine],
+/// │      │           │     │   └─ its `FaultTrait`s
+/// │      │           │     └─ the number that selects its stream of random numbers
+/// │      │           └─ its variant of `FaultKind`
+/// │      └─ the type of its value
+/// └─ its key in `[faults]`, and its field of `Faults`
+/// ```
 macro_rules! faults {
     ($($(#[$about:meta])* $key:ident: $type:ty = $kind:ident($draw:literal) [$($trait:ident),*],)*) => {
         /// Random faults. Each kind happens once in `every` on average, and lasts for a random time.
         #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
         #[serde(default, deny_unknown_fields)]
         pub struct Faults {
-            /// The time at which random faults begin. `[network]` and a guest's `sites` apply in the whole fault window.
+            /// The time at which random faults begin. `[network]` and a guest's `sites` apply in the whole fault
+            /// window.
             pub from: Span,
             /// The time at which they end. Default: the end of `for`.
             pub until: Span,
-            /// A fact to wait for, such as `"a leader is known"`. `from` and `until` count from then. The run fails if it is never true.
+            /// A fact to wait for, such as `"a leader is known"`. `from` and `until` count from then. The run fails if
+            /// it is never true.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub once: Option<Fact>,
-            /// Whether each seed has its own mix, because some bugs never show if every fault happens all the time. A seed leaves out some
-            /// kinds, and varies the rates of the others and of `[network]`. Half of the seeds set `disk.survive` to 0 or 1.
+            /// Whether each seed has its own mix, because some bugs never show if every fault happens all the time. A
+            /// seed leaves out some kinds, and varies the rates of the others and of `[network]`. Half of the seeds set
+            /// `disk.survive` to 0 or 1.
             #[serde(skip_serializing_if = "Not::not")]
             pub swarm: bool,
-            /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their only random fault.
+            /// Whether random large steps follow those of the file. Only guests can *walk*, and `sites` is then their
+            /// only random fault.
             #[serde(skip_serializing_if = "Not::not")]
             pub walk: bool,
             /// Whether `replace` wipes a guest's disk as soon as its removal is committed, and also happens in runs
             /// with the fault `members`. Even a correct Raft can then violate properties.
             #[serde(skip_serializing_if = "Not::not")]
             pub unsafe_replace: bool,
-            /// Whether raftbox may heal only a majority after the fault window, which must then serve clients alone. Programs ignore it.
+            /// Whether raftbox may heal only a majority after the fault window, which must then serve clients alone.
+            /// Programs ignore it.
             #[serde(skip_serializing_if = "Not::not")]
             pub core: bool,
-            /// The number of voters that `rot`, `misdirect`, `lie`, `wipe` and `swap` may damage. Default: the largest minority.
+            /// The number of voters that `rot`, `misdirect`, `lie`, `wipe` and `swap` may damage. Default: the largest
+            /// minority.
             #[serde(skip_serializing_if = "Option::is_none")]
             pub budget: Option<u32>,
             /// The kinds that are switched off. A seed mixes the other kinds as before.
@@ -74,7 +112,7 @@ macro_rules! faults {
             $($(#[$about])* #[serde(skip_serializing_if = "Option::is_none")] pub $key: Option<$type>,)*
         }
 
-        /// A kind of random fault. Its number is the key of its draws, so it must stay.
+        /// A kind of random fault. Its number selects its random numbers, so another number would change saved runs.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[allow(missing_docs, reason = "`Faults` describes the kinds")]
         pub enum FaultKind {
@@ -87,6 +125,7 @@ macro_rules! faults {
 
             /// Returns its key in `[faults]`.
             #[must_use]
+            // RENAME: key
             pub const fn word(self) -> &'static str {
                 match self {
                     $(Self::$kind => stringify!($key),)*
@@ -95,6 +134,7 @@ macro_rules! faults {
 
             /// Whether it has a trait.
             #[must_use]
+            // RENAME: has_trait
             pub fn is(self, wanted: FaultTrait) -> bool {
                 let traits: &[FaultTrait] = match self {
                     $(Self::$kind => &[$(FaultTrait::$trait),*],)*
@@ -107,7 +147,7 @@ macro_rules! faults {
             /// The names of all kinds.
             pub const KINDS: &[&str] = &[$(stringify!($key)),*];
 
-            /// Whether the scenario has a kind, which `without` can switch off.
+            /// Whether the scenario has a value for a kind, even if `without` switches the kind off.
             #[must_use]
             pub fn has(&self, kind: FaultKind) -> bool {
                 match kind {
@@ -115,14 +155,19 @@ macro_rules! faults {
                 }
             }
 
-            /// The kinds that the scenario has, each with its mean interval.
+            /// Returns the kinds that the scenario has, each with its `every`. `sites` has none, and is left out.
+            // RENAME: intervals_mut
             pub fn every(&mut self) -> Vec<(FaultKind, &mut Span)> {
-                let mut every = Vec::new();
-                $(every.extend(self.$key.as_mut().and_then(Recurs::every).map(|every| (FaultKind::$kind, every)));)*
-                every
+                let mut intervals = Vec::new();
+                $(
+                    if let Some(interval) = self.$key.as_mut().and_then(FaultTable::interval_mut) {
+                        intervals.push((FaultKind::$kind, interval));
+                    }
+                )*
+                intervals
             }
 
-            /// Leaves out a kind.
+            /// Removes the value of a kind.
             pub fn leave_out(&mut self, kind: FaultKind) {
                 match kind {
                     $(FaultKind::$kind => self.$key = None,)*
@@ -132,7 +177,7 @@ macro_rules! faults {
     };
 }
 
-// The mix of a seed draws for the rows in this order, so a new row belongs at the end.
+// `swarm` draws for the rows in this order, so a new row belongs at the end.
 faults! {
     /// A node crashes and restarts. It can lose unsynced writes.
     crash: Crashes = Crash(1) [Machine, Required],
@@ -175,7 +220,8 @@ faults! {
     lie: Recurring = Lie(20) [Machine, Lasting, Required],
     /// A node crashes, and restarts with an empty disk.
     wipe: Recurring = Wipe(21) [Machine, Lasting, Required],
-    /// Two nodes crash, and restart with each other's disks. It needs a `budget` of at least 2. With 2, half of the swaps are skipped.
+    /// Two nodes crash, and restart with each other's disks. It needs a `budget` of at least 2. With 2, half of the
+    /// swaps are skipped.
     swap: Recurring = Swap(22) [Lasting, Required],
     /// The fault points of a guest fire, or the failpoints of a Go server.
     sites: Sites = Sites(0) [],
@@ -183,13 +229,16 @@ faults! {
     transfer: Rare = Transfer(23) [Request],
     /// A client, or the operator of programs, asks to make nodes voters or learners, or to remove them.
     members: Rare = Members(24) [Request],
-    /// A member is removed, and joins again with an empty disk. Guests need three voters, and omit it in runs with `members`.
+    /// A member is removed, and joins again with an empty disk. Guests need three voters, and omit it in runs with
+    /// `members`.
     replace: Recurring = Replace(25) [Request],
     /// A client of guests asks a node to take a snapshot.
     compact: Compactions = Compact(26) [Request],
-    /// Two or three other kinds of the run happen at nearly the same time: any but `sites`, `replace` and those of programs.
+    /// Two or three other kinds of the run happen at nearly the same time: any but `sites`, `replace` and those of
+    /// programs.
     burst: Bursts = Burst(27) [],
-    /// For programs: A program gets SIGKILL, and restarts. Its machine stays on, so its writes stay and its connections close.
+    /// For programs: A program gets SIGKILL, and restarts. Its machine stays on, so its writes stay and its connections
+    /// close.
     kill: Recurring = Kill(28) [OfPrograms, Machine],
     /// For programs: The same with SIGTERM. A program that still runs after `lasts` gets SIGKILL.
     terminate: Recurring = Terminate(29) [OfPrograms, Machine, Required],
@@ -212,17 +261,25 @@ faults! {
 impl FaultKind {
     /// Returns the kind with this key.
     #[must_use]
-    pub fn named(word: &str) -> Option<Self> {
-        Self::ALL.iter().copied().find(|kind| kind.word() == word)
+    // RENAME: from_key
+    pub fn named(key: &str) -> Option<Self> {
+        Self::ALL.iter().copied().find(|kind| kind.word() == key)
     }
 
     /// Returns the kinds that have a trait.
+    // RENAME: all_with
     pub fn with(wanted: FaultTrait) -> impl Iterator<Item = Self> {
         Self::ALL.iter().copied().filter(move |kind| kind.is(wanted))
     }
 }
 
-/// Faults that wait for a line.
+/// The value of one kind in `[faults]`, such as `{ every = "2s", lasts = "500ms" }`.
+trait FaultTable {
+    /// Returns the mean time between two faults of the kind, if it has one.
+    fn interval_mut(&mut self) -> Option<&mut Span>;
+}
+
+/// Faults that wait until a server prints a certain line.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
@@ -235,19 +292,13 @@ pub struct AfterLines {
     pub lines: Vec<String>,
 }
 
-impl Recurs for AfterLines {
-    fn every(&mut self) -> Option<&mut Span> {
+impl FaultTable for AfterLines {
+    fn interval_mut(&mut self) -> Option<&mut Span> {
         Some(&mut self.every)
     }
 }
 
-/// A kind of fault in a file.
-trait Recurs {
-    /// The mean time between two faults of the kind.
-    fn every(&mut self) -> Option<&mut Span>;
-}
-
-/// Defines the tables of kinds with a mean interval.
+/// Defines structs that implement [`FaultTable`]. Each has the field `every`, and then the listed ones.
 macro_rules! kinds {
     ($($(#[$about:meta])* $name:ident { $($(#[$key_about:meta])* $key:ident: $type:ty,)* })*) => {$(
         $(#[$about])*
@@ -259,8 +310,8 @@ macro_rules! kinds {
             $($(#[$key_about])* pub $key: $type,)*
         }
 
-        impl Recurs for $name {
-            fn every(&mut self) -> Option<&mut Span> {
+        impl FaultTable for $name {
+            fn interval_mut(&mut self) -> Option<&mut Span> {
                 Some(&mut self.every)
             }
         }
@@ -291,7 +342,7 @@ kinds! {
         /// The duration.
         lasts: Spans,
         /// The most groups of a partition. Default: `2`.
-        #[serde(default = "two", skip_serializing_if = "is_two")]
+        #[serde(default = "default_groups", skip_serializing_if = "is_default_groups")]
         groups: u32,
     }
     /// Flapping links.
@@ -328,7 +379,7 @@ kinds! {
     }
 }
 
-/// Fault points that fire in guests. A guest asks at each visit to one.
+/// Fault points: lines at which a node asks the host whether it should take a rare path. If so, the point *fires*.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Sites {
@@ -338,8 +389,8 @@ pub struct Sites {
     pub fires: Ratio,
 }
 
-impl Recurs for Sites {
-    fn every(&mut self) -> Option<&mut Span> {
+impl FaultTable for Sites {
+    fn interval_mut(&mut self) -> Option<&mut Span> {
         None
     }
 }
@@ -348,28 +399,28 @@ const fn never() -> Ratio {
     Ratio::NEVER
 }
 
-const fn two() -> u32 {
+const fn default_groups() -> u32 {
     2
 }
 
-#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde asks so")]
-fn is_two(groups: &u32) -> bool {
-    *groups == 2
+#[allow(clippy::trivially_copy_pass_by_ref, reason = "serde passes a reference")]
+fn is_default_groups(groups: &u32) -> bool {
+    *groups == default_groups()
 }
 
-/// The largest drift, in parts per million.
-pub(super) const DRIFT_MAX: u32 = 900_000;
-
 impl Faults {
-    /// Switches a kind off, if the scenario has it.
+    /// Adds a kind to `without`, if it can happen. Its value stays, so that each seed varies the other kinds as before.
     ///
     /// # Errors
     /// If there is no such kind. The message has the names of all kinds, or the similar one.
-    pub fn switch_off(&mut self, kind: &str) -> Result<(), String> {
-        let Some(known) = FaultKind::named(kind) else { return Err(unknown("random fault", kind, Self::KINDS)) };
-        // A cluster gets the kinds of programs only after raftbox has timed its elections, so `has` can still be false for them.
-        if (self.has(known) || self.walk || known.is(FaultTrait::OfPrograms)) && !self.is_off(known) {
-            self.without.push(kind.to_owned());
+    pub fn switch_off(&mut self, key: &str) -> Result<(), String> {
+        let Some(kind) = FaultKind::named(key) else { return Err(unknown("random fault", key, Self::KINDS)) };
+
+        // A kind can happen without a value here. A walk draws its own faults, and a cluster gets the kinds of programs
+        // only after raftbox has timed its elections.
+        let can_happen = self.has(kind) || self.walk || kind.is(FaultTrait::OfPrograms);
+        if can_happen && !self.is_off(kind) {
+            self.without.push(key.to_owned());
             self.without.shared_sort();
         }
         Ok(())
@@ -381,13 +432,15 @@ impl Faults {
         self.without.iter().any(|off| off == kind.word())
     }
 
-    /// Removes the kinds that are switched off. `crash` takes `rare` with it.
+    /// Removes the kinds that are switched off, and empties `without`. `rare` is a crash too, so it goes with `crash`.
     pub fn leave_out_switched_off(&mut self) {
         if self.is_off(FaultKind::Crash) {
             self.rare = None;
         }
-        for kind in std::mem::take(&mut self.without).iter().filter_map(|word| FaultKind::named(word)) {
-            self.leave_out(kind);
+        for key in std::mem::take(&mut self.without) {
+            if let Some(kind) = FaultKind::named(&key) {
+                self.leave_out(kind);
+            }
         }
     }
 
@@ -396,50 +449,83 @@ impl Faults {
     /// # Errors
     /// The wrong key, and the mistake.
     pub(super) fn check(&self, nodes: u32, has_programs: bool) -> Checked {
-        let no = |key: &str, what: String| wrong(format!("faults.{key}"), what);
+        self.check_window()
+            .and_then(|()| self.check_kinds(has_programs))
+            .and_then(|()| self.check_values(nodes))
+            .map_err(|mistake| mistake.within("faults"))
+    }
+
+    /// Checks that the faults do not end before they begin. An `until` of 0 means the end of the fault window.
+    fn check_window(&self) -> Checked {
         let Self { from, until, .. } = self;
         if until.0 != 0 && until < from {
-            return no("until", format!("until is {until}; expected a time after from, {from}"));
+            return wrong("until", format!("until is {until}; expected a time after from, {from}"));
         }
+        Ok(())
+    }
+
+    /// Checks that each kind exists, and that these nodes can have it.
+    fn check_kinds(&self, has_programs: bool) -> Checked {
         if let Some(kind) = self.without.iter().find(|kind| !Self::KINDS.contains(&kind.as_str())) {
-            return no("without", unknown("random fault", kind, Self::KINDS));
+            return wrong("without", unknown("random fault", kind, Self::KINDS));
         }
-        if self.walk && has_programs {
-            return no("walk", "only Raft guests take large steps; use the profile `chaos`".into());
-        }
-        // A walk draws its own faults. Together with other random faults, they could damage a majority.
-        if self.walk
-            && let Some((kind, _)) = self.clone().every().first()
-        {
-            let kind = kind.word();
-            return no(kind, format!("a walk draws its own faults; remove `{kind}`, or use the profile `chaos`"));
-        }
-        match FaultKind::with(FaultTrait::OfPrograms).find(|kind| !has_programs && self.has(*kind)) {
-            Some(kind @ (FaultKind::Kill | FaultKind::Terminate)) => {
-                return no(kind.word(), "only programs get signals; use crash".into());
+
+        if self.walk {
+            if has_programs {
+                return wrong("walk", "only Raft guests take large steps; use the profile `chaos`");
             }
-            Some(kind) => return no(kind.word(), format!("only programs have the fault {}", kind.word())),
-            None => {}
+            // A walk draws its own faults. Together with other random faults, they could damage a majority.
+            if let Some((kind, _)) = self.clone().every().first() {
+                let key = kind.word();
+                return wrong(key, format!("a walk draws its own faults; remove `{key}`, or use the profile `chaos`"));
+            }
         }
-        if let Some((kind, every)) = self.clone().every().into_iter().find(|(_, every)| **every < Span(1_000)) {
-            let kind = kind.word();
-            return no(kind, format!("every of {kind} is {every}; expected at least 1ms"));
+
+        if !has_programs && let Some(kind) = FaultKind::with(FaultTrait::OfPrograms).find(|kind| self.has(*kind)) {
+            let key = kind.word();
+            return match kind {
+                FaultKind::Kill | FaultKind::Terminate => wrong(key, "only programs get signals; use crash"),
+                _ => wrong(key, format!("only programs have the fault {key}")),
+            };
         }
-        let is_wrong = |line: &String| line.trim().is_empty() || line.contains(char::is_control);
-        if self.after.as_ref().is_some_and(|after| after.lines.is_empty() || after.lines.iter().any(is_wrong)) {
-            return no("after", "expected parts of lines, such as lines = [\"election won\"]".into());
+        Ok(())
+    }
+
+    /// Checks that each value is within its limits.
+    fn check_values(&self, nodes: u32) -> Checked {
+        for (kind, interval) in self.clone().every() {
+            if *interval < INTERVAL_MIN {
+                let key = kind.word();
+                return wrong(key, format!("every of {key} is {interval}; expected at least 1ms"));
+            }
         }
-        if let Some(drift) = self.clock.as_ref().map(|clock| clock.drift).filter(|drift| *drift > DRIFT_MAX) {
-            return no("clock", format!("drift is {drift}; expected at most {DRIFT_MAX} ppm"));
+
+        let is_invalid_line = |line: &String| line.trim().is_empty() || line.contains(char::is_control);
+        if let Some(after) = &self.after
+            && (after.lines.is_empty() || after.lines.iter().any(is_invalid_line))
+        {
+            return wrong("after", "expected parts of lines, such as lines = [\"election won\"]");
         }
-        if let Some(groups) = self.partition.as_ref().map(|split| split.groups).filter(|groups| *groups < 2) {
-            return no("partition", format!("groups is {groups}; expected at least 2"));
+
+        if let Some(ClockFaults { drift, .. }) = self.clock
+            && drift > DRIFT_MAX
+        {
+            return wrong("clock", format!("drift is {drift}; expected at most {DRIFT_MAX} ppm"));
         }
-        if let Some(flap) = self.flap.as_ref().filter(|flap| flap.period.low < Span(1_000)) {
-            return no("flap", format!("period begins with {}; expected at least 1ms", flap.period.low));
+        if let Some(Partitions { groups, .. }) = self.partition
+            && groups < 2
+        {
+            return wrong("partition", format!("groups is {groups}; expected at least 2"));
         }
-        if let Some(budget) = self.budget.filter(|budget| *budget > nodes) {
-            return no("budget", format!("budget is {budget}; expected at most {nodes}, the number of nodes"));
+        if let Some(flap) = &self.flap
+            && flap.period.low < INTERVAL_MIN
+        {
+            return wrong("flap", format!("period begins with {}; expected at least 1ms", flap.period.low));
+        }
+        if let Some(budget) = self.budget
+            && budget > nodes
+        {
+            return wrong("budget", format!("budget is {budget}; expected at most {nodes}, the number of nodes"));
         }
         Ok(())
     }

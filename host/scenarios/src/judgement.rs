@@ -1,7 +1,20 @@
-//! Decides whether a run succeeded. Every command and search uses this rule, for guests and for programs.
+//! Decides whether a run succeeded. Every command and search uses this rule, for Raft guests and for ordinary programs.
 //!
-//! If the scenario has expectations, the run must meet them. Otherwise, each violation must be [`Known`]. An unobserved
-//! property is no failure: a run with only reads loses no write.
+//! After a run, the checkers give each property, such as `log-matching`, a [`Ruling`]. A violation ([`Breach`]) is not
+//! always a failure: a scenario can demonstrate a bug on purpose, and then lists the property in `[expect]`.
+//! [`failures`] compares the rulings with the scenario, and the run succeeds if it returns nothing.
+//!
+//! | the property is | no violation of it is expected | a violation of it is expected |
+//! |---|---|---|
+//! | violated | failure, unless the scenario lists it as [`Known`] | fine |
+//! | held | fine | failure |
+//! | undecided: the checker gave up | failure, unless another expected violation can explain it | ignored |
+//! | unobserved: there was nothing to check | fine: a run with only reads loses no write | ignored |
+//!
+//! Each unmet [`Expectation`] is a failure too. One of them compares the violated properties with the expected ones,
+//! and the others are facts such as `commit of S1 = 3`.
+//!
+//! A search over many seeds groups its failures by their [`CauseKey`], and saves them in a file, its *ledger*.
 
 mod cause;
 mod known;
@@ -19,7 +32,8 @@ use raftbox_event::sorted::SharedSort as _;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
-/// A failure of a run, for reports and ledgers: a violation, an undecided property, an unmet expectation or a failed test.
+/// A failure of a run, for reports and ledgers: a violation, an undecided property, an unmet expectation or a failed
+/// test.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Failure {
     /// The name of the property. In a Go or Rust test, the name of the test.
@@ -30,18 +44,18 @@ pub struct Failure {
     pub what: String,
     /// The key that failures with the same cause share.
     pub cause: CauseKey,
-    /// The program that did not end well, if that is the failure.
+    /// The details, if the failure is that a program ended with an error.
     pub exit: Option<Exit>,
     /// The violation, if a checker has found it. A ledger does not keep it.
     pub breach: Option<Breach>,
 }
 
-/// A program that did not end well. Ledgers store this form.
+/// A program that ended with an error. Ledgers store this form.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Exit {
-    /// The name of its machine.
+    /// The name of its machine, such as `S1` or `C1`.
     pub machine: String,
-    /// Whether that is a server.
+    /// Whether the machine is a server, and not a client.
     pub is_server: bool,
     /// The test that failed in it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -50,8 +64,22 @@ pub struct Exit {
     pub message: String,
 }
 
+impl Exit {
+    /// Returns the details of a violation that is the end of a program, and `None` for any other.
+    fn from_breach(breach: &Breach) -> Option<Self> {
+        let BreachKind::Exit { test, message, .. } = &breach.kind else { return None };
+        let machine = breach.culprit?;
+        Some(Self {
+            machine: machine.to_string(),
+            is_server: matches!(machine, Endpoint::Node(_)),
+            test: test.clone(),
+            message: breach.with_caveats(message),
+        })
+    }
+}
+
 impl Failure {
-    /// Creates a failure that is no violation of a checker.
+    /// Creates a failure that has no [`Breach`], such as an unmet expectation. Its text determines its cause.
     #[must_use]
     pub fn new(property: &str, event: Option<u64>, what: String) -> Self {
         let cause = CauseKey::of_message(property, &what);
@@ -63,7 +91,7 @@ impl Failure {
     pub fn name(&self) -> &str {
         match &self.exit {
             Some(Exit { machine, test, .. }) => test.as_ref().unwrap_or(machine),
-            // Only a late setup leaves this property undecided.
+            // The property that programs end well is undecided only if the program of `[setup]` did not end in time.
             None if self.property == PROGRAMS && self.event.is_none() => "[setup]",
             None => &self.property,
         }
@@ -72,21 +100,12 @@ impl Failure {
 
 impl From<Breach> for Failure {
     fn from(breach: Breach) -> Self {
-        let exit = match (&breach.kind, breach.culprit) {
-            (BreachKind::Exit { test, message, .. }, Some(machine)) => Some(Exit {
-                machine: machine.to_string(),
-                is_server: matches!(machine, Endpoint::Node(_)),
-                test: test.clone(),
-                message: breach.with_caveats(message),
-            }),
-            _ => None,
-        };
         Self {
             property: breach.property.to_string(),
             event: Some(breach.event.get()),
             what: breach.to_string(),
             cause: CauseKey::of(&breach),
-            exit,
+            exit: Exit::from_breach(&breach),
             breach: Some(breach),
         }
     }
@@ -102,7 +121,7 @@ impl fmt::Display for Failure {
     }
 }
 
-/// Returns the failure of a run that has an account: its first violation.
+/// Returns the first violation among the failures of a run. A report explains this one in detail.
 #[must_use]
 pub fn first_breach(failures: &[Failure]) -> Option<&Breach> {
     failures.iter().find_map(|failure| failure.breach.as_ref())
@@ -111,34 +130,60 @@ pub fn first_breach(failures: &[Failure]) -> Option<&Breach> {
 /// The name in place of a property if a run does not meet the scenario's expectations.
 pub const EXPECTATION: &str = "expectation";
 
-/// The failures of a run, the earliest first. `expectations` is `None` for a replay, which checks no facts. `end` is
-/// the number of the last event.
+/// Returns the failures of a run: those of properties by their events, then undecided properties, then unmet
+/// expectations.
+///
+/// `expectations` has the results of the scenario's expectations. It is `None` for a replay, which checks no facts. If
+/// it is empty, the expectations do not apply to this run, so no violation counts as expected.
 #[must_use]
 pub fn failures(
     scenario: &Scenario,
     expectations: Option<&[Expectation]>,
     rulings: &[Ruling],
-    end: u64,
+    last_event: u64,
 ) -> Vec<Failure> {
-    let violates = if matches!(expectations, Some([])) { &[] } else { scenario.expected_violations() };
-    let expected = |property: &str| violates.iter().any(|one| one == property);
-    let is_shown = |property: &str| is_only_shown(property, violates);
-    // An expected violation can leave other properties undecided. Programs must still decide each one, unless they are expected to fail.
-    let needs_all = violates.is_empty() || scenario.has_programs() && !expected(PROGRAMS);
-    let failure = |Ruling { property, status, .. }: &Ruling| match status {
-        Status::Violated(breach) if !expected(property) && !is_shown(property) => Some(Breach::clone(breach).into()),
-        Status::Held if expected(property) && expectations.is_none() => {
-            Some(Failure::new(property, Some(end), "expected a violation, but the property held".into()))
-        }
-        Status::Unknown(why) if needs_all && !expected(property) => Some(Failure::new(property, None, why.clone())),
-        _ => None,
+    let is_replay = expectations.is_none();
+    let expected_violations = match expectations {
+        Some([]) => &[],
+        _ => scenario.expected_violations(),
     };
-    let new = rulings.iter().filter(|ruling| !Known::accept(&scenario.known, ruling));
-    let mut all: Vec<Failure> = new.filter_map(failure).collect();
-    all.shared_sort_by_key(|failure| failure.event.unwrap_or(u64::MAX));
-    let unmet = expectations.unwrap_or_default().iter().filter(|expectation| !expectation.is_met());
-    all.extend(unmet.map(|unmet| Failure::new(EXPECTATION, Some(end), unmet.to_string())));
-    all
+    let is_expected = |property: &str| expected_violations.iter().any(|expected| expected == property);
+
+    // An expected violation can leave other properties undecided. Programs must still decide each one, unless they are
+    // expected to fail.
+    let must_decide_all = expected_violations.is_empty() || (scenario.has_programs() && !is_expected(PROGRAMS));
+
+    let mut failures = Vec::new();
+    for ruling in rulings {
+        if Known::accept(&scenario.known, ruling) {
+            continue;
+        }
+        let Ruling { property, status, .. } = ruling;
+        match status {
+            // On its way to an expected violation, a node can break a rule for single steps, such as `commit-rule`. A
+            // report only shows that.
+            Status::Violated(breach) if !is_expected(property) && !is_only_shown(property, expected_violations) => {
+                failures.push(Failure::from(Breach::clone(breach)));
+            }
+            // In a live run, an unmet expectation reports this case.
+            Status::Held if is_expected(property) && is_replay => {
+                let what = "expected a violation, but the property held";
+                failures.push(Failure::new(property, Some(last_event), what.into()));
+            }
+            Status::Unknown(reason) if must_decide_all && !is_expected(property) => {
+                failures.push(Failure::new(property, None, reason.clone()));
+            }
+            _ => {}
+        }
+    }
+    failures.shared_sort_by_key(|failure| failure.event.unwrap_or(u64::MAX));
+
+    for expectation in expectations.unwrap_or_default() {
+        if !expectation.is_met() {
+            failures.push(Failure::new(EXPECTATION, Some(last_event), expectation.to_string()));
+        }
+    }
+    failures
 }
 
 #[cfg(test)]

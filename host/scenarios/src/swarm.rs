@@ -1,182 +1,311 @@
 //! Draws the mix of faults and the settings of the nodes for one seed (swarm testing: Groce et al., 2012).
 //!
-//! If every fault happens all the time, a run never reaches the states that need a long time without one of them. So each seed leaves out
-//! some kinds of faults, and draws how often the others happen.
+//! If every fault happens all the time, a run never reaches the states that need a long time without one of them. So
+//! each seed leaves out some kinds of faults, and draws how often the others happen.
+//!
+//! A run calls [`mix`] before its first event, and then follows the scenario that it returns. For example:
+//!
+//! ```text
+//! in the scenario            the seed draws      in the result
+//! crash every 3s             keep, 4 sixths      crash every 2s
+//! pause every 3s             leave out           no pauses
+//! network.loss = 1/50        keep, 2 quarters    network.loss = 1/100
+//! draw.batch = [1, 8, 64]    index 1             node.batch = 8
+//! ```
+//!
+//! Each choice has its own [`Draw`]: a stream of random numbers that depends only on the seed, a [`Concern`] and a key
+//! of three numbers. A saved seed must keep its mix, so these keys and the order of the draws must stay.
+//!
+//! The nodes are either *guests*, Raft nodes written for raftbox, or *programs*, ordinary servers. Programs can have an
+//! *operator*, which sends the requests that change their members.
 
-use crate::{FaultKind, FaultTrait, Scenario, Setting};
+use crate::{FaultKind, FaultTrait, Network, Scenario, Setting};
 use raftbox_abi::hash;
 use raftbox_event::draw::{Concern, Draw};
-use raftbox_event::units::Span;
-use raftbox_event::units::{Range, Ratio};
+use raftbox_event::units::{Range, Ratio, Span};
 
 /// The chance that a seed leaves out a kind of fault.
 const LEFT_OUT: Ratio = Ratio { times: 1, of: 3 };
 
-/// The chance that a seed leaves out `members`, and likewise `replace`. It is high, because a run whose members may change can have no
-/// lasting disk damage, and cannot heal only a majority.
-const MEMBERS_STAY: Ratio = Ratio { times: 3, of: 4 };
+/// The chance that a seed leaves out `members`, and likewise `replace`. It is high, because a run whose members may
+/// change can have no lasting disk damage, and cannot heal only a majority.
+const MEMBER_FAULT_LEFT_OUT: Ratio = Ratio { times: 3, of: 4 };
 
 /// The same chance for programs with an operator. It is low, because their file asks for changes of members.
-const OPERATOR_RESTS: Ratio = Ratio { times: 1, of: 5 };
+const MEMBER_FAULT_LEFT_OUT_WITH_OPERATOR: Ratio = Ratio { times: 1, of: 5 };
 
-/// The share of seeds with an operator that are *quiet*: they leave out most other faults. Some bugs need many changes under one leader.
+/// The share of seeds with an operator that are *quiet*: they leave out most other faults. Some bugs need many changes
+/// under one leader.
 const QUIET: Ratio = Ratio { times: 1, of: 4 };
 /// The chance that a quiet seed leaves out one of those other faults.
 const LEFT_OUT_IF_QUIET: Ratio = Ratio { times: 15, of: 16 };
 /// In a quiet seed, changes of members come this many times as often, because they end sooner.
-const CHANGES_IF_QUIET: u64 = 4;
+const MEMBER_FAULT_SPEEDUP_IF_QUIET: u64 = 4;
 
-/// The share of quiet seeds in which the operator gives up a change. In other seeds, a restart or a snapshot would erase its traces.
+/// The share of quiet seeds in which the operator gives up a change. In other seeds, a restart or a snapshot would
+/// erase its traces.
 const GIVES_UP: Ratio = Ratio { times: 1, of: 2 };
 
-/// The setting that says how long a log gets before a node takes a snapshot. Seeds also draw it with `at` of the random fault `compact`.
+/// The setting that says how long a log gets before a node takes a snapshot. Seeds also draw it with `at` of the random
+/// fault `compact`.
 pub(crate) const SNAPSHOT_BYTES: &str = "snapshot_bytes";
 
 /// The random faults that ask a Raft guest for something. Programs have only `members` and `replace`, with an operator.
 pub const FAULTS_OF_GUESTS: [&str; 4] = ["compact", "members", "replace", "transfer"];
 
-/// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it draws.
+/// One millisecond, in the unit of a [`Span`]. Each drawn interval is a multiple of it.
+const MILLISECOND: u64 = 1_000;
+
+/// The purpose of a draw of [`Concern::Swarm`]. It is the second number of the draw's key.
+#[derive(Clone, Copy)]
+enum Purpose {
+    Numbered = 0,
+    SnapshotBytes = 1,
+    ProgramFault = 2,
+    Voters = 3,
+    Operator = 4,
+}
+
+/// Returns the random numbers for one choice. `id` distinguishes the choices with the same purpose.
+fn swarm_draw(seed: u64, purpose: Purpose, id: u64) -> Draw {
+    Draw::new(seed, Concern::Swarm, [id, purpose as u64, 0])
+}
+
+/// Hands out draws with the ids 1, 2, 3 and so on. One more call would shift all later ids, so a new choice needs its
+/// own [`Purpose`] instead.
+struct NumberedDraws {
+    seed: u64,
+    count: u64,
+}
+
+impl NumberedDraws {
+    fn next_draw(&mut self) -> Draw {
+        self.count += 1;
+        swarm_draw(self.seed, Purpose::Numbered, self.count)
+    }
+}
+
+/// Picks one of some values at random. Returns `None` if there are none.
+fn pick<T>(mut draw: Draw, values: &[T]) -> Option<&T> {
+    if values.is_empty() {
+        return None;
+    }
+    let index = draw.below(values.len() as u64);
+    Some(&values[usize::try_from(index).expect("there are few values")])
+}
+
+/// Returns the scenario that a seed runs: with its own mix of faults if `swarm` is on, and with the settings that it
+/// draws.
 #[must_use]
 pub fn mix(scenario: &Scenario, seed: u64) -> Scenario {
     let mut mixed = scenario.clone();
     if scenario.faults.swarm {
-        swarm(&mut mixed, seed);
+        vary_faults(&mut mixed, seed);
     }
+
+    // Remove the faults that must not happen. This follows the draws, so that it changes no other kind.
     mixed.faults.leave_out_switched_off();
-    for kind in FaultKind::with(FaultTrait::Request).filter(|kind| scenario.lacks_fault(*kind)) {
-        mixed.faults.leave_out(kind);
+    for kind in FaultKind::with(FaultTrait::Request) {
+        if scenario.lacks_fault(kind) {
+            mixed.faults.leave_out(kind);
+        }
     }
     if mixed.faults.members.is_some() && !mixed.has_programs() && !mixed.faults.unsafe_replace {
         // Both at once could leave committed entries without a majority that has them.
         mixed.faults.replace = None;
     }
-    let sizes = mixed.faults.compact.as_ref().map_or(&[][..], |compact| &compact.at);
-    if !sizes.is_empty() {
-        let place = Draw::new(seed, Concern::Swarm, [0, 1, 0]).below(sizes.len() as u64);
-        let size = sizes[usize::try_from(place).expect("there are few sizes")];
-        mixed.node.insert(SNAPSHOT_BYTES.into(), Setting::Text(size.to_string()));
-    }
-    for (key, values) in std::mem::take(&mut mixed.draw).into_iter().filter(|(_, values)| !values.is_empty()) {
-        // The draw depends on the name alone, so other settings do not change it.
-        let place = Draw::new(seed, Concern::Setting, [hash(key.as_bytes()), 0, 0]).below(values.len() as u64);
-        let value = values.into_iter().nth(usize::try_from(place).expect("there are few values"));
-        mixed.node.entry(key).or_insert(value.expect("the place is below the number of values"));
-    }
+
+    draw_settings(&mut mixed, seed);
+
+    // A walk is a run of random large steps, such as whole elections.
     if scenario.faults.walk {
-        fit_walk(&mut mixed, scenario, seed);
+        draw_voters(&mut mixed, seed);
+        reconcile_switches(&mut mixed, scenario);
     }
     mixed
 }
 
-/// Draws the number of voters of a walk, and switches off a drawn setting that lacks the one that it relies on.
-fn fit_walk(mixed: &mut Scenario, scenario: &Scenario, seed: u64) {
-    let sizes = Vec::from_iter([3, 3].into_iter().chain(3..=mixed.nodes).filter(|size| *size <= mixed.nodes));
-    let place = Draw::new(seed, Concern::Swarm, [0, 3, 0]).below(sizes.len() as u64);
-    mixed.voters = mixed.voters.or(sizes.get(usize::try_from(place).expect("there are few sizes")).copied());
-    let is = |mixed: &Scenario, key: &str, is_on: bool| mixed.node.get(key) == Some(&Setting::Switch(is_on));
-    // `lease` needs `sticky_leader`, which needs `check_quorum`. The second pair can switch `sticky_leader` off, so the first repeats.
-    for (key, needed) in [("lease", "sticky_leader"), ("sticky_leader", "check_quorum"), ("lease", "sticky_leader")] {
-        if is(mixed, key, true) && is(mixed, needed, false) {
-            let (drawn, is_on) = if scenario.node.contains_key(needed) { (key, false) } else { (needed, true) };
-            if !scenario.node.contains_key(drawn) {
-                mixed.node.insert(drawn.into(), Setting::Switch(is_on));
-            }
+/// Picks one value for each setting with a list of values, and puts it into `[node]`.
+fn draw_settings(mixed: &mut Scenario, seed: u64) {
+    // A log size of the fault `compact` overrides `[node]`.
+    if let Some(compact) = &mixed.faults.compact
+        && let Some(size) = pick(swarm_draw(seed, Purpose::SnapshotBytes, 0), &compact.at)
+    {
+        mixed.node.insert(SNAPSHOT_BYTES.into(), Setting::Text(size.to_string()));
+    }
+
+    // A value of `[draw]` does not override `[node]`.
+    for (key, values) in std::mem::take(&mut mixed.draw) {
+        // The draw depends on the name alone, so other settings do not change it.
+        let draw = Draw::new(seed, Concern::Setting, [hash(key.as_bytes()), 0, 0]);
+        if let Some(value) = pick(draw, &values) {
+            mixed.node.entry(key).or_insert_with(|| value.clone());
         }
     }
 }
 
-/// For a seed with an operator, draws the requests of `admin` and whether the operator gives up. Returns whether the seed is quiet.
-fn swarm_operator(mixed: &mut Scenario, seed: u64) -> bool {
-    let happens = |name: &str, ratio| Draw::new(seed, Concern::Swarm, [hash(name.as_bytes()), 4, 0]).happens(ratio);
-    let is_quiet = happens("quiet", QUIET);
-    let left_out = if is_quiet { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
-    mixed.client.iter_mut().for_each(|client| client.admin.retain(|admin| !happens(&admin.request, left_out)));
-    let Some(operator) = mixed.operator.as_mut().filter(|_| is_quiet) else { return false };
-    operator.gives_up = operator.gives_up.or(happens("gives_up", GIVES_UP).then_some(true));
-    let stays = |kind: FaultKind| match kind {
-        FaultKind::Members | FaultKind::Replace | FaultKind::Upgrade => true,
-        FaultKind::Leader if operator.gives_up == Some(true) => true,
-        _ => !happens(kind.word(), left_out),
-    };
-    let gone = Vec::from_iter(mixed.faults.every().into_iter().map(|(kind, _)| kind).filter(|kind| !stays(*kind)));
-    gone.into_iter().for_each(|kind| mixed.faults.leave_out(kind));
-    for (_, every) in
-        mixed.faults.every().into_iter().filter(|(kind, _)| matches!(*kind, FaultKind::Members | FaultKind::Replace))
-    {
-        every.0 = (every.0 / CHANGES_IF_QUIET).next_multiple_of(1_000);
+/// Draws the number of voters, unless the scenario has one. With five nodes, it picks from `[3, 3, 3, 4, 5]`.
+fn draw_voters(mixed: &mut Scenario, seed: u64) {
+    if mixed.voters.is_none() && mixed.nodes >= 3 {
+        let mut counts = vec![3, 3];
+        counts.extend(3..=mixed.nodes);
+        mixed.voters = pick(swarm_draw(seed, Purpose::Voters, 0), &counts).copied();
     }
-    true
+}
+
+/// Changes drawn switches, so that none is on while a switch that it relies on is off. The switches that `original`
+/// sets in `[node]` stay.
+fn reconcile_switches(mixed: &mut Scenario, original: &Scenario) {
+    // `lease` needs `sticky_leader`, which needs `check_quorum`. The second pair can switch `sticky_leader` off, so the
+    // first repeats.
+    let dependencies = [("lease", "sticky_leader"), ("sticky_leader", "check_quorum"), ("lease", "sticky_leader")];
+    for (switch, needed) in dependencies {
+        let is_on = mixed.node.get(switch) == Some(&Setting::Switch(true));
+        let is_needed_off = mixed.node.get(needed) == Some(&Setting::Switch(false));
+        if is_on && is_needed_off {
+            if !original.node.contains_key(needed) {
+                mixed.node.insert(needed.into(), Setting::Switch(true));
+            } else if !original.node.contains_key(switch) {
+                mixed.node.insert(switch.into(), Setting::Switch(false));
+            }
+        }
+    }
 }
 
 /// Leaves out some kinds of faults, and changes how often the others come.
-fn swarm(mixed: &mut Scenario, seed: u64) {
-    let mut kinds = 0;
-    let mut next = || {
-        kinds += 1;
-        Draw::new(seed, Concern::Swarm, [kinds, 0, 0])
-    };
-    let mut gone = Vec::new();
-    let members_stay = if mixed.operator.is_some() { OPERATOR_RESTS } else { MEMBERS_STAY };
-    for (kind, every) in mixed.faults.every() {
-        // The numbers of the other draws stay the same without bursts, and without the kinds of programs.
-        let mut draw = match kind {
-            FaultKind::Burst => Draw::new(seed, Concern::Burst, [0; 3]),
-            _ if kind.is(FaultTrait::OfPrograms) => {
-                Draw::new(seed, Concern::Swarm, [hash(kind.word().as_bytes()), 2, 0])
-            }
-            _ => next(),
-        };
-        if draw.happens(if matches!(kind, FaultKind::Members | FaultKind::Replace) { members_stay } else { LEFT_OUT }) {
-            gone.push(kind);
+fn vary_faults(mixed: &mut Scenario, seed: u64) {
+    let mut draws = NumberedDraws { seed, count: 0 };
+    let unwanted_kinds = vary_intervals(mixed, &mut draws);
+
+    // A browser runs no programs, so it needs no code for their operator.
+    let has_operator = !cfg!(target_family = "wasm") && mixed.is_operated();
+    let is_quiet = has_operator && operator_draw(seed, "quiet").happens(QUIET);
+    let left_out = if is_quiet { LEFT_OUT_IF_QUIET } else { LEFT_OUT };
+
+    // With an operator, the client's administrative requests are left out like faults.
+    if has_operator && let Some(client) = &mut mixed.client {
+        client.admin.retain(|admin| !operator_draw(seed, &admin.request).happens(left_out));
+    }
+
+    // A quiet seed makes its own choice among all kinds.
+    if is_quiet {
+        make_quiet(mixed, seed);
+    } else {
+        for kind in unwanted_kinds {
+            mixed.faults.leave_out(kind);
         }
-        // From twice as often to a third as often.
-        let times = draw.within(Range { low: 3, high: 18 });
-        *every = Span((every.0 * times / 6 / 1_000).max(1) * 1_000);
     }
-    // A restart wipes out the bugs that live in memory, so a seed without crashes has none at rare moments either.
-    if gone.contains(&FaultKind::Crash) {
-        gone.push(FaultKind::Rare);
-    }
-    // A browser runs no programs.
-    let is_quiet = !cfg!(target_family = "wasm") && mixed.is_operated() && swarm_operator(mixed, seed);
-    for kind in gone.into_iter().filter(|_| !is_quiet) {
-        mixed.faults.leave_out(kind);
-    }
-    let (network, left_out) = (&mut mixed.network, if is_quiet { LEFT_OUT_IF_QUIET } else { LEFT_OUT });
-    for ratio in [
-        &mut network.loss,
-        &mut network.duplicate,
-        &mut network.reorder,
-        &mut network.late,
-        &mut network.corrupt,
-        &mut network.spike,
-    ] {
-        let mut draw = next();
-        let gone = draw.happens(left_out);
-        // From a quarter as many to twice as many.
-        let times =
-            ratio.times.saturating_mul(u32::try_from(draw.within(Range { low: 1, high: 8 })).expect("it is small"));
-        let of = ratio.of.saturating_mul(4);
-        *ratio = if gone { Ratio::NEVER } else { Ratio { times: times.min(of), of }.reduced() };
-    }
-    let mut draw = next();
-    match draw.below(4) {
+
+    vary_network(&mut mixed.network, left_out, &mut draws);
+
+    // In a quarter of the seeds, no unsynced write survives a crash. In another quarter, all do.
+    match draws.next_draw().below(4) {
         0 => mixed.disk.survive = Ratio::NEVER,
         1 => mixed.disk.survive = Ratio::ALWAYS,
         _ => {}
     }
+
     if let Some(sites) = &mut mixed.faults.sites
-        && next().happens(left_out)
+        && draws.next_draw().happens(left_out)
     {
         sites.active = Ratio::NEVER;
     }
 }
 
-/// Describes the faults and settings that a seed has drawn. The text is empty if the scenario draws none.
+/// Scales the mean interval of each kind of fault. Returns the kinds to leave out, but does not remove them.
+fn vary_intervals(mixed: &mut Scenario, draws: &mut NumberedDraws) -> Vec<FaultKind> {
+    let member_fault_left_out =
+        if mixed.operator.is_some() { MEMBER_FAULT_LEFT_OUT_WITH_OPERATOR } else { MEMBER_FAULT_LEFT_OUT };
+
+    let mut unwanted_kinds = Vec::new();
+    for (kind, interval) in mixed.faults.every() {
+        // Bursts and the kinds of programs take no number, so the other draws are the same with and without them.
+        let mut draw = if kind == FaultKind::Burst {
+            Draw::new(draws.seed, Concern::Burst, [0; 3])
+        } else if kind.is(FaultTrait::OfPrograms) {
+            swarm_draw(draws.seed, Purpose::ProgramFault, hash(kind.word().as_bytes()))
+        } else {
+            draws.next_draw()
+        };
+
+        let left_out = if is_member_fault(kind) { member_fault_left_out } else { LEFT_OUT };
+        if draw.happens(left_out) {
+            unwanted_kinds.push(kind);
+        }
+
+        // From twice as often to a third as often.
+        let sixths = draw.within(Range { low: 3, high: 18 });
+        let milliseconds = interval.0 * sixths / 6 / MILLISECOND;
+        *interval = Span(milliseconds.max(1) * MILLISECOND);
+    }
+
+    // A restart wipes out the bugs that live in memory, so a seed without crashes has none at rare moments either.
+    if unwanted_kinds.contains(&FaultKind::Crash) {
+        unwanted_kinds.push(FaultKind::Rare);
+    }
+    unwanted_kinds
+}
+
+/// Whether a kind of fault changes the members.
+fn is_member_fault(kind: FaultKind) -> bool {
+    matches!(kind, FaultKind::Members | FaultKind::Replace)
+}
+
+/// Returns the random numbers for a named choice of a seed with an operator.
+fn operator_draw(seed: u64, name: &str) -> Draw {
+    swarm_draw(seed, Purpose::Operator, hash(name.as_bytes()))
+}
+
+/// Makes a seed with an operator [quiet](QUIET): it gets more changes of members, and few other faults.
+fn make_quiet(mixed: &mut Scenario, seed: u64) {
+    let Some(operator) = &mut mixed.operator else { return };
+    if operator.gives_up.is_none() && operator_draw(seed, "gives_up").happens(GIVES_UP) {
+        operator.gives_up = Some(true);
+    }
+
+    let kinds: Vec<FaultKind> = mixed.faults.every().into_iter().map(|(kind, _)| kind).collect();
+    for kind in kinds {
+        let stays = match kind {
+            FaultKind::Members | FaultKind::Replace | FaultKind::Upgrade => true,
+            // The operator gives up only if the leader refuses a change or does not reply.
+            FaultKind::Leader if operator.gives_up == Some(true) => true,
+            _ => !operator_draw(seed, kind.word()).happens(LEFT_OUT_IF_QUIET),
+        };
+        if !stays {
+            mixed.faults.leave_out(kind);
+        }
+    }
+
+    for (kind, interval) in mixed.faults.every() {
+        if is_member_fault(kind) {
+            interval.0 = (interval.0 / MEMBER_FAULT_SPEEDUP_IF_QUIET).next_multiple_of(MILLISECOND);
+        }
+    }
+}
+
+/// Leaves out each fault of messages with the chance `left_out`, and scales the rates of the others.
+fn vary_network(network: &mut Network, left_out: Ratio, draws: &mut NumberedDraws) {
+    let Network { loss, duplicate, reorder, late, corrupt, spike, .. } = network;
+    for rate in [loss, duplicate, reorder, late, corrupt, spike] {
+        let mut draw = draws.next_draw();
+        let is_left_out = draw.happens(left_out);
+
+        // From a quarter as many to twice as many, but at most all messages.
+        let quarters = u32::try_from(draw.within(Range { low: 1, high: 8 })).expect("it is small");
+        let denominator = rate.of.saturating_mul(4);
+        let numerator = rate.times.saturating_mul(quarters).min(denominator);
+        *rate = if is_left_out { Ratio::NEVER } else { Ratio { times: numerator, of: denominator }.reduced() };
+    }
+}
+
+/// Describes the faults and settings that a seed has drawn, such as `loss 1/100, crash every 2s, batch=8`. The text is
+/// empty if the scenario draws none.
 #[must_use]
+// RENAME: describe_mix
 pub fn told(scenario: &Scenario, seed: u64) -> String {
     let mut mixed = mix(scenario, seed);
-    let mut told = Vec::new();
+    let mut phrases = Vec::new();
+
     if scenario.faults.swarm {
         let network = &mixed.network;
         let ratios = [
@@ -188,20 +317,37 @@ pub fn told(scenario: &Scenario, seed: u64) -> String {
             ("spike", network.spike),
             ("survive", mixed.disk.survive),
         ];
-        told.extend(ratios.iter().filter(|(_, ratio)| ratio.times > 0).map(|(name, ratio)| format!("{name} {ratio}")));
-        let kinds = mixed.faults.every().into_iter();
-        told.extend(kinds.map(|(kind, every)| format!("{} every {every}", kind.word())));
+        for (name, ratio) in ratios {
+            if ratio.times > 0 {
+                phrases.push(format!("{name} {ratio}"));
+            }
+        }
+        for (kind, interval) in mixed.faults.every() {
+            phrases.push(format!("{} every {interval}", kind.word()));
+        }
     }
+
     if !cfg!(target_family = "wasm") && scenario.faults.swarm && scenario.is_operated() {
-        told.extend(
-            mixed.client.iter().flat_map(|client| &client.admin).map(|admin| format!("admin {}", admin.request)),
-        );
-        told.extend((mixed.operator != scenario.operator).then(|| "the operator gives up".to_owned()));
+        for admin in mixed.client.iter().flat_map(|client| &client.admin) {
+            phrases.push(format!("admin {}", admin.request));
+        }
+        // A seed changes no key of the operator except `gives_up`.
+        if mixed.operator != scenario.operator {
+            phrases.push("the operator gives up".to_owned());
+        }
     }
-    told.extend(mixed.voters.filter(|_| scenario.voters.is_none()).map(|voters| format!("{voters} voters")));
-    let drawn = mixed.node.into_iter().filter(|(key, setting)| scenario.node.get(key) != Some(setting));
-    told.extend(drawn.map(|(key, setting)| format!("{key}={setting}")));
-    told.join(", ")
+
+    if scenario.voters.is_none()
+        && let Some(voters) = mixed.voters
+    {
+        phrases.push(format!("{voters} voters"));
+    }
+    for (key, setting) in &mixed.node {
+        if scenario.node.get(key) != Some(setting) {
+            phrases.push(format!("{key}={setting}"));
+        }
+    }
+    phrases.join(", ")
 }
 
 #[cfg(test)]
