@@ -52,6 +52,7 @@ pub struct WrongKey {
 
 impl WrongKey {
     /// Puts a table before the path. An empty path means the table itself.
+    // RENAME: in_table
     pub(crate) fn within(self, table: impl std::fmt::Display) -> Self {
         let dot = if self.key.is_empty() { "" } else { "." };
         Self { key: format!("{table}{dot}{}", self.key), ..self }
@@ -61,11 +62,13 @@ impl WrongKey {
 /// The result of a check.
 pub type Checked = Result<(), WrongKey>;
 
+// RENAME: wrong_key
 pub(crate) fn wrong(key: impl Into<String>, what: impl Into<String>) -> Checked {
     Err(WrongKey { key: key.into(), what: what.into() })
 }
 
 /// Refuses the first of these keys of a table that is given, unless the nodes are programs.
+// RENAME: refuse_keys_of_programs
 pub(crate) fn of_programs(has_programs: bool, table: &str, keys: &[(&str, bool)]) -> Checked {
     let given = keys.iter().find(|(_, is_given)| *is_given && !has_programs);
     given.map_or(Ok(()), |(key, _)| wrong(format!("{table}.{key}"), format!("only programs have `{key}`")))
@@ -137,6 +140,7 @@ pub(crate) fn alternatives(name: &str, known: &[&str]) -> String {
 }
 
 /// The answer to an unknown name of something.
+// RENAME: describe_unknown
 pub(crate) fn unknown(what: &str, name: &str, known: &[&str]) -> String {
     format!("there is no {what} {name:?}; {}", alternatives(name, known))
 }

@@ -1,8 +1,39 @@
-//! The tables `[program]`, `[client]` and `[setup]`: the ordinary programs that machines run in place of Raft guests.
+//! The tables `[program]`, `[client]` and `[setup]`: the ordinary programs that simulated machines run.
+//!
+//! A scenario with `[program]` tests real servers, instead of *guests*, the Raft nodes that are written for raftbox:
+//!
+//! ```toml
+//! [program]           # each server runs this
+//! go = "./server"
+//! args = ["--id={node}"]
+//!
+//! [[program.other]]   # except S3, from its second start on
+//! go = "./server-v2"
+//! nodes = ["S3"]
+//! boot = 2
+//!
+//! [client]            # a `protocol` instead of a source selects raftbox's built-in client
+//! protocol = "http"
+//! ```
+//!
+//! All these tables have the type [`Program`], and a [`ProgramKey`] says which table is meant. Many keys are valid in
+//! only some tables. The manual is generated from the comments of the fields, and groups them by their `For …:`.
+//!
+//! | file | content |
+//! |---|---|
+//! | `machines` | the numbers of the machines, and the programs that each one runs |
+//! | `check` | the mistakes in any table |
+//! | `client` | the keys of the built-in client |
+//! | `placeholder` | texts such as `{node}` in arguments and requests |
+//! | `start` | the keys `start` and `restart` |
+//! | `operator` | the table `[operator]`, whose requests change the members |
+//! | `judging` | sets up the checkers |
+//! | `pace` | fits the random faults to the speed of the servers |
 
 mod check;
 mod client;
 mod judging;
+mod machines;
 mod operator;
 #[cfg(not(target_family = "wasm"))]
 mod pace;
@@ -18,10 +49,8 @@ pub use start::Restart;
 
 use crate::keyword::keywords;
 use crate::step::{Name, When};
-use crate::{FaultKind, Scenario, Setting, Spelled};
-use raftbox_event::sorted::SharedSort as _;
+use crate::{Scenario, Setting, Spelled};
 use raftbox_event::units::{Ratio, Size, Span};
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, is_server};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::fmt;
@@ -52,7 +81,8 @@ pub struct Program {
     /// A table of environment variables, with placeholders.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub env: BTreeMap<String, String>,
-    /// More files and folders. Each absolute path in the program has its source: `{ "/etc/app.toml" = "conf/{node}.toml" }`.
+    /// More files and folders. Each absolute path in the program has its source:
+    /// `{ "/etc/app.toml" = "conf/{node}.toml" }`.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub files: BTreeMap<String, String>,
     /// For servers: The log rules.
@@ -65,8 +95,8 @@ pub struct Program {
     /// `[client]` only: the number of clients, at most 64. Default: `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub count: Option<u32>,
-    /// For the built-in client: `"http"`, `"redis"` or `"etcd"`. For etcd, omit the requests: the client uses the JSON form of the v3 API,
-    /// and also runs watches and transactions.
+    /// For the built-in client: `"http"`, `"redis"` or `"etcd"`. For etcd, omit the requests: the client uses the JSON
+    /// form of the v3 API, and also runs watches and transactions.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub protocol: Option<Protocol>,
     /// For the built-in client: The port of the servers. Default: 80; 6379 for Redis; 2379 for etcd.
@@ -97,16 +127,19 @@ pub struct Program {
     /// Each `[[program.other]]` or `[[client.other]]` gives some machines another program. It inherits no key.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub other: Vec<Self>,
-    /// For other programs: The machines that run it, such as `["S3"]`. If several tables name one at the same `boot`, the last wins.
+    /// For other programs: The machines that run it, such as `["S3"]`. If several tables name one at the same `boot`,
+    /// the last wins.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub nodes: Vec<Name>,
-    /// For other programs: The first start that uses it. With 2, a server changes its program at its first restart. Default: `1`.
+    /// For other programs: The first start that uses it. With 2, a server changes its program at its first restart.
+    /// Default: `1`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub boot: Option<u32>,
     /// A time or a fact for which the first start waits.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub start: Option<Spelled<When>>,
-    /// For servers: The pause before a server starts again after an exit, at least 1 ms. Without it, the server stays down.
+    /// For servers: The pause before a server starts again after an exit, at least 1 ms. Without it, the server stays
+    /// down.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub restart: Option<Spelled<Restart>>,
     /// For other programs: The name of a separate Raft group, such as `"proxy"`. Without it, all servers are one group.
@@ -116,28 +149,32 @@ pub struct Program {
     /// same for all versions, its table, such as `[program]`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub version: Option<Setting>,
-    /// For other programs: Whether the fault `upgrade` gives servers this program. Only one table can have it, and needs no `nodes`.
+    /// For other programs: Whether the fault `upgrade` gives servers this program. Only one table can have it, and
+    /// needs no `nodes`.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub upgrade: bool,
-    /// For servers: `false` removes the tap from its Raft library, and ignores printed facts. `true` warns if a Go program has no tap.
+    /// For servers: `false` removes the tap from its Raft library, and ignores printed facts. `true` warns if a Go
+    /// program has no tap.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub tap: Option<bool>,
     /// For servers: `false` accepts that the program replies before it syncs.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub syncs: Option<bool>,
-    /// `[setup]` only: a request instead of a program, such as `"POST /init [1,2,3]"`. raftbox sends it once S1 listens, as `[client]`
-    /// would. `servers`, `protocol` and `port` change that.
+    /// `[setup]` only: a request instead of a program, such as `"POST /init [1,2,3]"`. raftbox sends it once S1
+    /// listens, as `[client]` would. `servers`, `protocol` and `port` change that.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub request: Option<String>,
-    /// For the built-in client: The request to delete, such as `"DELETE /{key}"`. Each reply without an error is a success. If deleting an absent key returns `false`, list that text in `missing`. With `""`, the
-    /// client never deletes. Default: none for HTTP; `"DEL {key}"` for Redis; built in for etcd.
+    /// For the built-in client: The request to delete, such as `"DELETE /{key}"`. Each reply without an error is a
+    /// success. If deleting an absent key returns `false`, list that text in `missing`. With `""`, the client never
+    /// deletes. Default: none for HTTP; `"DEL {key}"` for Redis; built in for etcd.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub delete: Option<String>,
-    /// For all built-in clients: More HTTP headers: `{ Authorization = "Bearer x" }`. `Content-Type` follows from the body.
+    /// For all built-in clients: More HTTP headers: `{ Authorization = "Bearer x" }`. `Content-Type` follows from the
+    /// body.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub headers: BTreeMap<String, String>,
-    /// For all built-in clients: The path of the value in the JSON of an HTTP reply: `"node.value"`, `"kvs.0.v"` or `"{key}"`. Default: the
-    /// whole body.
+    /// For all built-in clients: The path of the value in the JSON of an HTTP reply: `"node.value"`, `"kvs.0.v"` or
+    /// `"{key}"`. Default: the whole body.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub answer: Option<String>,
     /// For all built-in clients: Statuses, and texts in a reply, which mean that the key has no value.
@@ -149,12 +186,14 @@ pub struct Program {
     /// For all built-in clients: Statuses and texts which mean that the operation had no effect.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub rejected: Vec<Setting>,
-    /// For all built-in clients: Statuses and texts which mean that the operation may have an effect, such as `[421, "MOVED"]`.
+    /// For all built-in clients: Statuses and texts which mean that the operation may have an effect, such as
+    /// `[421, "MOVED"]`.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub unknown: Vec<Setting>,
-    /// For all built-in clients: The client adds up to this many letters `x` to each number that it writes to a register, so that values
-    /// span sectors and packets. At most 256 KiB. Set `"0B"` if your servers store only numbers. raftbox does so itself for requests that
-    /// have no room for text, such as `PUT /kv/{value}` or `PUT /kv {"v": {value}}`. Default: `"2000B"`.
+    /// For all built-in clients: The client adds up to this many letters `x` to each number that it writes to a
+    /// register, so that values span sectors and packets. At most 256 KiB. Set `"0B"` if your servers store only
+    /// numbers. raftbox does so itself for requests that have no room for text, such as `PUT /kv/{value}` or
+    /// `PUT /kv {"v": {value}}`. Default: `"2000B"`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub padding: Option<Size>,
     /// For all built-in clients: The kind of data. Default: `"register"`.
@@ -188,7 +227,7 @@ keywords! {
     }
 }
 
-/// The table of a program in its file.
+/// Identifies the table of a program in its file. It prints as the path of that table, such as `program.other.0`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ProgramKey {
     /// `[program]`.
@@ -206,13 +245,23 @@ pub enum ProgramKey {
 }
 
 impl ProgramKey {
-    /// The table at the top level that contains this one.
-    fn top(self) -> Self {
+    /// Returns `[program]` or `[client]` for one of their `other` tables, and the key itself for any other table.
+    fn top_level(self) -> Self {
         match self {
             Self::OtherServer(_) => Self::Server,
             Self::OtherClient(_) => Self::Client,
-            top => top,
+            key => key,
         }
+    }
+
+    /// Whether it is one of `[[program.other]]` or `[[client.other]]`.
+    pub(crate) fn is_other(self) -> bool {
+        matches!(self, Self::OtherServer(_) | Self::OtherClient(_))
+    }
+
+    /// Whether servers run the program. All others, also the setup and the operator, run on the machines of clients.
+    fn is_server(self) -> bool {
+        self.top_level() == Self::Server
     }
 }
 
@@ -223,44 +272,51 @@ impl fmt::Display for ProgramKey {
             Self::Client => f.write_str("client"),
             Self::Setup => f.write_str("setup"),
             Self::Operator => f.write_str("operator.program"),
-            Self::OtherServer(place) | Self::OtherClient(place) => write!(f, "{}.other.{place}", self.top()),
+            Self::OtherServer(index) | Self::OtherClient(index) => write!(f, "{}.other.{index}", self.top_level()),
         }
     }
 }
 
 /// The key in `log` that switches the built-in rules off.
-const BUILT_IN: &str = "built_in";
+const BUILT_IN_RULES_KEY: &str = "built_in";
 
 impl Program {
-    /// The sources, each with its key.
+    /// The default of `disk.survive` for programs: the share of unsynced writes that survives a crash.
+    pub const SURVIVE: Ratio = Ratio { times: 1, of: 2 };
+
+    /// Returns the sources that the table names. A valid table has one, or none if it uses the built-in client.
     pub fn sources(&self) -> impl Iterator<Item = (Source, &PathBuf)> {
-        let all = [
+        let paths = [
             (Source::Go, &self.go),
             (Source::GoTest, &self.go_test),
             (Source::Rust, &self.rust),
             (Source::Wasm, &self.wasm),
         ];
-        all.into_iter().filter_map(|(key, path)| Some((key, path.as_ref()?)))
+        paths.into_iter().filter_map(|(source, path)| Some((source, path.as_ref()?)))
     }
 
-    /// Changes the paths of the sources.
-    fn change_paths(&mut self, new: &dyn Fn(&Path) -> PathBuf) {
+    /// Replaces each path on the host, also in the `other` tables.
+    fn map_host_paths(&mut self, new_path: &dyn Fn(&Path) -> PathBuf) {
         for path in [&mut self.go, &mut self.go_test, &mut self.rust, &mut self.wasm].into_iter().flatten() {
-            *path = new(path);
+            *path = new_path(path);
         }
-        self.files.values_mut().for_each(|path| *path = new(Path::new(path)).to_string_lossy().into_owned());
-        self.other.iter_mut().for_each(|other| other.change_paths(new));
+        for path in self.files.values_mut() {
+            *path = new_path(Path::new(path)).to_string_lossy().into_owned();
+        }
+        for other in &mut self.other {
+            other.map_host_paths(new_path);
+        }
     }
 
-    /// Removes the places of the sources, which do not change a run.
+    /// Removes the paths on the host. They do not change a run, so they must not change its digest.
     pub(super) fn remove_sources(&mut self) {
-        (self.go, self.go_test, self.rust, self.wasm) = (None, None, None, None);
+        self.go = None;
+        self.go_test = None;
+        self.rust = None;
+        self.wasm = None;
         self.files.clear();
         self.other.iter_mut().for_each(Self::remove_sources);
     }
-
-    /// The default of `disk.survive` for programs.
-    pub const SURVIVE: Ratio = Ratio { times: 1, of: 2 };
 }
 
 impl Scenario {
@@ -277,129 +333,69 @@ impl Scenario {
         self.faults.core && !self.has_programs()
     }
 
-    /// The number of clients that are programs.
-    #[must_use]
-    pub fn client_programs(&self) -> u32 {
-        self.client.as_ref().map_or(0, |client| client.count.unwrap_or(1))
-    }
-
-    /// The number of machines besides the servers: one for each client program, one for `[setup]`, and one for the operator.
-    #[must_use]
-    pub fn client_machines(&self) -> u32 {
-        self.client_programs().saturating_add(u32::from(self.setup.is_some()) + u32::from(self.operator.is_some()))
-    }
-
-    /// Returns the machine that runs `[setup]`. It follows those of the clients.
-    #[must_use]
-    pub fn setup_machine(&self) -> Option<NodeId> {
-        self.setup.as_ref().map(|_| (SERVERS_MAX + 1).saturating_add(self.client_programs()))
-    }
-
-    /// Returns all machines, the servers first.
-    pub fn machines(&self) -> impl Iterator<Item = NodeId> + use<> {
-        (1..=self.nodes).chain((1..=self.client_machines()).map(|client| SERVERS_MAX + client))
-    }
-
-    /// The number of clients that steps and links can name.
-    pub fn client_count(&self) -> u32 {
-        self.clients.count.max(self.client_machines())
-    }
-
-    /// All programs, each with its table. Run files have their modules in this order.
+    /// Returns all programs, each with its table. A *program index* is a position in this list.
+    ///
+    /// Run files have their modules in this order, so it must stay. `[program]` has index 0, and `[client]` index 1.
     pub fn programs(&self) -> impl Iterator<Item = (ProgramKey, &Program)> {
-        let mut all = Vec::new();
-        if let Some(server) = &self.program {
-            let mut setup = self.setup.as_ref().map(|setup| (ProgramKey::Setup, setup));
-            all.push((ProgramKey::Server, server));
-            all.extend(self.client.as_ref().map(|client| (ProgramKey::Client, client)).or_else(|| setup.take()));
-            all.extend((0..).map(ProgramKey::OtherServer).zip(&server.other));
-            all.extend((0..).map(ProgramKey::OtherClient).zip(self.client.iter().flat_map(|client| &client.other)));
-            all.extend(setup);
-            all.extend(
-                self.operator.iter().filter_map(|operator| Some((ProgramKey::Operator, operator.program.as_ref()?))),
-            );
+        let mut programs = Vec::new();
+        let Some(server) = &self.program else { return programs.into_iter() };
+        programs.push((ProgramKey::Server, server));
+
+        // A run file stores the setup as the last client. Without other clients, it takes the index of `[client]`.
+        let mut setup = self.setup.as_ref().map(|setup| (ProgramKey::Setup, setup));
+        match &self.client {
+            Some(client) => programs.push((ProgramKey::Client, client)),
+            None => programs.extend(setup.take()),
         }
-        all.into_iter()
+
+        for (index, other) in server.other.iter().enumerate() {
+            programs.push((ProgramKey::OtherServer(index), other));
+        }
+        for (index, other) in self.client.iter().flat_map(|client| &client.other).enumerate() {
+            programs.push((ProgramKey::OtherClient(index), other));
+        }
+
+        programs.extend(setup);
+        if let Some(Operator { program: Some(program), .. }) = &self.operator {
+            programs.push((ProgramKey::Operator, program));
+        }
+        programs.into_iter()
     }
 
     /// Returns the tables of the built-in client.
     pub fn built_in_clients(&self) -> impl Iterator<Item = &Program> {
-        let clients = self.programs().filter(|(key, _)| key.top() == ProgramKey::Client);
+        let clients = self.programs().filter(|(key, _)| key.top_level() == ProgramKey::Client);
         clients.map(|(_, client)| client).filter(|client| client.protocol.is_some())
     }
 
     /// The programs at the top level of the file. They contain the others.
+    // RENAME: top_level_programs_mut
     pub fn program_tables(&mut self) -> impl Iterator<Item = &mut Program> {
         let operator = self.operator.as_mut().map(|operator| &mut operator.program);
         [&mut self.program, &mut self.client, &mut self.setup].into_iter().chain(operator).flatten()
     }
 
-    /// Which of the [programs](Self::programs) a server or client runs, each with its first boot, in order.
+    /// Whether the setting `name` reaches a program: as `{name}` in its arguments, its variables or its files.
     #[must_use]
-    pub fn programs_of(&self, node: NodeId) -> Vec<(u32, usize)> {
-        let name = Endpoint::of_node(node);
-        let mut boots = vec![(1, usize::from(matches!(name, Endpoint::Client(_))))];
-        for (place, (key, other)) in self.programs().enumerate() {
-            let own_machine = match key {
-                ProgramKey::Setup => self.setup_machine(),
-                ProgramKey::Operator => self.operator_machine(),
-                _ => None,
-            };
-            if other.nodes.contains(&Name(name)) || own_machine == Some(node) {
-                // If several apply, the last one in the file wins.
-                let boot = other.boot.unwrap_or(1);
-                boots.retain(|(known, _)| *known != boot);
-                boots.push((boot, place));
-            }
-        }
-        boots.shared_sort();
-        boots
-    }
-
-    /// Returns the programs that a machine can run: its own in order, and then those that the operator can give it.
-    fn run_by(&self, node: NodeId) -> impl Iterator<Item = &Program> {
-        let program = |place| Some(self.programs().nth(place)?.1);
-        let own = Vec::from_iter(self.programs_of(node).into_iter().filter_map(|(_, place)| program(place)));
-        let is_operated = is_server(node) && own.iter().all(|program| program.group.is_none());
-        let joining = self.operator.as_ref().filter(|operator| operator.adds()).map(|_| 0);
-        let later = joining.into_iter().chain(self.upgrade_program()).filter(move |_| is_operated);
-        own.into_iter().chain(later.filter_map(program))
-    }
-
-    /// Whether a server never has this kind of random fault, because of a program that it runs.
-    pub fn spares(&self, node: NodeId, kind: FaultKind) -> bool {
-        self.has_programs() && self.run_by(node).any(|program| program.without.iter().any(|one| one == kind.word()))
-    }
-
-    /// Whether a program has `{name}` in its arguments, variables or files.
-    #[must_use]
+    // RENAME: has_placeholder_for
     pub fn passes_on(&self, name: &str) -> bool {
-        let texts =
-            self.programs().flat_map(|(_, one)| one.args.iter().chain(one.env.values()).chain(one.files.values()));
-        let texts = texts.chain(self.operator.iter().flat_map(|operator| &operator.join));
-        let placeholder = format!("{{{name}}}");
-        name != "node" && texts.into_iter().any(|text| text.contains(&placeholder))
-    }
+        // `{node}` is always the number of the machine.
+        if name == "node" {
+            return false;
+        }
 
-    /// Returns each text that a seed can make of one with placeholders for settings.
-    #[cfg(not(target_family = "wasm"))]
-    #[must_use]
-    pub fn fillings(&self, text: &str) -> Vec<String> {
-        let set = self.node.clone().into_iter().map(|(name, value)| (name, vec![value]));
-        set.chain(self.draw.clone()).fold(vec![text.to_owned()], |texts, (name, values)| {
-            let name = format!("{{{name}}}");
-            let fill = |text: &String| match text.contains(&name) {
-                true => values.iter().map(|value| placeholder::replace(text, &name, &value.to_string())).collect(),
-                false => vec![text.clone()],
-            };
-            texts.iter().flat_map(fill).collect()
-        })
+        let placeholder = format!("{{{name}}}");
+        let program_texts = self
+            .programs()
+            .flat_map(|(_, program)| program.args.iter().chain(program.env.values()).chain(program.files.values()));
+        let join_args = self.operator.iter().flat_map(|operator| &operator.join);
+        program_texts.chain(join_args).any(|text| text.contains(&placeholder))
     }
 
     /// Makes the paths of programs relative to the current folder. `folder` is that of the scenario file.
     pub fn locate_programs(&mut self, folder: &Path) {
         for program in self.program_tables() {
-            program.change_paths(&|path| if path.is_absolute() { path.into() } else { folder.join(path) });
+            program.map_host_paths(&|path| if path.is_absolute() { path.into() } else { folder.join(path) });
         }
     }
 
@@ -408,13 +404,21 @@ impl Scenario {
     /// # Errors
     /// If the current folder is not known.
     pub fn place_programs(&mut self, folder: &Path) -> std::io::Result<()> {
-        let folder = std::path::absolute(if folder.as_os_str().is_empty() { Path::new(".") } else { folder })?;
+        // The parent of a bare file name is empty, which `absolute` refuses.
+        let folder = if folder.as_os_str().is_empty() { Path::new(".") } else { folder };
+        let folder = std::path::absolute(folder)?;
         for program in self.program_tables() {
-            program.change_paths(&|path| {
-                let whole = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
-                whole.strip_prefix(&folder).map_or_else(|_| whole.clone(), |rest| Path::new(".").join(rest))
-            });
+            program.map_host_paths(&|path| relative_if_inside(&folder, path));
         }
         Ok(())
+    }
+}
+
+/// Returns `path` as `./…` if it lies in the absolute `folder`, and as an absolute path otherwise.
+fn relative_if_inside(folder: &Path, path: &Path) -> PathBuf {
+    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    match absolute.strip_prefix(folder) {
+        Ok(relative) => Path::new(".").join(relative),
+        Err(_) => absolute,
     }
 }

@@ -1,4 +1,25 @@
-//! A scenario has one field for each key of its file. `read` fills them in, and `check` finds values that do not fit together.
+//! The [`Scenario`]: the description of a run, with one field for each key at the top level of its TOML file.
+//!
+//! A run has two phases. In the *fault window* (`for`), clients send requests and faults happen. Then the faults end,
+//! and the cluster has the time `settle` to recover. Its nodes are either *guests*, Raft nodes written for raftbox, or
+//! *programs*, ordinary servers. A table `[program]` selects the latter.
+//!
+//! A key gets its value from the first of these that has one:
+//!
+//! 1. the chosen *variant*, a table `[variant.NAME]` of the file,
+//! 2. the file,
+//! 3. its *profile*, a built-in file such as `calm` or `chaos`,
+//! 4. [`Scenario::default`].
+//!
+//! The manual is generated from the comments of the fields. A new field also needs its name in `later_keys` of
+//! `compat/stored/convert.rs`, or run files lose it.
+//!
+//! | file | content |
+//! |---|---|
+//! | `read` | parses a file, and merges it with its variant and its profile |
+//! | `hints` | describes an unknown key or a value of the wrong type |
+//! | `check` | refuses values that do not fit together |
+//! | `unused` | finds keys that can have no effect |
 
 mod check;
 mod hints;
@@ -47,12 +68,12 @@ pub struct Scenario {
     pub arena: Size,
     /// Settings of all nodes. A name has lowercase letters, digits and `_`. A value is one line of at most 1,024 bytes.
     pub node: BTreeMap<String, Setting>,
-    /// Settings with a list of values, of which each seed draws one: `batch_entries = [1, 8, 64]`. `[node]` and `--set` take precedence. An
-    /// empty list leaves the default.
+    /// Settings with a list of values, of which each seed draws one: `batch_entries = [1, 8, 64]`. `[node]` and `--set`
+    /// take precedence. An empty list leaves the default.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub draw: BTreeMap<String, Vec<Setting>>,
-    /// The build that all guests run: a broken node such as `"vote_forgotten"`, a module such as `"./old.wasm"` beside the file, or `"old"`
-    /// for the module of `--old`. Default: `"usual"`, the node of `--guest` or the built-in one.
+    /// The build that all guests run: a broken node such as `"vote_forgotten"`, a module such as `"./old.wasm"` beside
+    /// the file, or `"old"` for the module of `--old`. Default: `"usual"`, the node of `--guest` or the built-in one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub guest: Option<String>,
     /// Other settings or another build for some guests. If several tables set the same thing, the last one wins.
@@ -80,9 +101,12 @@ pub struct Scenario {
     #[serde(skip_serializing_if = "Option::is_none")]
     pub expect: Option<Expect>,
     /// Each `[variant.NAME]` overrides keys other than `name` and `profile`, and adds steps. Run it as `FILE:NAME`.
+    ///
+    /// A scenario that was read is one variant of its file, and has no variants itself. So this field has no data.
     #[serde(skip_serializing, deserialize_with = "variant::passed_over")]
     pub variant: (),
-    /// For programs: A command that runs once. Clients and random faults wait for its end, while the time of `for` passes.
+    /// For programs: A command that runs once. Clients and random faults wait for its end, while the time of `for`
+    /// passes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub setup: Option<Program>,
     /// With `false`, a failure counts even if a fault explains it. Default: `true`.
@@ -101,7 +125,8 @@ pub struct Scenario {
 }
 
 impl Scenario {
-    /// Whether it has large steps, or draws them.
+    /// Whether the run has *large steps*, which stand for a whole exchange such as an election. The file can list them,
+    /// and a *walk* draws them at random.
     #[must_use]
     pub fn has_large_steps(&self) -> bool {
         self.faults.walk || self.step.iter().any(|step| matches!(step.act, Act::Large(_)))

@@ -19,6 +19,7 @@ pub struct Variant {
 }
 
 /// The full name of a variant.
+// RENAME: full_name
 pub(crate) fn whole(scenario: &str, variant: &str) -> String {
     format!("{scenario}:{variant}")
 }
@@ -40,6 +41,7 @@ pub fn variants(scenario: &str, text: &str) -> Vec<Variant> {
 }
 
 /// Removes the variants from a file and returns them.
+// RENAME: take_variants
 pub(super) fn taken(file: &mut toml::Table) -> Result<BTreeMap<String, toml::Table>, String> {
     let Some(variants) = file.remove("variant") else { return Ok(BTreeMap::new()) };
     let toml::Value::Table(variants) = variants else {
@@ -59,6 +61,7 @@ pub(super) fn taken(file: &mut toml::Table) -> Result<BTreeMap<String, toml::Tab
 }
 
 /// Merges a variant into its file.
+// RENAME: merge_variant
 pub(super) fn lay(file: &mut toml::Table, variant: &toml::Table) {
     let mut variant = variant.clone();
     if let (Some(toml::Value::Array(steps)), Some(toml::Value::Array(own))) =

@@ -1,6 +1,23 @@
 //! The keys of the built-in client, and their mistakes.
+//!
+//! A table with a `protocol` runs raftbox's *built-in client* instead of a user's program. The file gives it templates
+//! for its requests, and says what the replies mean:
+//!
+//! ```toml
+//! [client]
+//! protocol = "http"
+//! read = "GET /kv/{key}"
+//! write = "PUT /kv/{key} {value}"
+//! missing = [404, "no such key"]   # reply markers: a status, or a part of the text
+//! ```
+//!
+//! Each table `[[client.other]]` has its own protocol and requests. But the *shared keys*, such as `workload` and the
+//! reply markers, are only in `[client]`, and apply to all built-in clients.
+//!
+//! `Scenario::check_programs` calls [`Program::check_client`] for each table, and [`Program::check_shared_keys`] once.
+//! Each returns its first mistake, with the path of the key within the table.
 
-use super::check::{exist, only};
+use super::check::{Machines, check_names, misplaced_key, refuse_keys_of};
 use super::{Program, ProgramKey};
 use crate::Scenario;
 use crate::keyword::keywords;
@@ -8,6 +25,11 @@ use crate::mistake::{Checked, wrong};
 use Protocol::{Etcd, Http, Redis};
 use raftbox_event::units::Span;
 use serde::{Deserialize, Serialize};
+
+/// The largest `padding`, in bytes.
+const PADDING_MAX: u64 = 256 << 10;
+/// The shortest `every` of an administrative request: 10 ms.
+const ADMIN_INTERVAL_MIN: Span = Span(10_000);
 
 keywords! {
     /// The protocol of the built-in client.
@@ -29,9 +51,11 @@ keywords! {
         Set = "set",
         /// `write` appends `{value}`, and `read` returns all elements in their order.
         Log = "log",
-        /// `write` enqueues `{value}`, and `read` removes and returns one element, or none. At the end, the client empties the queue.
+        /// `write` enqueues `{value}`, and `read` removes and returns one element, or none. At the end, the client
+        /// empties the queue.
         Queue = "queue",
-        /// `write` acquires a lock for the owner `{value}`, and `release` releases it. A refusal is a `mismatch`. The lock must not expire.
+        /// `write` acquires a lock for the owner `{value}`, and `release` releases it. A refusal is a `mismatch`. The
+        /// lock must not expire.
         Lock = "lock",
         /// The client sends only `admin` and `state`. Use it beside a client of your own.
         None = "none",
@@ -43,7 +67,8 @@ keywords! {
 #[serde(deny_unknown_fields)]
 #[non_exhaustive]
 pub struct Admin {
-    /// The request. `{node}` is the number of a random server, `{node0}` that number minus 1, and `{revision}` a recent revision of etcd.
+    /// The request. `{node}` is the number of a random server, `{node0}` that number minus 1, and `{revision}` a recent
+    /// revision of etcd.
     pub request: String,
     /// The mean time between two such requests, at least 10 ms.
     pub every: Span,
@@ -52,100 +77,144 @@ pub struct Admin {
 impl Admin {
     /// Returns the name of a request in reports: its first two words, or all if another request begins with those.
     #[doc(hidden)]
-    pub fn name<'a>(request: &str, mut all: impl Iterator<Item = &'a str>) -> String {
-        let words = |request: &str, count| Vec::from_iter(request.split_whitespace().take(count)).join(" ");
-        let is_ambiguous = all.any(|other| other != request && words(other, 2) == words(request, 2));
-        words(request, if is_ambiguous { usize::MAX } else { 2 })
+    pub fn name<'a>(request: &str, mut all_requests: impl Iterator<Item = &'a str>) -> String {
+        let short_name = first_words(request, 2);
+        let is_ambiguous = all_requests.any(|other| other != request && first_words(other, 2) == short_name);
+        if is_ambiguous { first_words(request, usize::MAX) } else { short_name }
     }
 }
 
-/// Whether a request has a method and a path.
+/// Returns at most `count` words of a text, with single spaces between them.
+fn first_words(text: &str, count: usize) -> String {
+    Vec::from_iter(text.split_whitespace().take(count)).join(" ")
+}
+
+/// Whether a request begins with a method and a path, as in `GET /kv`.
 pub(super) fn has_path(request: &str) -> bool {
     request.split_whitespace().nth(1).is_some_and(|path| path.starts_with('/'))
 }
 
 #[cfg(not(target_family = "wasm"))]
 impl Scenario {
-    /// Checks the placeholders of all programs, and the texts that give replies a meaning.
+    /// Checks the placeholders and the reply markers of all programs. Only new files get this check, because saved runs
+    /// must still open.
     pub(crate) fn check_texts(&self) -> Checked {
-        self.programs().try_for_each(|(key, program)| {
-            program.check_placeholders(self).and_then(|()| program.check_signs()).map_err(|wrong| wrong.within(key))
-        })
+        for (table, program) in self.programs() {
+            program.check_placeholders(self).map_err(|mistake| mistake.within(table))?;
+            program.check_reply_markers().map_err(|mistake| mistake.within(table))?;
+        }
+        Ok(())
     }
 }
 
+/// Whether a text looks like an attempt to match several HTTP statuses, such as `5xx`, `500-599` or `>= 500`.
+#[cfg(not(target_family = "wasm"))]
+fn is_status_pattern(text: &str) -> bool {
+    let starts_like_status = text.trim_start_matches(['<', '>', '=', ' ']).starts_with(['1', '2', '3', '4', '5']);
+    let has_only_pattern_chars = text.chars().all(|c| c.is_ascii_digit() || "xX*?.-+,|<>=[]\\d ".contains(c));
+    let is_literal = text.parse::<u64>().is_ok() || text.parse::<std::net::Ipv4Addr>().is_ok();
+    starts_like_status && has_only_pattern_chars && !is_literal
+}
+
 impl Program {
-    /// Refuses statuses and texts that would match no reply, or all.
+    /// Refuses reply markers that would match no reply or all replies, or that have two meanings.
     #[cfg(not(target_family = "wasm"))]
-    fn check_signs(&self) -> Checked {
-        let general = [("unknown", &self.unknown), ("rejected", &self.rejected)];
-        for (key, signs) in general.into_iter().chain([("mismatch", &self.mismatch), ("missing", &self.missing)]) {
-            for (place, sign) in signs.iter().enumerate() {
-                let text = sign.to_string();
-                let is_pattern = text.trim_start_matches(['<', '>', '=', ' ']).starts_with(['1', '2', '3', '4', '5'])
-                    && text.chars().all(|one| one.is_ascii_digit() || "xX*?.-+,|<>=[]\\d ".contains(one))
-                    && text.parse::<u64>().is_err()
-                    && text.parse::<std::net::Ipv4Addr>().is_err();
-                let what = match general.iter().find(|(_, signs)| signs.contains(sign)) {
-                    _ if text.trim().is_empty() => "would match every reply; expected a status or a text".into(),
-                    _ if is_pattern => format!("is no status; list each one, for example {key} = [500, 503]"),
-                    _ if ["{key}", "{value}", "{old}", "{node}", ".*"].iter().any(|part| text.contains(part)) => {
-                        "must be a literal part of the reply; there are no placeholders or patterns here".into()
-                    }
-                    Some((other, _)) if *other != key => format!("is also in `{other}`; a reply has one meaning"),
-                    _ => continue,
+    fn check_reply_markers(&self) -> Checked {
+        // A marker of the first two lists may be in no other list. The last two can share one.
+        let exclusive_lists = [("unknown", &self.unknown), ("rejected", &self.rejected)];
+        let other_lists = [("mismatch", &self.mismatch), ("missing", &self.missing)];
+
+        for (key, markers) in exclusive_lists.into_iter().chain(other_lists) {
+            for (index, marker) in markers.iter().enumerate() {
+                let text = marker.to_string();
+                let what = if text.trim().is_empty() {
+                    "would match every reply; expected a status or a text".into()
+                } else if is_status_pattern(&text) {
+                    format!("is no status; list each one, for example {key} = [500, 503]")
+                } else if ["{key}", "{value}", "{old}", "{node}", ".*"].iter().any(|part| text.contains(part)) {
+                    "must be a literal part of the reply; there are no placeholders or patterns here".into()
+                } else if let Some((first_key, _)) = exclusive_lists.iter().find(|(_, list)| list.contains(marker))
+                    && *first_key != key
+                {
+                    format!("is also in `{first_key}`; a reply has one meaning")
+                } else {
+                    continue;
                 };
-                return wrong(format!("{key}.{place}"), format!("{text:?} {what}"));
+                return wrong(format!("{key}.{index}"), format!("{text:?} {what}"));
             }
         }
         Ok(())
     }
 
-    /// Checks the keys of the built-in client.
+    /// Checks the keys of the built-in client in one table. A table without that client must not have them.
     pub(super) fn check_client(&self, table: ProgramKey, scenario: &Scenario) -> Checked {
-        let protocol = self.protocol;
-        self.shared_keys().try_for_each(|(key, _)| only(table == ProgramKey::Client, "[client]", &[(key, true)]))?;
-        let own = [
-            ("port", self.port.is_some()),
-            ("servers", !self.servers.is_empty()),
-            ("workers", self.workers.is_some()),
-            ("keys", self.keys.is_some()),
-            ("timeout", self.timeout.is_some()),
-        ];
-        only(protocol.is_some(), "a client with a `protocol`", &own)?;
-        let others =
-            [("args", !self.args.is_empty()), ("env", !self.env.is_empty()), ("files", !self.files.is_empty())];
-        only(protocol.is_none(), "a program of your own", &others)?;
-        exist("servers", &self.servers, false, scenario.nodes)?;
-        if self.timeout.is_some_and(|timeout| timeout.0 == 0) {
+        if table != ProgramKey::Client
+            && let Some((key, _)) = self.given_shared_keys().next()
+        {
+            return misplaced_key(key, "[client]");
+        }
+
+        // The built-in client and a user's program each have keys that the other cannot use.
+        if self.protocol.is_none() {
+            let keys = [
+                ("port", self.port.is_some()),
+                ("servers", !self.servers.is_empty()),
+                ("workers", self.workers.is_some()),
+                ("keys", self.keys.is_some()),
+                ("timeout", self.timeout.is_some()),
+            ];
+            refuse_keys_of("a client with a `protocol`", &keys)?;
+        } else {
+            let keys =
+                [("args", !self.args.is_empty()), ("env", !self.env.is_empty()), ("files", !self.files.is_empty())];
+            refuse_keys_of("a program of your own", &keys)?;
+        }
+
+        check_names("servers", &self.servers, Machines::Servers(scenario.nodes))?;
+        if self.timeout == Some(Span(0)) {
             return wrong("timeout", "timeout is 0s; expected a longer time");
         }
-        if self.request.as_ref().is_some_and(|request| protocol != Some(Redis) && !has_path(request)) {
+        if let Some(request) = &self.request
+            && self.protocol != Some(Redis)
+            && !has_path(request)
+        {
             return wrong("request", "expected a method and a path, for example \"POST /init\"");
         }
+
         let workload = scenario.client.as_ref().and_then(|client| client.workload);
-        let is_collection = workload.is_some_and(|workload| workload != Workload::Register);
-        only(
-            !is_collection,
-            "a client for registers",
-            &[("delete", self.delete.is_some()), ("stale_reads", self.stale_reads)],
-        )?;
-        let requests =
-            [("read", &self.read, 1), ("write", &self.write, 2), ("cas", &self.cas, 3), ("delete", &self.delete, 1)];
-        for (key, request, count) in requests {
-            let Some(request) = request.as_ref().filter(|request| key != "delete" || !request.is_empty()) else {
-                continue;
-            };
-            only(matches!(protocol, Some(Http | Redis)), "a client for http or redis", &[(key, true)])?;
-            let mut needed = ["{key}", "{value}", "{old}"]
-                .into_iter()
-                .take(count)
-                .skip(usize::from(self.keys == Some(1) || is_collection));
-            if let Some(field) = needed.find(|field| !request.contains(field)) {
-                let hint = if field == "{key}" { "; for a single value, set keys = 1" } else { "" };
-                return wrong(key, format!("{key} lacks {field}{hint}"));
+        self.check_operations(workload.unwrap_or_default())
+    }
+
+    /// Checks the requests `read`, `write`, `cas` and `delete`.
+    fn check_operations(&self, workload: Workload) -> Checked {
+        if workload != Workload::Register {
+            let keys = [("delete", self.delete.is_some()), ("stale_reads", self.stale_reads)];
+            refuse_keys_of("a client for registers", &keys)?;
+        }
+        let has_several_registers = workload == Workload::Register && self.keys != Some(1);
+
+        // `delete = ""` means that the client never deletes.
+        let delete = self.delete.as_deref().filter(|request| !request.is_empty());
+        let operations: [(&str, Option<&str>, &[&str]); 4] = [
+            ("read", self.read.as_deref(), &[]),
+            ("write", self.write.as_deref(), &["{value}"]),
+            ("cas", self.cas.as_deref(), &["{value}", "{old}"]),
+            ("delete", delete, &[]),
+        ];
+        for (key, request, needed_placeholders) in operations {
+            let Some(request) = request else { continue };
+
+            // The requests for etcd are built in.
+            if !matches!(self.protocol, Some(Http | Redis)) {
+                return misplaced_key(key, "a client for http or redis");
             }
-            if protocol == Some(Http) && !has_path(request) {
+            if has_several_registers && !request.contains("{key}") {
+                return wrong(key, format!("{key} lacks {{key}}; for a single value, set keys = 1"));
+            }
+            if let Some(placeholder) = needed_placeholders.iter().find(|needed| !request.contains(**needed)) {
+                return wrong(key, format!("{key} lacks {placeholder}"));
+            }
+            if self.protocol == Some(Http) && !has_path(request) {
                 return wrong(
                     key,
                     format!("{key} is {request:?}; expected a method and a path, for example \"GET /kv/{{key}}\""),
@@ -155,87 +224,110 @@ impl Program {
         Ok(())
     }
 
-    /// The given keys among those that apply to all built-in clients, each with the protocols that have it.
-    fn shared_keys(&self) -> impl Iterator<Item = (&'static str, &'static [Protocol])> {
-        let (any, own_requests): (&[_], &[_]) = (&[Http, Redis, Etcd], &[Http, Redis]);
+    /// Returns the shared keys that this table has, each with the protocols that can use it.
+    fn given_shared_keys(&self) -> impl Iterator<Item = (&'static str, &'static [Protocol])> {
+        const ANY: &[Protocol] = &[Http, Redis, Etcd];
+        const OVER_HTTP: &[Protocol] = &[Http, Etcd];
+        const WITH_TEMPLATES: &[Protocol] = &[Http, Redis];
+
         let keys = [
-            ("headers", !self.headers.is_empty(), &[Http, Etcd][..]),
+            ("headers", !self.headers.is_empty(), OVER_HTTP),
             ("answer", self.answer.is_some(), &[Http]),
-            ("missing", !self.missing.is_empty(), own_requests),
-            ("mismatch", !self.mismatch.is_empty(), own_requests),
-            ("rejected", !self.rejected.is_empty(), own_requests),
-            ("unknown", !self.unknown.is_empty(), own_requests),
-            ("padding", self.padding.is_some(), any),
-            ("workload", self.workload.is_some(), any),
-            ("release", self.release.is_some(), own_requests),
-            ("stale_reads", self.stale_reads, own_requests),
-            ("state", self.state.is_some(), any),
-            ("admin", !self.admin.is_empty(), any),
+            ("missing", !self.missing.is_empty(), WITH_TEMPLATES),
+            ("mismatch", !self.mismatch.is_empty(), WITH_TEMPLATES),
+            ("rejected", !self.rejected.is_empty(), WITH_TEMPLATES),
+            ("unknown", !self.unknown.is_empty(), WITH_TEMPLATES),
+            ("padding", self.padding.is_some(), ANY),
+            ("workload", self.workload.is_some(), ANY),
+            ("release", self.release.is_some(), WITH_TEMPLATES),
+            ("stale_reads", self.stale_reads, WITH_TEMPLATES),
+            ("state", self.state.is_some(), ANY),
+            ("admin", !self.admin.is_empty(), ANY),
         ];
-        keys.into_iter().filter_map(|(key, is_given, protocols)| is_given.then_some((key, protocols)))
+        keys.into_iter().filter(|(_, is_given, _)| *is_given).map(|(key, _, protocols)| (key, protocols))
     }
 
-    /// Checks these keys of `[client]`.
+    /// Checks the shared keys. `self` is the table `[client]`.
     pub(super) fn check_shared_keys(&self) -> Checked {
         let clients = || std::iter::once(self).chain(&self.other);
-        for (key, protocols) in self.shared_keys() {
+
+        // At least one client must be able to use each key.
+        for (key, protocols) in self.given_shared_keys() {
             if !clients().filter_map(|client| client.protocol).any(|spoken| protocols.contains(&spoken)) {
                 let names = Vec::from_iter(protocols.iter().map(Protocol::to_string)).join(" or ");
-                return wrong(key, format!("only a client for {names} has `{key}`"));
+                return misplaced_key(key, &format!("a client for {names}"));
             }
         }
+
+        // `[client]` itself can be a user's program, with the built-in client in an `other` table.
         if let Some(built_in) = clients().find(|client| client.protocol.is_some()) {
             self.check_workload(built_in)?;
+            self.check_shared_requests(built_in)?;
         }
-        let is_name = |name: &str| !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
-        if let Some((name, value)) =
-            self.headers.iter().find(|(name, value)| !is_name(name) || value.contains(['\r', '\n']))
+
+        for (name, value) in &self.headers {
+            let is_valid_name = !name.is_empty() && name.bytes().all(|byte| byte.is_ascii_graphic() && byte != b':');
+            if !is_valid_name || value.contains(['\r', '\n']) {
+                return wrong("headers", format!("{name:?} = {value:?} is no header; expected a word and one line"));
+            }
+        }
+        if let Some(padding) = self.padding
+            && padding.0 > PADDING_MAX
         {
-            return wrong("headers", format!("{name:?} = {value:?} is no header; expected a word and one line"));
+            return wrong("padding", format!("padding is {padding}; expected at most 256KiB"));
         }
-        match self.padding.filter(|padding| padding.0 > 256 << 10) {
-            Some(padding) => wrong("padding", format!("padding is {padding}; expected at most 256KiB")),
-            None => Ok(()),
-        }
+        Ok(())
     }
 
+    /// Checks that the workload has the requests that it needs. `built_in` is the first table with a `protocol`.
     fn check_workload(&self, built_in: &Self) -> Checked {
-        let (workload, protocol) = (self.workload.unwrap_or_default(), built_in.protocol);
-        let has_requests = built_in.write.is_some()
-            && if workload == Workload::Lock { self.release.is_some() } else { built_in.read.is_some() };
-        match workload {
-            _ if self.release.is_some() && workload != Workload::Lock => {
-                return wrong("release", "only a lock has `release`");
-            }
-            Workload::Register | Workload::None => {}
-            _ if protocol == Some(Etcd) => return wrong("workload", "the client for etcd uses registers"),
-            _ if built_in.cas.is_some() => return wrong("cas", "only registers have `cas`"),
-            _ if has_requests => {}
-            Workload::Lock => {
+        let workload = self.workload.unwrap_or_default();
+        if self.release.is_some() && workload != Workload::Lock {
+            return wrong("release", "only a lock has `release`");
+        }
+
+        // Registers have default requests, and the workload `none` needs none.
+        if matches!(workload, Workload::Register | Workload::None) {
+            return Ok(());
+        }
+        if built_in.protocol == Some(Etcd) {
+            return wrong("workload", "the client for etcd uses registers");
+        }
+        if built_in.cas.is_some() {
+            return wrong("cas", "only registers have `cas`");
+        }
+
+        if workload == Workload::Lock {
+            if built_in.write.is_none() || self.release.is_none() {
                 return wrong("workload", "a lock needs the requests `write`, which acquires it, and `release`");
             }
-            _ => {
-                return wrong(
-                    "workload",
-                    format!("a {workload} needs the requests `write`, which adds {{value}}, and `read`"),
-                );
-            }
+        } else if built_in.write.is_none() || built_in.read.is_none() {
+            return wrong(
+                "workload",
+                format!("a {workload} needs the requests `write`, which adds {{value}}, and `read`"),
+            );
         }
-        if let Some(Admin { every, .. }) = self.admin.iter().find(|admin| admin.every < Span(10_000)) {
+        Ok(())
+    }
+
+    /// Checks the requests `admin`, `state` and `release`. `built_in` is the first table with a `protocol`.
+    fn check_shared_requests(&self, built_in: &Self) -> Checked {
+        if let Some(Admin { every, .. }) = self.admin.iter().find(|admin| admin.every < ADMIN_INTERVAL_MIN) {
             return wrong("admin", format!("every is {every}; expected at least 10ms"));
         }
+
         let admin = self.admin.iter().map(|admin| ("admin", &admin.request));
-        let others =
-            self.state.iter().map(|state| ("state", state)).chain(self.release.iter().map(|one| ("release", one)));
-        let is_wrong = |request: &str| match protocol {
-            Some(Redis) => request.trim().is_empty(),
-            _ => !has_path(request),
-        };
-        match admin.chain(others).find(|(_, request)| is_wrong(request)) {
-            Some((key, request)) => {
-                wrong(key, format!("{request:?} is no request; expected for example \"POST /compact\""))
+        let state = self.state.iter().map(|request| ("state", request));
+        let release = self.release.iter().map(|request| ("release", request));
+        for (key, request) in admin.chain(state).chain(release) {
+            let is_valid = match built_in.protocol {
+                Some(Redis) => !request.trim().is_empty(),
+                _ => has_path(request),
+            };
+            if !is_valid {
+                return wrong(key, format!("{request:?} is no request; expected for example \"POST /compact\""));
             }
-            None => Ok(()),
         }
+        Ok(())
     }
 }

@@ -1,6 +1,18 @@
-//! Sets up the checks of a cluster of programs, and the readers of their logs.
+//! Sets up the checkers of a cluster of programs, and the readers of their logs.
+//!
+//! *Programs* are ordinary servers and clients. Their checkers, [`Programs`], read only the events of a run, and know
+//! nothing of scenarios. [`Plan::program_checks`] gives them the rest: the deadlines, the Raft groups, and the *log
+//! rules*, which say what a printed line means.
+//!
+//! The deadlines follow from the two phases of a run. With `for = "10s"` and `settle = "20s"`:
+//!
+//! ```text
+//!  0 s to 10 s   the faults happen
+//! 10 s to 28 s   the cluster must recover, within 9/10 of `settle`
+//! 10 s to 20 s   with `stale_reads`, the client pauses; the checkers get the middle, 15 s
+//! ```
 
-use super::{BUILT_IN, Program};
+use super::BUILT_IN_RULES_KEY;
 use crate::plan::Plan;
 use crate::step::{Act, Name};
 use crate::{FaultKind, FaultTrait, Protocol, Scenario, Workload};
@@ -8,39 +20,43 @@ use raftbox_check::programs::{Clients, Operating, Programs, Starts};
 use raftbox_event::{Endpoint, NodeId};
 use raftbox_observe::logs::progress::{self, Progress};
 use raftbox_observe::logs::{self, Logs};
+use std::collections::BTreeMap;
 
 impl Plan {
     /// Returns the checks of a cluster of programs, before its first event.
     #[must_use]
     pub fn program_checks(&self) -> Programs {
         let Self { scenario, interventions, .. } = self;
-        let groups = scenario.groups();
-        let first = groups.iter().map(|own| groups.iter().take_while(|group| *group != own).count()).collect();
-        let calm = scenario.duration.0..scenario.duration.0 + scenario.settle.0 / 10 * 9;
-        let patience = (scenario.shows_all_faults() && interventions.is_empty()).then_some(calm.end - calm.start);
-        // Recovery is not judged without a client, since no fault is healed then, or with manual steps, which can break the cluster again.
-        let calm = (scenario.client_programs() > 0 && interventions.is_empty()).then_some(calm);
-        let programs = Programs::new(first, scenario.logs(), calm).with_starts(scenario.start_checks());
-        let operator = Operating {
-            machine: scenario.operator_machine(),
-            changes_members: scenario.is_operated(),
-            group: scenario.main_group(),
-            has_lists: scenario.operator.as_ref().is_some_and(|operator| operator.list.is_some()),
-        };
-        let never_syncs = |node: &NodeId| scenario.run_by(*node).any(|program| program.syncs == Some(false));
-        let are_mixed = scenario.program.as_ref().is_some_and(|program| !program.other.is_empty());
-        programs
-            .with_servers((1..=scenario.nodes).filter(never_syncs).collect(), are_mixed)
+        let faults_end = scenario.duration.0;
+        let settle = scenario.settle.0;
+        let recovery_time = settle / 10 * 9;
+        let has_manual_steps = !interventions.is_empty();
+
+        // Recovery is not judged without a client, since no fault is healed then, or with manual steps, which can break
+        // the cluster again.
+        let judges_recovery = scenario.client_programs() > 0 && !has_manual_steps;
+        let recovery_window = if judges_recovery { Some(faults_end..faults_end + recovery_time) } else { None };
+
+        // A connected majority must answer within the same time. To recognise one, the checkers must see each fault.
+        let sees_all_faults = scenario.events_show_all_faults() && !has_manual_steps;
+        let majority_timeout = if sees_all_faults { Some(recovery_time) } else { None };
+
+        let middle_of_pause = if scenario.has_stale_reads() { Some(faults_end + settle / 4) } else { None };
+        let has_other_servers = scenario.program.as_ref().is_some_and(|program| !program.other.is_empty());
+
+        Programs::new(scenario.group_numbers(), scenario.logs(), recovery_window)
+            .with_starts(scenario.start_checks())
+            .with_servers(scenario.servers_that_need_not_sync(), has_other_servers)
             .with_clients(scenario.client_checks())
-            .with_operator(operator)
-            .with_stale_reads(scenario.has_stale_reads().then_some(scenario.duration.0 + scenario.settle.0 / 4))
-            .with_replicas(scenario.progress(), patience)
+            .with_operator(scenario.operator_checks())
+            .with_stale_reads(middle_of_pause)
+            .with_replicas(scenario.progress(), majority_timeout)
             .with_excuses(scenario.has_excuses())
     }
 }
 
 impl Scenario {
-    /// Whether a fault can excuse a failure.
+    /// Whether a fault can excuse a failure, such as the exit of a server that has read damaged data.
     #[must_use]
     pub fn has_excuses(&self) -> bool {
         self.excuses != Some(false)
@@ -52,52 +68,90 @@ impl Scenario {
         self.client.as_ref().is_some_and(|client| client.stale_reads)
     }
 
-    /// Returns `stale_reads`, if the client can have that key.
+    /// Returns the value of `stale_reads`, or `None` if this client cannot have that key.
     #[must_use]
     pub fn stale_reads(&self) -> Option<bool> {
-        let client = self.client.as_ref().filter(|client| client.workload.unwrap_or_default() == Workload::Register)?;
-        matches!(client.protocol, Some(Protocol::Http | Protocol::Redis)).then_some(client.stale_reads)
+        let client = self.client.as_ref()?;
+        let uses_registers = client.workload.unwrap_or_default() == Workload::Register;
+        let has_templates = matches!(client.protocol, Some(Protocol::Http | Protocol::Redis));
+        if uses_registers && has_templates { Some(client.stale_reads) } else { None }
     }
 
-    /// Returns the Raft group of each server. That of `[program]` is "".
-    #[must_use]
-    pub fn groups(&self) -> Vec<String> {
-        let group = |node| self.run_by(node).find_map(|program| program.group.clone()).unwrap_or_default();
-        (1..=self.nodes).map(group).collect()
-    }
-
-    /// Returns a reader for the logs of the servers, with the rules of this file.
+    /// Returns a reader that finds the roles and terms of the servers in their logs, with the rules of all programs.
     #[must_use]
     pub fn logs(&self) -> Logs {
         let mut rules = Vec::new();
+        let mut term_rules = Vec::new();
         for (_, program) in self.programs() {
-            rules.extend(
-                logs::KEYS.iter().filter_map(|(key, meaning)| Some((program.log.get(*key)?.clone(), *meaning))),
-            );
+            for (key, meaning) in logs::KEYS {
+                if let Some(rule) = program.log.get(key) {
+                    rules.push((rule.clone(), meaning));
+                }
+            }
+            if let Some(rule) = program.log.get(progress::TERM) {
+                term_rules.push(rule.clone());
+            }
         }
-        let terms = self.programs().filter_map(|(_, program)| program.log.get(progress::TERM).cloned()).collect();
-        Logs::new(self.nodes, rules).with_built_in_rules(self.has_built_in_rules()).with_term_rules(terms)
+        Logs::new(self.nodes, rules).with_built_in_rules(self.has_built_in_rules()).with_term_rules(term_rules)
     }
 
+    /// Whether raftbox's own log rules apply. Any one program can switch them off for all.
     fn has_built_in_rules(&self) -> bool {
-        self.programs().all(|(_, program)| program.log.get(BUILT_IN).is_none_or(|switch| switch != "off"))
+        self.programs().all(|(_, program)| program.log.get(BUILT_IN_RULES_KEY).is_none_or(|switch| switch != "off"))
     }
 
-    /// Returns a reader for the progress of the servers, with the rules of this file.
+    /// Returns a reader for the progress of the servers, such as their committed and applied entries.
     #[must_use]
+    // RENAME: progress_reader
     pub fn progress(&self) -> Progress {
-        let own = |program: &Program| progress::ALL_KEYS.map(|key| Some((key, program.log.get(key)?.clone())));
-        let rules = self.programs().flat_map(|(_, program)| own(program)).flatten().collect();
-        let asks = self.client.as_ref().is_some_and(|client| client.state.is_some());
-        let asker = self.built_in_clients().next().filter(|_| asks);
-        let is_member = |node: &NodeId| match &asker {
-            Some(client) => client.servers.is_empty() || client.servers.contains(&Name(Endpoint::Node(*node))),
-            None => self.run_by(*node).any(|program| program.log.contains_key(progress::APPLIED)),
-        };
-        Progress::new(rules, self.has_built_in_rules(), (1..=self.nodes).filter(is_member).collect())
-            .with_groups(self.groups())
+        let mut rules = Vec::new();
+        for (_, program) in self.programs() {
+            for key in progress::ALL_KEYS {
+                if let Some(rule) = program.log.get(key) {
+                    rules.push((key, rule.clone()));
+                }
+            }
+        }
+        let reporting_servers = (1..=self.nodes).filter(|node| self.reports_state(*node)).collect();
+        Progress::new(rules, self.has_built_in_rules(), reporting_servers).with_groups(self.groups())
     }
 
+    /// Whether the checkers learn the state of a server: from the client's request `state`, or else from its log.
+    fn reports_state(&self, node: NodeId) -> bool {
+        let has_state_request = self.client.as_ref().is_some_and(|client| client.state.is_some());
+        if has_state_request && let Some(client) = self.built_in_clients().next() {
+            // A client without `servers` asks all of them.
+            client.servers.is_empty() || client.servers.contains(&Name(Endpoint::Node(node)))
+        } else {
+            self.possible_programs(node).any(|program| program.log.contains_key(progress::APPLIED))
+        }
+    }
+
+    /// Returns a number for each server's Raft group: the index of the group's first server. For example, the groups
+    /// `["", "", "b", "b"]` give `[0, 0, 2, 2]`.
+    fn group_numbers(&self) -> Vec<usize> {
+        let groups = self.groups();
+        let first_index = |group| groups.iter().take_while(|earlier| *earlier != group).count();
+        groups.iter().map(first_index).collect()
+    }
+
+    /// Returns the servers that may reply before they sync, because one of their programs has `syncs = false`.
+    fn servers_that_need_not_sync(&self) -> Vec<NodeId> {
+        let need_not_sync = |node: &NodeId| self.possible_programs(*node).any(|program| program.syncs == Some(false));
+        (1..=self.nodes).filter(need_not_sync).collect()
+    }
+
+    /// Describes the operator, which sends the requests that change the members, to the checkers.
+    fn operator_checks(&self) -> Operating {
+        Operating {
+            machine: self.operator_machine(),
+            changes_members: self.is_operated(),
+            group: self.main_group(),
+            has_lists: self.operator.as_ref().is_some_and(|operator| operator.list.is_some()),
+        }
+    }
+
+    /// Describes the clients to the checkers.
     fn client_checks(&self) -> Clients {
         let has_workload = self.client.as_ref().is_some_and(|client| client.workload != Some(Workload::None));
         Clients {
@@ -109,19 +163,31 @@ impl Scenario {
     }
 
     /// Whether events show each fault. No event shows that a message or a sync waits.
-    fn shows_all_faults(&self) -> bool {
+    fn events_show_all_faults(&self) -> bool {
+        let mut hidden_kinds = FaultKind::with(FaultTrait::Delay).chain([FaultKind::Stall]);
+        let has_hidden_fault = hidden_kinds.any(|kind| self.faults.has(kind));
+
         let is_hidden = |act: &Act| matches!(act, Act::Hold(_) | Act::Delay(..) | Act::Stall(_) | Act::Disk(..));
-        !FaultKind::with(FaultTrait::Delay).chain([FaultKind::Stall]).any(|kind| self.faults.has(kind))
-            && !self.step.iter().any(|step| is_hidden(&step.act))
+        let has_hidden_step = self.step.iter().any(|step| is_hidden(&step.act));
+        !has_hidden_fault && !has_hidden_step
     }
 
     /// Returns the checks of `start`, `restart` and `[setup]`.
     fn start_checks(&self) -> Starts {
-        let late = self.machines().filter(|node| !self.is_reserved(*node));
-        let late = late.filter_map(|node| Some((node, self.run_by(node).next()?.start.as_ref()?)));
-        let late = late.map(|(node, start)| (node, (start.to_string(), start.value().names_leader())));
-        let restarted = (1..=self.nodes).filter(|node| self.restart_of(*node).is_some());
-        Starts::new(late.collect(), restarted.collect(), self.setup_machine().map(|node| (node, self.duration.0)))
+        // Find the machines whose first program waits for its `start`. A reserved one waits for the operator instead.
+        let mut late_starts = BTreeMap::new();
+        for node in self.machines() {
+            if !self.is_reserved(node)
+                && let Some(first_program) = self.possible_programs(node).next()
+                && let Some(start) = &first_program.start
+            {
+                late_starts.insert(node, (start.to_string(), start.value().names_leader()));
+            }
+        }
+
+        let restarting_servers = (1..=self.nodes).filter(|node| self.restart_of(*node).is_some());
+        let setup_with_deadline = self.setup_machine().map(|node| (node, self.duration.0));
+        Starts::new(late_starts, restarting_servers.collect(), setup_with_deadline)
     }
 }
 

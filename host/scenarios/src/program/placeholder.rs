@@ -1,10 +1,23 @@
-//! Placeholders such as `{node}` in the texts of a program: their values, and their mistakes.
+//! Fills and checks the placeholders, such as `{node}`, in the arguments and the requests of programs.
+//!
+//! A run fills a text in several passes. Each pass calls [`replace`], except that the last one calls [`fill`] or
+//! [`unescape`]. A backslash protects a placeholder until then:
+//!
+//! ```text
+//! in the file                     --id={node} --batch={batch} --log=\{node}
+//! replace(.., "{batch}", "8")     --id={node} --batch=8 --log=\{node}
+//! fill_node(.., 2)                --id=2 --batch=8 --log={node}
+//! ```
+//!
+//! A misspelt placeholder would reach the program as it is, so the reader of scenarios refuses unknown ones. But braces
+//! also occur in JSON, in shell variables and in templates. The check leaves those alone.
 
 use super::{Program, Protocol};
-use crate::Scenario;
 use crate::mistake::{Checked, wrong};
+use crate::{Scenario, Setting};
 
 /// The placeholders for the sender of a request, and for its unique number.
+// RENAME: REQUEST_IDS
 pub const IDS: [&str; 2] = ["{client}", "{id}"];
 /// The placeholders for the number of a machine, from 1 and from 0.
 pub(super) const NODES: [&str; 2] = ["{node}", "{node0}"];
@@ -14,36 +27,51 @@ pub const FAULTS_LEFT: &str = "{faults_left}";
 pub const PEER: &str = "{peer}";
 /// The placeholder for a list of servers.
 pub const MEMBERS: &str = "{members}";
-/// The placeholders of a joining server: for the number of a voter, for all members, and for whether it joins as a voter or a learner.
+/// The placeholders of a joining server: for the number of a voter, for all members, and for whether it joins as a
+/// voter or a learner.
 pub const JOINS: [&str; 3] = [PEER, MEMBERS, "{role}"];
 
-/// Returns each pair of braces without braces in it, with the text before it.
-fn braces(text: &str) -> impl Iterator<Item = (&str, &str)> {
+/// A pair of braces in a text, without other braces in it. It may be a placeholder.
+struct BracePair<'a> {
+    /// All the text before the opening brace.
+    before: &'a str,
+    /// The braces, and the text between them.
+    text: &'a str,
+}
+
+/// Returns the innermost pairs of braces. For example, `{"v":{value}}` has only `{value}`.
+fn brace_pairs(text: &str) -> impl Iterator<Item = BracePair<'_>> {
     text.match_indices('{').filter_map(|(start, _)| {
         let (before, rest) = text.split_at(start);
-        let pair = &rest[..rest[1..].find(['{', '}'])? + 2];
-        pair.ends_with('}').then_some((before, pair))
+        let next_brace = 1 + rest[1..].find(['{', '}'])?;
+        let text = &rest[..=next_brace];
+        if text.ends_with('}') { Some(BracePair { before, text }) } else { None }
     })
 }
 
 /// Whether a pair of braces has a name in it. An object of JSON never has.
-fn is_name(pair: &str) -> bool {
+fn encloses_name(pair: &str) -> bool {
     let name = pair.trim_matches(['{', '}']);
-    name.starts_with(char::is_alphabetic) && name.chars().all(|one| one.is_alphanumeric() || "_-+.".contains(one))
+    name.starts_with(char::is_alphabetic) && name.chars().all(|c| c.is_alphanumeric() || "_-+.".contains(c))
 }
 
-/// Replaces two placeholders by numbers. This must be the last replacement in a text, because it also turns `\{name}` into `{name}`.
+/// Replaces two placeholders by numbers. This must be the last replacement in a text, because it also turns `\{name}`
+/// into `{name}`.
 #[must_use]
 pub fn fill(text: &str, names: [&str; 2], numbers: [u64; 2]) -> String {
-    let values = names.into_iter().zip(numbers);
-    unescape(&values.fold(text.to_owned(), |text, (name, number)| replace(&text, name, &number.to_string())))
+    let mut text = text.to_owned();
+    for (name, number) in names.into_iter().zip(numbers) {
+        text = replace(&text, name, &number.to_string());
+    }
+    unescape(&text)
 }
 
-/// Replaces a placeholder wherever no backslash precedes it.
+/// Replaces a placeholder wherever no backslash precedes it. `name` includes the braces.
 #[must_use]
 pub fn replace(text: &str, name: &str, value: &str) -> String {
     let escaped = format!("\\{name}");
-    Vec::from_iter(text.split(&escaped).map(|part| part.replace(name, value))).join(&escaped)
+    let parts: Vec<String> = text.split(&escaped).map(|part| part.replace(name, value)).collect();
+    parts.join(&escaped)
 }
 
 /// Replaces `{node}` and `{node0}` by the number of a machine, as `fill` does.
@@ -55,14 +83,63 @@ pub fn fill_node(text: &str, number: u32) -> String {
 /// Turns `\{name}` into `{name}`.
 #[must_use]
 pub fn unescape(text: &str) -> String {
-    let names = braces(text).filter(|(_, pair)| is_name(pair));
-    names.fold(text.to_owned(), |text, (_, pair)| text.replace(&format!("\\{pair}"), pair))
+    let mut unescaped = text.to_owned();
+    for pair in brace_pairs(text) {
+        if encloses_name(pair.text) {
+            unescaped = unescaped.replace(&format!("\\{}", pair.text), pair.text);
+        }
+    }
+    unescaped
 }
 
-/// Returns the first placeholder that is not known. `${name}`, `%{name}` and `{{name}}` belong to other languages.
+impl Scenario {
+    /// Returns each text that some seed makes of `text`, when it fills the placeholders of settings.
+    ///
+    /// With `node.a = 1` and `draw.b = [2, 3]`, the text `{a}-{b}` gives `1-2` and `1-3`.
+    #[must_use]
+    // RENAME: expand_settings
+    pub fn fillings(&self, text: &str) -> Vec<String> {
+        // A fixed setting wins over a drawn one, so it is replaced first.
+        let mut texts = vec![text.to_owned()];
+        for (name, value) in &self.node {
+            texts = expand_setting(texts, name, std::slice::from_ref(value));
+        }
+        for (name, values) in &self.draw {
+            texts = expand_setting(texts, name, values);
+        }
+        texts
+    }
+}
+
+/// Replaces each text that has the placeholder of a setting by one text for each of its values.
+fn expand_setting(texts: Vec<String>, name: &str, values: &[Setting]) -> Vec<String> {
+    let placeholder = format!("{{{name}}}");
+    let mut expanded = Vec::new();
+    for text in texts {
+        if text.contains(&placeholder) {
+            expanded.extend(values.iter().map(|value| replace(&text, &placeholder, &value.to_string())));
+        } else {
+            expanded.push(text);
+        }
+    }
+    expanded
+}
+
+/// Returns the first pair of braces that looks like a placeholder, but is not a known one.
 fn first_unknown<'a>(text: &'a str, known: &[&str]) -> Option<&'a str> {
-    let own = braces(text).filter(|(before, pair)| !before.ends_with(['\\', '$', '%', '{']) && !known.contains(pair));
-    own.map(|(_, pair)| pair).find(|pair| is_name(pair) || known.contains(&pair.replace(' ', "").as_str()))
+    for pair in brace_pairs(text) {
+        // `\{name}` is escaped. `${name}`, `%{name}` and `{{name}}` belong to other languages.
+        if pair.before.ends_with(['\\', '$', '%', '{']) || known.contains(&pair.text) {
+            continue;
+        }
+
+        // The user probably meant `{ node }` as a placeholder too.
+        let is_known_without_spaces = known.contains(&pair.text.replace(' ', "").as_str());
+        if encloses_name(pair.text) || is_known_without_spaces {
+            return Some(pair.text);
+        }
+    }
+    None
 }
 
 /// Removes the placeholders of requests. A server can get them in its arguments, as the patterns of its routes.
@@ -72,70 +149,106 @@ fn without_routes(text: &str) -> String {
 
 /// Removes the keys from a command of Redis. Braces in them, as in `{user}:{key}`, choose a slot of its cluster.
 fn without_hash_tags(command: &str) -> String {
-    let words = command.split_whitespace().enumerate();
-    Vec::from_iter(words.filter(|(place, word)| *place != 1 && !word.contains("{key}")).map(|(_, word)| word)).join(" ")
+    let mut words = Vec::new();
+    for (index, word) in command.split_whitespace().enumerate() {
+        let is_key = index == 1 || word.contains("{key}");
+        if !is_key {
+            words.push(word);
+        }
+    }
+    words.join(" ")
 }
 
+/// Checks that the text of `key` has only `known` placeholders. The mistake lists these, followed by `hint`.
 pub(super) fn check(key: &str, text: &str, known: &[&str], hint: &str) -> Checked {
     let Some(name) = first_unknown(text, known) else { return Ok(()) };
-    let known = if known.is_empty() { "none".into() } else { known.join(", ") };
-    let what = format!("there is no placeholder {name} here; available: {known}{hint}");
-    wrong(key, if is_name(name) { format!("{what}. For the text itself, write '\\{name}'") } else { what })
+
+    let available = if known.is_empty() { "none".into() } else { known.join(", ") };
+    let mut what = format!("there is no placeholder {name} here; available: {available}{hint}");
+    if encloses_name(name) {
+        what += &format!(". For the text itself, write '\\{name}'");
+    }
+    wrong(key, what)
 }
 
 impl Program {
     /// Checks that raftbox replaces each placeholder. The path in the error begins within the table.
     pub(super) fn check_placeholders(&self, scenario: &Scenario) -> Checked {
-        let settings =
-            Vec::from_iter(scenario.node.keys().chain(scenario.draw.keys()).map(|name| format!("{{{name}}}")));
-        let of_machine =
-            Vec::from_iter(NODES.into_iter().chain([FAULTS_LEFT]).chain(settings.iter().map(String::as_str)));
-        let args = self.args.iter().enumerate().map(|(place, text)| (format!("args.{place}"), text));
+        self.check_startup_placeholders(scenario)?;
+        self.check_request_placeholders(scenario)
+    }
+
+    /// Checks the texts with which a user's program is built and started.
+    fn check_startup_placeholders(&self, scenario: &Scenario) -> Checked {
+        let setting_names = scenario.node.keys().chain(scenario.draw.keys());
+        let settings: Vec<String> = setting_names.map(|name| format!("{{{name}}}")).collect();
+        let mut known = NODES.to_vec();
+        known.push(FAULTS_LEFT);
+        known.extend(settings.iter().map(String::as_str));
+
+        // raftbox fills these texts for each machine.
+        let args = self.args.iter().enumerate().map(|(index, text)| (format!("args.{index}"), text));
         let env = self.env.values().map(|text| ("env".to_owned(), text));
-        for (key, text) in args.chain(env).chain(self.files.values().map(|text| ("files".to_owned(), text))) {
-            if let Some(name) = of_machine.iter().find(|name| text.contains(&format!("${name}"))) {
-                return wrong(
-                    key,
-                    format!("${name} would keep its $; write {name} for the value, or '$\\{name}' for the text"),
-                );
+        let file_sources = self.files.values().map(|text| ("files".to_owned(), text));
+        for (key, text) in args.chain(env).chain(file_sources) {
+            if let Some(name) = known.iter().find(|name| text.contains(&format!("${name}"))) {
+                let what = format!("${name} would keep its $; write {name} for the value, or '$\\{name}' for the text");
+                return wrong(key, what);
             }
+            // The value of a setting can have placeholders too.
             for text in scenario.fillings(text) {
-                check(&key, &without_routes(&text), &of_machine, ", and each name in [draw]")?;
+                check(&key, &without_routes(&text), &known, ", and each name in [draw]")?;
             }
         }
-        let fixed = self.flags.iter().map(|text| ("flags", text)).chain(self.files.keys().map(|text| ("files", text)));
-        for (key, text) in fixed {
-            if let Some(name) = of_machine.iter().find(|name| text.contains(*name)) {
-                return wrong(
-                    key,
-                    format!("{name} has no value here, only in `args`, `env` and the sources of `files`"),
-                );
+
+        // It never fills these.
+        let flags = self.flags.iter().map(|text| ("flags", text));
+        let file_targets = self.files.keys().map(|text| ("files", text));
+        for (key, text) in flags.chain(file_targets) {
+            if let Some(name) = known.iter().find(|name| text.contains(*name)) {
+                let what = format!("{name} has no value here, only in `args`, `env` and the sources of `files`");
+                return wrong(key, what);
             }
         }
+        Ok(())
+    }
+
+    /// Checks the requests and the headers of the built-in client.
+    fn check_request_placeholders(&self, scenario: &Scenario) -> Checked {
         let uses = |protocol| scenario.built_in_clients().any(|client| client.protocol == Some(protocol));
-        let all = [IDS[0], IDS[1], "{key}", "{value}", "{old}"];
-        for (key, text, known) in [
-            ("read", &self.read, &all[..3]),
-            ("delete", &self.delete, &all[..3]),
-            ("write", &self.write, &all[..4]),
-            ("cas", &self.cas, &all[..]),
-            ("release", &self.release, &all[..]),
+
+        let [client, id] = IDS;
+        let templates: [(&str, &Option<String>, &[&str]); 8] = [
+            ("read", &self.read, &[client, id, "{key}"]),
+            ("delete", &self.delete, &[client, id, "{key}"]),
+            ("write", &self.write, &[client, id, "{key}", "{value}"]),
+            ("cas", &self.cas, &[client, id, "{key}", "{value}", "{old}"]),
+            ("release", &self.release, &[client, id, "{key}", "{value}", "{old}"]),
             ("answer", &self.answer, &["{key}"]),
             ("state", &self.state, &[]),
             ("request", &self.request, &[]),
-        ] {
-            let text = text
-                .as_deref()
-                .map(|text| if uses(Protocol::Redis) { without_hash_tags(text) } else { text.to_owned() });
-            text.iter().try_for_each(|text| check(key, text, known, ""))?;
+        ];
+        for (key, text, known) in templates {
+            let Some(text) = text else { continue };
+            let text = if uses(Protocol::Redis) { without_hash_tags(text) } else { text.clone() };
+            check(key, &text, known, "")?;
         }
         if self.release.as_ref().is_some_and(|text| !text.contains("{value}") && !text.contains("{old}")) {
             return wrong("release", "release lacks {value}, the owner; it would release the lock of another owner");
         }
-        self.headers.values().try_for_each(|text| check("headers", text, &IDS, ""))?;
-        let of_admin = Vec::from_iter(NODES.into_iter().chain(uses(Protocol::Etcd).then_some("{revision}")));
-        let mut admin = self.admin.iter().enumerate();
-        admin.try_for_each(|(place, admin)| check(&format!("admin.{place}"), &admin.request, &of_admin, ""))
+
+        for text in self.headers.values() {
+            check("headers", text, &IDS, "")?;
+        }
+
+        let mut known_in_admin = NODES.to_vec();
+        if uses(Protocol::Etcd) {
+            known_in_admin.push("{revision}");
+        }
+        for (index, admin) in self.admin.iter().enumerate() {
+            check(&format!("admin.{index}"), &admin.request, &known_in_admin, "")?;
+        }
+        Ok(())
     }
 }
 

@@ -70,13 +70,13 @@ impl Scenario {
     /// Returns the time or the fact for which a machine waits before its first start.
     #[must_use]
     pub fn start_of(&self, node: NodeId) -> Option<When> {
-        Some(self.run_by(node).next()?.start.as_ref()?.value().clone())
+        Some(self.possible_programs(node).next()?.start.as_ref()?.value().clone())
     }
 
     /// Returns the time after which a server starts again if it exits.
     #[must_use]
     pub fn restart_of(&self, node: NodeId) -> Option<Span> {
-        self.run_by(node).find_map(|program| Some(program.restart.as_ref()?.value().0))
+        self.possible_programs(node).find_map(|program| Some(program.restart.as_ref()?.value().0))
     }
 }
 

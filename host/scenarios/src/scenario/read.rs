@@ -6,6 +6,7 @@ use crate::reader::{self, Misfit, Part};
 use crate::{OwnFile, PROFILES, Program, Scenario, profile_text, seed, switches, variant};
 
 /// Merges `over` into `under`: tables are merged, other values replace the old ones.
+// RENAME: merge_tables
 pub(crate) fn lay(under: &mut toml::Table, over: &toml::Table) {
     for (key, value) in over {
         match (under.get_mut(key), value) {
@@ -150,7 +151,7 @@ impl Scenario {
     fn of_table(mut table: toml::Table) -> Result<(Self, Option<u64>), Misfit> {
         let seed = seed::taken(&mut table)?;
         let mut scenario: Self = reader::read(&table.into())?;
-        scenario.complete_operator();
+        scenario.fill_operator_defaults();
         Ok((scenario, seed))
     }
 

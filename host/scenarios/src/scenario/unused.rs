@@ -1,9 +1,19 @@
 //! Finds the keys of a user's file that can have no effect. With them, a run would test less than the file says.
+//!
+//! For example, `network.queue` does nothing without `network.bandwidth`. The reader of scenarios calls
+//! [`Scenario::unused_keys`], and refuses a file with such a key.
+//!
+//! The search has two phases. First, the `find_…` functions collect each key that would have no effect. They look at
+//! the complete scenario, which includes the defaults of its *profile*. Then only the keys that the user wrote remain.
+//! So a function may add a key without asking whether the file has it.
+//!
+//! Many keys apply to only one kind of node: to *guests*, which are Raft nodes written for raftbox, or to *programs*,
+//! which are ordinary servers.
 
 use crate::fact::{Fact, OfNode, Quantity};
 use crate::mistake::WrongKey;
 use crate::step::{Act, Damage, Task};
-use crate::{FaultKind, FaultTrait, OwnFile, PROFILES, ProgramKey, Scenario, Setting, Version};
+use crate::{FaultKind, FaultTrait, Network, OwnFile, PROFILES, Scenario, Setting, Version};
 use raftbox_observe::logs::progress::STANDINGS;
 
 /// The start of a file that `shrink` wrote. Such a file can keep a key whose fault was not needed.
@@ -15,157 +25,273 @@ const SHARED_PROPERTIES: [&str; 5] =
 
 /// Keys, each with the reason why it has no effect.
 #[derive(Default)]
-struct Unused(Vec<WrongKey>);
+struct UnusedKeys(Vec<WrongKey>);
 
-impl Unused {
-    fn add(&mut self, is_unused: bool, key: &str, why: &str) {
-        if is_unused {
-            self.0.push(WrongKey { key: key.into(), what: format!("this has no effect: {why}") });
-        }
+impl UnusedKeys {
+    fn add(&mut self, key: &str, reason: &str) {
+        self.0.push(WrongKey { key: key.into(), what: format!("this has no effect: {reason}") });
     }
 }
 
 impl Scenario {
     /// Returns the keys that a file writes, and that have no effect in this scenario.
-    pub(super) fn unused_keys(&self, own: OwnFile<'_>) -> Vec<WrongKey> {
-        let mut unused = Unused::default();
-        self.unused_in_network(own, &mut unused);
-        self.unused_in_settings(own, &mut unused);
-        let has_both =
-            self.faults.has(FaultKind::Members) && self.faults.has(FaultKind::Replace) && !self.has_programs();
-        let why = "`unsafe_replace` needs Raft guests with the faults `members` and `replace`, or with large steps";
-        unused.add(self.faults.unsafe_replace && !has_both && !self.has_large_steps(), "faults.unsafe_replace", why);
+    pub(super) fn unused_keys(&self, file: OwnFile<'_>) -> Vec<WrongKey> {
+        let mut unused = UnusedKeys::default();
+        self.find_unused_network_keys(file, &mut unused);
+        self.find_unused_settings(file, &mut unused);
+        self.find_unused_versions(&mut unused);
+        self.find_unused_client_keys(&mut unused);
+        self.find_unused_unsafe_replace(&mut unused);
         if self.has_programs() {
-            self.unused_by_programs(&mut unused);
-            self.unused_facts(&mut unused);
+            self.find_unused_disk_keys(&mut unused);
+            self.find_impossible_faults(&mut unused);
+            self.find_idle_operator(&mut unused);
+            self.find_guest_keys(&mut unused);
+            self.find_unused_programs(&mut unused);
+            self.find_guest_facts(&mut unused);
         }
-        // A kind that the file switches off, as in `members = false`, is no unused key.
+
+        // Keep the keys that the user wrote. A fault that the file switches off, as in `members = false`, is meant to
+        // have no effect.
         let is_off = |key: &str| self.faults.without.iter().any(|kind| key.strip_prefix("faults.") == Some(kind));
-        unused.0.retain(|WrongKey { key, .. }| own.has(key) && !is_off(key));
-        unused.0
+        let UnusedKeys(mut keys) = unused;
+        keys.retain(|WrongKey { key, .. }| file.has(key) && !is_off(key));
+        keys
     }
 
-    fn unused_in_network(&self, own: OwnFile<'_>, unused: &mut Unused) {
-        let (network, usual) = (&self.network, crate::Network::default());
-        let is_in_order = network.reorder.is_never() && network.duplicate.is_never();
-        for (key, is_alone, needed, example) in [
-            ("queue", !network.queue.is_zero() && network.bandwidth.is_zero(), "bandwidth", "1MiB"),
-            ("spike", !network.spike.is_never() && network.spike_delay.is_zero(), "spike_delay", "200ms"),
-            ("spike_delay", !network.spike_delay.is_zero() && network.spike.is_never(), "spike", "1/50"),
-            ("late", !network.late.is_never() && network.loss.is_never(), "loss", "1/50"),
-            ("late_delay", network.late_delay != usual.late_delay && network.late.is_never(), "late", "1/50"),
-            ("reorder_delay", network.reorder_delay != usual.reorder_delay && is_in_order, "reorder", "1/50"),
-        ] {
+    /// Finds the keys of `[network]` that work only together with another one.
+    fn find_unused_network_keys(&self, file: OwnFile<'_>, unused: &mut UnusedKeys) {
+        let mut add_lacking = |key: &str, needed: &str, example: &str| {
             // A file that writes the needed key itself, as in `spike = 0`, switches it off on purpose.
-            let is_unused = is_alone && !own.has(&format!("network.{needed}"));
-            let why = format!("`{key}` needs `{needed}`, for example {needed} = {example:?}");
-            unused.add(is_unused, &format!("network.{key}"), &why);
+            if !file.has(&format!("network.{needed}")) {
+                let reason = format!("`{key}` needs `{needed}`, for example {needed} = {example:?}");
+                unused.add(&format!("network.{key}"), &reason);
+            }
+        };
+
+        let network = &self.network;
+        if !network.queue.is_zero() && network.bandwidth.is_zero() {
+            add_lacking("queue", "bandwidth", "1MiB");
+        }
+        if !network.spike.is_never() && network.spike_delay.is_zero() {
+            add_lacking("spike", "spike_delay", "200ms");
+        }
+        if !network.spike_delay.is_zero() && network.spike.is_never() {
+            add_lacking("spike_delay", "spike", "1/50");
+        }
+        if !network.late.is_never() && network.loss.is_never() {
+            add_lacking("late", "loss", "1/50");
+        }
+
+        let defaults = Network::default();
+        if network.late_delay != defaults.late_delay && network.late.is_never() {
+            add_lacking("late_delay", "late", "1/50");
+        }
+        let is_in_order = network.reorder.is_never() && network.duplicate.is_never();
+        if network.reorder_delay != defaults.reorder_delay && is_in_order {
+            add_lacking("reorder_delay", "reorder", "1/50");
         }
     }
 
-    fn unused_in_settings(&self, own: OwnFile<'_>, unused: &mut Unused) {
-        // A guest gets any key of [node], and can ignore it.
+    /// Finds the unused keys of `[node]`, which has fixed settings, and of `[draw]`, from which each seed picks values.
+    fn find_unused_settings(&self, file: OwnFile<'_>, unused: &mut UnusedKeys) {
         let is_profile = |value: &Setting| PROFILES.iter().any(|(name, _)| *name == value.to_string());
         for (key, value) in &self.node {
-            let is_misplaced = matches!(key.as_str(), "for" | "settle") || key == "profile" && is_profile(value);
-            let why = format!("`{key}` belongs at the top of the file, before the first table");
-            unused.add(is_misplaced && !self.passes_on(key), &format!("node.{key}"), &why);
-            // A file that sets a drawn setting itself means to pin it.
-            let is_drawn = self.draw.get(key).is_some_and(|values| !values.is_empty());
-            let why = format!("the profile sets `{key}`, so no seed draws it; use another profile");
-            unused.add(is_drawn && !own.has(&format!("node.{key}")), &format!("draw.{key}"), &why);
-        }
-        for (place, version) in self.version.iter().enumerate() {
-            let why = "a version needs nodes, for example [\"S1\"]";
-            unused.add(version.nodes.is_empty(), &format!("version.{place}.nodes"), why);
-            let later = || self.version[place + 1..].iter().filter(|later| later.boot <= version.boot);
-            let is_replaced = |has: &dyn Fn(&Version) -> bool| {
-                version.nodes.iter().all(|node| later().any(|later| later.nodes.contains(node) && has(later)))
-            };
-            let why = "a later [[version]] replaces it on all its nodes; put this table last";
-            for key in version.set.keys() {
-                unused.add(
-                    is_replaced(&|later| later.set.contains_key(key)),
-                    &format!("version.{place}.set.{key}"),
-                    why,
-                );
+            // In TOML, a key below the header `[node]` belongs to that table. A guest gets any such key, and can ignore
+            // it. A program uses it only through a placeholder.
+            let is_top_level_key = matches!(key.as_str(), "for" | "settle") || (key == "profile" && is_profile(value));
+            if is_top_level_key && !self.passes_on(key) {
+                let reason = format!("`{key}` belongs at the top of the file, before the first table");
+                unused.add(&format!("node.{key}"), &reason);
             }
-            unused.add(is_replaced(&|later| later.guest.is_some()), &format!("version.{place}.guest"), why);
-        }
-        let ([_, _, gets, ..], [_, modes @ ..]) = (self.clients.mix, self.clients.reads);
-        let why = "clients never read, because the 3rd weight of `mix` is 0";
-        unused.add(gets == 0 && modes != [0; 3] && !self.clients.simple, "clients.reads", why);
-        let is_silent = self.faults.walk && self.clients.think.low >= self.duration && self.clients.operations == 1;
-        for key in ["value", "mix", "reads"] {
-            unused.add(is_silent, &format!("clients.{key}"), "a walk chooses the requests of its clients itself");
+
+            // `[node]` wins over `[draw]`. A file that sets a drawn setting itself means to pin it.
+            let is_drawn = self.draw.get(key).is_some_and(|values| !values.is_empty());
+            if is_drawn && !file.has(&format!("node.{key}")) {
+                let reason = format!("the profile sets `{key}`, so no seed draws it; use another profile");
+                unused.add(&format!("draw.{key}"), &reason);
+            }
         }
     }
 
-    fn unused_by_programs(&self, unused: &mut Unused) {
-        let acts = || self.step.iter().map(|step| &step.act);
-        let rots = self.faults.has(FaultKind::Rot) || acts().any(|act| matches!(act, Act::Disk(_, Damage::Rot(_))));
-        let why = "`rot` in [disk] only chooses the files; add rot = { every = \"5s\" } to [faults]";
-        unused.add(!self.disk.rot.is_empty() && !rots, "disk.rot", why);
-        let fails = self.faults.has(FaultKind::SyncFails) || acts().any(|act| matches!(act, Act::Fail(_)));
-        let why = "no sync fails; add sync_fails = { every = \"5s\", lasts = \"1s\" } to [faults]";
-        unused.add(self.disk.stale_cache && !fails, "disk.stale_cache", why);
-        for kind in FaultKind::with(FaultTrait::Request) {
-            let word = kind.word();
-            let why = match kind {
-                FaultKind::Members | FaultKind::Replace => {
-                    format!("the fault {word} needs a table [operator] with the requests that add and remove a server")
+    /// Finds the unused keys of the tables `[[version]]`, which give some nodes other settings or another guest.
+    fn find_unused_versions(&self, unused: &mut UnusedKeys) {
+        for (index, version) in self.version.iter().enumerate() {
+            if version.nodes.is_empty() {
+                unused.add(&format!("version.{index}.nodes"), "a version needs nodes, for example [\"S1\"]");
+            }
+
+            let later_versions = &self.version[index + 1..];
+            let reason = "a later [[version]] replaces it on all its nodes; put this table last";
+            for key in version.set.keys() {
+                if is_overridden(version, later_versions, &|later| later.set.contains_key(key)) {
+                    unused.add(&format!("version.{index}.set.{key}"), reason);
                 }
-                _ => format!("only Raft guests have the fault {word}; `admin` in [client] sends such requests"),
-            };
-            unused.add(self.faults.has(kind) && self.lacks_fault(kind), &format!("faults.{word}"), &why);
+            }
+            if is_overridden(version, later_versions, &|later| later.guest.is_some()) {
+                unused.add(&format!("version.{index}.guest"), reason);
+            }
         }
-        let is_idle = self.faults.is_off(FaultKind::Crash) && self.faults.rare.is_some();
-        unused.add(is_idle, "faults.rare.every", "`crash` is switched off, and `rare` with it");
-        let has_work = FaultKind::with(FaultTrait::Request)
-            .any(|kind| self.faults.has(kind) && !self.lacks_fault(kind))
-            || acts().any(|act| matches!(act, Act::Request(..) | Act::Operate(_)))
-            || self.operator.as_ref().is_some_and(|operator| operator.list.is_some());
-        unused.add(!has_work, "operator", "no fault or step uses it; add members = { every = \"2s\" } to [faults]");
-        let upgrades =
-            self.faults.has(FaultKind::Upgrade) || acts().any(|act| matches!(act, Act::Operate(Task::Upgrade(..))));
+    }
+
+    /// Finds the unused keys of `[clients]`, the clients of guests.
+    fn find_unused_client_keys(&self, unused: &mut UnusedKeys) {
+        let clients = &self.clients;
+
+        // `mix` has a weight for each kind of operation, and `reads` for each mode of reading.
+        let [_, _, read_weight, ..] = clients.mix;
+        let [_, other_mode_weights @ ..] = clients.reads;
+        if read_weight == 0 && other_mode_weights != [0; 3] && !clients.simple {
+            unused.add("clients.reads", "clients never read, because the 3rd weight of `mix` is 0");
+        }
+
+        // In a walk, random steps send the requests. The clients add none if they think for the whole run.
+        let are_clients_silent = clients.think.low >= self.duration && clients.operations == 1;
+        if self.faults.walk && are_clients_silent {
+            for key in ["value", "mix", "reads"] {
+                unused.add(&format!("clients.{key}"), "a walk chooses the requests of its clients itself");
+            }
+        }
+    }
+
+    fn find_unused_unsafe_replace(&self, unused: &mut UnusedKeys) {
+        let has_both_faults = self.faults.has(FaultKind::Members) && self.faults.has(FaultKind::Replace);
+        let has_effect = (has_both_faults && !self.has_programs()) || self.has_large_steps();
+        if self.faults.unsafe_replace && !has_effect {
+            let reason =
+                "`unsafe_replace` needs Raft guests with the faults `members` and `replace`, or with large steps";
+            unused.add("faults.unsafe_replace", reason);
+        }
+    }
+
+    /// Whether the action of any scripted step matches.
+    fn has_step(&self, is_wanted: fn(&Act) -> bool) -> bool {
+        self.step.iter().any(|step| is_wanted(&step.act))
+    }
+
+    /// Finds the keys of `[disk]` that describe a fault which never happens.
+    fn find_unused_disk_keys(&self, unused: &mut UnusedKeys) {
+        let can_rot =
+            self.faults.has(FaultKind::Rot) || self.has_step(|act| matches!(act, Act::Disk(_, Damage::Rot(_))));
+        if !self.disk.rot.is_empty() && !can_rot {
+            unused.add("disk.rot", "`rot` in [disk] only chooses the files; add rot = { every = \"5s\" } to [faults]");
+        }
+
+        let can_fail_sync = self.faults.has(FaultKind::SyncFails) || self.has_step(|act| matches!(act, Act::Fail(_)));
+        if self.disk.stale_cache && !can_fail_sync {
+            let reason = "no sync fails; add sync_fails = { every = \"5s\", lasts = \"1s\" } to [faults]";
+            unused.add("disk.stale_cache", reason);
+        }
+    }
+
+    /// Finds the random faults that cannot happen to these programs.
+    fn find_impossible_faults(&self, unused: &mut UnusedKeys) {
+        for kind in FaultKind::with(FaultTrait::Request) {
+            if self.faults.has(kind) && self.lacks_fault(kind) {
+                let key = kind.word();
+                let reason = match kind {
+                    FaultKind::Members | FaultKind::Replace => {
+                        format!(
+                            "the fault {key} needs a table [operator] with the requests that add and remove a server"
+                        )
+                    }
+                    _ => format!("only Raft guests have the fault {key}; `admin` in [client] sends such requests"),
+                };
+                unused.add(&format!("faults.{key}"), &reason);
+            }
+        }
+
+        if self.faults.is_off(FaultKind::Crash) && self.faults.rare.is_some() {
+            unused.add("faults.rare.every", "`crash` is switched off, and `rare` with it");
+        }
+    }
+
+    /// Finds a table `[operator]` whose requests to change or list the members are never sent.
+    fn find_idle_operator(&self, unused: &mut UnusedKeys) {
+        let serves_fault =
+            FaultKind::with(FaultTrait::Request).any(|kind| self.faults.has(kind) && !self.lacks_fault(kind));
+        let serves_step = self.has_step(|act| matches!(act, Act::Request(..) | Act::Operate(_)));
+        let lists_members = self.operator.as_ref().is_some_and(|operator| operator.list.is_some());
+        if !serves_fault && !serves_step && !lists_members {
+            unused.add("operator", "no fault or step uses it; add members = { every = \"2s\" } to [faults]");
+        }
+    }
+
+    /// Finds the keys and the expected violations that only guests can have.
+    fn find_guest_keys(&self, unused: &mut UnusedKeys) {
         for key in ["arena", "clients", "guest", "version", "expect.no_op"] {
-            unused.add(true, key, &format!("only Raft guests have `{key}`"));
+            unused.add(key, &format!("only Raft guests have `{key}`"));
         }
         for property in self.expected_violations() {
-            let why = format!("only Raft guests can violate {property}; available: {}", SHARED_PROPERTIES.join(", "));
-            unused.add(!SHARED_PROPERTIES.contains(&property.as_str()), "expect.violates", &why);
-        }
-        let used = Vec::from_iter(self.machines().flat_map(|node| self.programs_of(node)).map(|(_, place)| place));
-        for (place, (key, program)) in self.programs().enumerate() {
-            let is_other = matches!(key, ProgramKey::OtherServer(_) | ProgramKey::OtherClient(_));
-            let why = "later tables name all its nodes, so no machine runs this program";
-            unused.add(is_other && !program.upgrade && !used.contains(&place), &key.to_string(), why);
-            let why = "no server is upgraded; add upgrade = { every = \"2s\", lasts = \"100ms\" } to [faults]";
-            unused.add(program.upgrade && !upgrades, &format!("{key}.upgrade"), why);
+            if !SHARED_PROPERTIES.contains(&property.as_str()) {
+                let available = SHARED_PROPERTIES.join(", ");
+                let reason = format!("only Raft guests can violate {property}; available: {available}");
+                unused.add("expect.violates", &reason);
+            }
         }
     }
 
-    /// Adds the facts about quantities that the logs of programs never report.
-    fn unused_facts(&self, unused: &mut Unused) {
-        let has_rules = STANDINGS.iter().any(|(key, _)| self.progress().has_rule(key));
-        let is_of_guests = |quantity| match quantity {
-            Quantity::Node(OfNode::Membership, _) => !has_rules && !self.is_operated(),
-            Quantity::Node(of, _) => !matches!(of, OfNode::Term | OfNode::Role | OfNode::Leader | OfNode::Commit),
-            Quantity::Entry(..) | Quantity::Answer(_) => true,
-            Quantity::Winner(_) | Quantity::Elections | Quantity::Leaderless | Quantity::Lines(_) => false,
-        };
-        let mut add = |key: String, fact: &Fact| {
-            let known = "facts about programs know roles, terms, elections, commits and printed lines, and with an operator the members";
-            unused.add(fact.quantities().any(is_of_guests), &key, &format!("\"{fact}\" needs Raft guests; {known}"));
-        };
-        for (place, fact) in self.expect.iter().flat_map(|expect| &expect.facts).enumerate() {
-            add(format!("expect.facts.{place}"), fact);
+    /// Finds the programs that no machine ever runs.
+    fn find_unused_programs(&self, unused: &mut UnusedKeys) {
+        let can_upgrade =
+            self.faults.has(FaultKind::Upgrade) || self.has_step(|act| matches!(act, Act::Operate(Task::Upgrade(..))));
+        let assignments = self.machines().flat_map(|node| self.programs_of(node));
+        let used_indexes: Vec<usize> = assignments.map(|(_boot, index)| index).collect();
+
+        for (index, (key, program)) in self.programs().enumerate() {
+            if key.is_other() && !program.upgrade && !used_indexes.contains(&index) {
+                unused.add(&key.to_string(), "later tables name all its nodes, so no machine runs this program");
+            }
+            if program.upgrade && !can_upgrade {
+                let reason = "no server is upgraded; add upgrade = { every = \"2s\", lasts = \"100ms\" } to [faults]";
+                unused.add(&format!("{key}.upgrade"), reason);
+            }
         }
-        for (place, step) in self.step.iter().enumerate() {
-            step.facts().for_each(|fact| add(format!("step.{place}"), fact));
-        }
-        self.faults.once.iter().for_each(|fact| add("faults.once".into(), fact));
     }
+
+    /// Finds the facts, such as `entries dropped by S1 = 0`, about quantities that these programs never report.
+    fn find_guest_facts(&self, unused: &mut UnusedKeys) {
+        let mut check_fact = |key: &str, fact: &Fact| {
+            if !fact.quantities().all(|quantity| self.programs_report(quantity)) {
+                let known = "facts about programs know roles, terms, elections, commits and printed lines, and with an operator the members";
+                unused.add(key, &format!("\"{fact}\" needs Raft guests; {known}"));
+            }
+        };
+
+        if let Some(expect) = &self.expect {
+            for (index, fact) in expect.facts.iter().enumerate() {
+                check_fact(&format!("expect.facts.{index}"), fact);
+            }
+        }
+        for (index, step) in self.step.iter().enumerate() {
+            for fact in step.facts() {
+                check_fact(&format!("step.{index}"), fact);
+            }
+        }
+        if let Some(fact) = &self.faults.once {
+            check_fact("faults.once", fact);
+        }
+    }
+
+    /// Whether raftbox can learn a quantity from the lines that the programs print, or from their operator.
+    fn programs_report(&self, quantity: Quantity) -> bool {
+        match quantity {
+            Quantity::Node(OfNode::Membership, _) => {
+                let has_log_rule = STANDINGS.iter().any(|(key, _)| self.progress().has_rule(key));
+                has_log_rule || self.is_operated()
+            }
+            Quantity::Node(OfNode::Term | OfNode::Role | OfNode::Leader | OfNode::Commit, _) => true,
+            Quantity::Node(..) | Quantity::Entry(..) | Quantity::Answer(_) => false,
+            Quantity::Winner(_) | Quantity::Elections | Quantity::Leaderless | Quantity::Lines(_) => true,
+        }
+    }
+}
+
+/// Whether later tables override a key of `version` on each of its nodes, from its first boot on.
+fn is_overridden(version: &Version, later_versions: &[Version], has_key: &dyn Fn(&Version) -> bool) -> bool {
+    version.nodes.iter().all(|node| {
+        later_versions.iter().any(|later| later.boot <= version.boot && later.nodes.contains(node) && has_key(later))
+    })
 }
 
 #[cfg(test)]
