@@ -1,11 +1,38 @@
 //! The disk of a node. Writes are durable only after a sync; of the others, a crash leaves some sectors.
 //!
-//! A [`Disk`] holds the durable data, and a queue of operations that are not durable yet. A sync covers the operations that were
-//! issued before it. If the sync succeeds, they become durable; if it fails, they never do. After a crash the remaining operations
-//! are in doubt, and the next boot says which of their sectors survived.
+//! A [`Disk`] has numbered files. It holds their durable data, and a queue of *operations*: the writes and truncations
+//! that are not durable yet. A sync covers the operations that were issued before it, and *settles* them. If it
+//! succeeds, they become durable; if it fails, they never do. After a crash the remaining operations are *in doubt*,
+//! and the node's next boot says which of their sectors survived.
 //!
-//! A node reads the durable data with its own unsynced operations on top (*current*). Few nodes read their latest writes, so the disk
-//! builds this view at the first such read. It keeps the view up to date until all operations are durable.
+//! A node reads the *view*: the durable data with the queued operations on top, like a page cache. Few nodes read their
+//! latest writes, so the disk builds the view at the first such read. It keeps the view up to date until all operations
+//! are durable.
+//!
+//! ```text
+//! action            durable   queue   view
+//! write A           -         A       not built
+//! sync 0 starts     -         A       not built
+//! write B           -         A B     not built
+//! read              -         A B     A B
+//! sync 0 succeeds   A         B       A B
+//! sync 1 starts     A         B       A B
+//! sync 1 fails      A         -       A B         only the view has B, so the view must stay
+//! crash and boot    A         -       not built
+//! ```
+//!
+//! The disk draws nothing at random: its caller, the world, gives it each result and each fault. Some parts serve only
+//! *programs*, the ordinary servers that expect the files of Linux. The web page runs none, so it is built without the
+//! parts that need the feature `wasmtime`.
+//!
+//! | file | content |
+//! |---|---|
+//! | `blocks` | the content of files |
+//! | `queue` | the queued operations, and their bytes |
+//! | `syncs` | a sync, from its start to its result |
+//! | `crash` | the content after a crash |
+//! | `given_up` | the data of a program's failed syncs |
+//! | `superseded` | frees queued bytes that were overwritten or removed |
 
 mod blocks;
 mod crash;
@@ -19,7 +46,7 @@ mod tests;
 
 use blocks::Files;
 use given_up::Extent;
-use queue::{Operation, Waiting};
+use queue::{Operation, WriteBuffer};
 pub use raftbox_event::sectors_of;
 use raftbox_observe::backlog::Backlog;
 use raftbox_observe::unsynced::Fate;
@@ -29,35 +56,44 @@ use syncs::PendingSync;
 /// The disk of one node.
 #[derive(Clone, Debug, Default)]
 pub struct Disk {
+    /// The content that survives any crash.
     durable: Files,
     /// The content as the node reads it, if it was built and differs from `durable`.
-    current: Option<Files>,
+    view: Option<Files>,
     /// Whether a sync failed in this boot. The node then reads data that may never be durable.
-    failed: bool,
+    has_failed_sync: bool,
+    /// The queue of operations that are not durable yet, the oldest first.
     operations: Backlog<Operation>,
     /// The bytes of the writes among `operations`.
-    waiting: Waiting,
+    write_buffer: WriteBuffer,
     /// How many operations of this boot are not in `operations` any more.
     settled: u64,
+    /// The syncs that have no result yet, the oldest first.
     syncs: VecDeque<PendingSync>,
-    syncs_asked: u64,
+    /// The number of syncs that were started in this boot.
+    syncs_started: u64,
     /// Whether the disk reports syncs as successful without making anything durable.
     lies: bool,
     /// The number of operations whose sync failed in this boot.
     lost: u64,
-    /// The bytes that a program's failed syncs gave up. Linux keeps them in its page
-    /// cache, so they reach the disk with the next write to their page.
+    /// The bytes that a program's failed syncs gave up. Linux keeps them in its page cache, so they reach the disk with
+    /// the next write to their page.
     given_up: Vec<Extent>,
     /// The given-up extents that the next sync of their file saves after all, with their content at that time.
     retried: Vec<Extent>,
-    /// Whether a sync saves each written page whole, with its current content. If not, as in old releases, a truncation cuts `given_up`.
+    /// Whether a sync saves each written page whole, with its current content. If not, as in old releases, a truncation
+    /// cuts `given_up`.
     pub(super) saves_whole_pages: bool,
-    /// Whether a program's write was misdirected since the last crash. Events lack its real offset, so syncs then cover whole files.
+    /// Whether a program's write has landed at a wrong offset since the last crash. Events lack that offset, so syncs
+    /// then cover whole files.
     pub(super) has_misdirected: bool,
-    /// The unsynced bytes that remained after the last `drop_overwritten`. `None` if the disk keeps all versions, as in old releases.
+    /// The unsynced bytes that remained after the last `drop_overwritten`. `None` if the disk keeps all versions, as in
+    /// old releases.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) kept_bytes: Option<u64>,
+    /// How many operations the last crash has saved, torn and lost.
     fate: Fate,
+    /// For programs: the times and holes of the files, and which data a fault has damaged.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) metadata: super::metadata::Metadata,
 }
@@ -66,7 +102,8 @@ impl Disk {
     /// The number of unsynced operations, and their bytes.
     #[must_use]
     pub fn unsynced(&self) -> (usize, u64) {
-        (self.operations.len(), self.operations.iter().map(|operation| operation.len as u64).sum())
+        let byte_count = self.operations.iter().map(|operation| operation.len as u64).sum();
+        (self.operations.len(), byte_count)
     }
 
     /// The fate of the writes that were not durable before the last crash.
@@ -75,34 +112,41 @@ impl Disk {
         self.fate
     }
 
-    /// Corrupts a durable byte. Returns whether the byte exists.
+    /// Flips the bits `xor` of a durable byte. Returns whether the byte exists.
     pub fn rot(&mut self, file: u32, offset: u64, xor: u8) -> bool {
         let mut byte = [0];
-        if self.durable.get(file).map_or(0, |file| file.read(offset, &mut byte)) == 0 {
+        let Some(durable_file) = self.durable.get(file) else { return false };
+        if durable_file.read(offset, &mut byte) == 0 {
             return false;
         }
-        self.durable.get_mut(file).write(offset, &[byte[0] ^ xor]);
+
+        let corrupted = byte[0] ^ xor;
+        self.durable.get_mut(file).write(offset, &[corrupted]);
         #[cfg(any(test, feature = "wasmtime"))]
-        self.metadata.corrupt(file, offset, byte[0] ^ xor);
-        match &mut self.current {
+        self.metadata.record_corrupt_byte(file, offset, corrupted);
+
+        match &mut self.view {
             // After a failed sync the node's view cannot be rebuilt, so it gets the same damage.
-            Some(current) if self.failed => {
-                current.get(file).map(|file| file.read(offset, &mut byte));
-                current.get_mut(file).write(offset, &[byte[0] ^ xor]);
+            Some(view) if self.has_failed_sync => {
+                if let Some(viewed_file) = view.get(file) {
+                    viewed_file.read(offset, &mut byte);
+                }
+                view.get_mut(file).write(offset, &[byte[0] ^ xor]);
             }
-            _ => self.current = None,
+            // Otherwise the next read builds it from the damaged data.
+            _ => self.view = None,
         }
-        self.check();
+        self.assert_invariants();
         true
     }
 
-    /// Records that any file can be wrong. The page runs no programs, so it does not need that.
+    /// Records in the metadata that any file can be wrong.
     pub(super) fn suspect_all(&mut self) {
         #[cfg(any(test, feature = "wasmtime"))]
         self.metadata.suspect_all();
     }
 
-    /// Erases the disk.
+    /// Erases the disk. A disk that lies about its syncs keeps doing so.
     pub fn wipe(&mut self) {
         *self = Self { lies: self.lies, ..Self::default() };
     }
@@ -128,62 +172,72 @@ impl Disk {
         self.lies = lies;
     }
 
-    /// The files as the node sees them.
-    fn current(&mut self) -> &Files {
-        if self.operations.is_empty() && !self.failed {
+    /// Returns the files as the node sees them, and builds that view if necessary.
+    fn view(&mut self) -> &Files {
+        if self.operations.is_empty() && !self.has_failed_sync {
             return &self.durable;
         }
-        if self.current.is_none() {
+
+        if self.view.is_none() {
             let mut files = self.durable.clone();
             for operation in self.operations.iter() {
-                files.apply(*operation, self.waiting.of(*operation));
+                files.apply(*operation, self.write_buffer.bytes_of(*operation));
             }
-            self.current = Some(files);
+            self.view = Some(files);
         }
-        self.current.as_ref().expect("it was just put together")
+        self.view.as_ref().expect("it was just put together")
     }
 
     /// The length of a file as the node sees it, in bytes.
     pub fn len(&mut self, file: u32) -> u64 {
-        self.current().get(file).map_or(0, |file| file.len)
+        self.view().get(file).map_or(0, |file| file.len)
     }
 
     /// The size of all durable files and all unsynced writes, in bytes.
     pub(super) fn size(&self) -> u64 {
         let durable: u64 = self.durable.0.iter().map(|file| file.len).sum();
-        durable + self.waiting.end() - self.operations.front().map_or(self.waiting.end(), |first| first.start)
+
+        // The buffer can begin with bytes of settled writes, which do not count.
+        let unsynced = match self.operations.front() {
+            Some(oldest) => self.write_buffer.end() - oldest.start,
+            None => 0,
+        };
+        durable + unsynced
     }
 
     /// Gives a file its first content. It is durable, as if it had been there from the start.
     pub fn provide(&mut self, file: u32, bytes: &[u8]) {
-        for files in self.current.iter_mut().chain([&mut self.durable]) {
+        for files in self.view.iter_mut().chain([&mut self.durable]) {
             files.get_mut(file).write(0, bytes);
         }
     }
 
     /// Reads from `offset` on; returns how many bytes there were.
     pub fn read(&mut self, file: u32, offset: u64, into: &mut [u8]) -> u32 {
-        self.current().get(file).map_or(0, |file| file.read(offset, into))
+        self.view().get(file).map_or(0, |file| file.read(offset, into))
     }
 
     /// Writes, not yet durably.
     pub fn write(&mut self, file: u32, offset: u64, bytes: &[u8]) {
-        self.issue(file, offset, false, bytes);
+        let operation = Operation { file, offset, truncates: false, start: self.write_buffer.end(), len: bytes.len() };
+        self.enqueue(operation, bytes);
     }
 
     /// Sets the length of a file, not yet durably.
     pub fn truncate(&mut self, file: u32, len: u64) {
-        self.issue(file, len, true, &[]);
+        // A truncation has the new length as its offset, and writes no bytes.
+        let operation = Operation { file, offset: len, truncates: true, start: self.write_buffer.end(), len: 0 };
+        self.enqueue(operation, &[]);
     }
 
-    fn issue(&mut self, file: u32, offset: u64, truncates: bool, bytes: &[u8]) {
-        let operation = Operation { file, offset, truncates, start: self.waiting.end(), len: bytes.len() };
-        if let Some(current) = &mut self.current {
-            current.apply(operation, bytes);
+    /// Appends an operation to the queue, and keeps the view up to date.
+    fn enqueue(&mut self, operation: Operation, bytes: &[u8]) {
+        if let Some(view) = &mut self.view {
+            view.apply(operation, bytes);
         }
         self.operations.push_back(operation);
-        self.waiting.bytes.extend_from_slice(bytes);
-        self.waiting.needed += bytes.len();
+        self.write_buffer.bytes.extend_from_slice(bytes);
+        self.write_buffer.needed += bytes.len();
     }
 
     /// The number of operations in this boot.
@@ -191,32 +245,38 @@ impl Disk {
         self.settled + self.operations.len() as u64
     }
 
-    fn check(&self) {
-        assert!(!self.failed || self.current.is_some(), "a node still reads the writes of a failed sync");
-        match self.operations.front().zip(self.operations.back()) {
-            Some((first, last)) => {
-                let is_kept = self.waiting.start <= first.start && last.start + last.len as u64 <= self.waiting.end();
-                assert!(is_kept, "each write in doubt has its bytes");
-            }
-            None => assert!(self.waiting.bytes.is_empty(), "only writes in doubt have bytes"),
+    /// Asserts that the disk still has all data that a read or a crash can need.
+    fn assert_invariants(&self) {
+        assert!(!self.has_failed_sync || self.view.is_some(), "a node still reads the writes of a failed sync");
+
+        if let Some(oldest) = self.operations.front()
+            && let Some(newest) = self.operations.back()
+        {
+            let needed_end = newest.start + newest.len as u64;
+            let has_bytes = self.write_buffer.start <= oldest.start && needed_end <= self.write_buffer.end();
+            assert!(has_bytes, "each write in doubt has its bytes");
+        } else {
+            assert!(self.write_buffer.bytes.is_empty(), "only writes in doubt have bytes");
         }
     }
 
-    /// A program starts again while its machine is on. Nobody waits for its earlier syncs, and its writes stay in doubt.
+    /// A program starts again while its machine is on. Nobody waits for its earlier syncs, and its writes stay in
+    /// doubt.
     pub(super) fn restart_program(&mut self) {
         self.syncs.clear();
-        self.syncs_asked = 0;
+        self.syncs_started = 0;
     }
 
     /// Frees the data of removed files that not even a crash can bring back.
     #[cfg(any(test, feature = "wasmtime"))]
     pub(super) fn free(&mut self, is_gone: impl Fn(u32) -> bool) {
         self.metadata.files.retain(|file, _| !is_gone(*file));
-        for files in self.current.iter_mut().chain([&mut self.durable]) {
-            (0..)
-                .zip(&mut files.0)
-                .filter(|(file, _)| is_gone(*file))
-                .for_each(|(_, file)| *file = blocks::File::default());
+        for files in self.view.iter_mut().chain([&mut self.durable]) {
+            for (number, file) in (0..).zip(&mut files.0) {
+                if is_gone(number) {
+                    *file = blocks::File::default();
+                }
+            }
         }
     }
 }

@@ -1,7 +1,13 @@
-//! The messages in flight, by name.
+//! The messages in flight: sent, and not yet delivered or lost.
 //!
-//! The world keeps a message until a cause delivers or loses it and says that no copy follows. Only the scheduler decides when that
-//! happens, so a replay holds exactly the same messages as the run.
+//! A *link* is one direction between two endpoints, which are nodes or clients. It numbers its messages from 0. The
+//! link and that number are the *name* of a message, such as `S1->S2#7`. The event that delivers a message has only its
+//! name, and the world gets the bytes from [`InFlight`].
+//!
+//! The world keeps a message until an event delivers or loses it and says that no copy follows. Only the scheduler
+//! decides when that happens, so a replay holds exactly the same messages as the run.
+//!
+//! Each message of a run passes through here. So a name leads to its message by indexing, and buffers are reused.
 
 use raftbox_event::sorted::Map;
 use raftbox_event::{Alteration, Endpoint, MessageName};
@@ -11,12 +17,17 @@ use std::sync::Arc;
 /// The names of release 0.1.0.
 pub use self::{InFlight as Mail, Message as Letter};
 
+/// The most rows, and the most columns, of the table of links.
+const TABLE_SIZE_MAX: u32 = 256;
+/// The most buffers that wait for reuse.
+const SPARE_BUFFERS_MAX: usize = 64;
+
 /// A message that the network holds.
 #[derive(Clone, Debug)]
 pub struct Message {
     /// For a request or a reply, the client's operation and attempt, packed into one number. It is 0 between nodes.
     pub operation: u64,
-    /// Its bytes.
+    /// Its bytes. Duplicates of the message, and snapshots of the world, share them.
     pub bytes: Arc<Vec<u8>>,
 }
 
@@ -26,27 +37,37 @@ impl Message {
     pub fn alter(&mut self, alterations: &[Alteration]) {
         for Alteration { offset, xor } in alterations {
             let bytes = Arc::make_mut(&mut self.bytes);
-            if let Some(byte) = usize::try_from(*offset).ok().and_then(|offset| bytes.get_mut(offset)) {
+            if let Ok(offset) = usize::try_from(*offset)
+                && let Some(byte) = bytes.get_mut(offset)
+            {
                 *byte ^= xor;
             }
         }
     }
 }
 
-/// The messages of one link, by number.
+/// The messages of one link, by number. They can leave in any order, so the queue has gaps:
+///
+/// ```text
+/// action       first_number   messages
+///              5              [#5, #6, #7]
+/// take #6      5              [#5, None, #7]
+/// take #5      7              [#7]
+/// post         7              [#7, #8]
+/// ```
 #[derive(Clone, Debug, Default)]
 struct Link {
-    /// The number of the first in `messages`.
-    first: u64,
+    /// The number of the message at the front, or of the next message if the queue is empty.
+    first_number: u64,
     messages: VecDeque<Option<Message>>,
 }
 
 /// All messages in flight.
 #[derive(Debug, Default)]
 pub struct InFlight {
-    /// The links, indexed by the [`place`] of the sender and then of the receiver. Both levels grow on first use.
+    /// The links, by the [`table_index`] of the sender and then of the receiver. Both levels grow on first use.
     links: Vec<Vec<Link>>,
-    /// The links to endpoints that have no index in `links`. A guest may send to any number, and such messages are lost.
+    /// The links to endpoints that have no index in `links`. A node may send to any number, and such messages are lost.
     unrouted: Map<(Endpoint, Endpoint), Link>,
     /// The size of all messages.
     bytes: u64,
@@ -62,40 +83,45 @@ impl Clone for InFlight {
 }
 
 /// The index of an endpoint in the table of links; `None` for numbers that no scenario uses.
+///
+/// Nodes and clients alternate, so that a small cluster has a small table: S1 is 2, C1 is 3, S2 is 4.
 #[inline]
-fn place(endpoint: Endpoint) -> Option<usize> {
-    const PLACES: u32 = 256;
-    let place = match endpoint {
+fn table_index(endpoint: Endpoint) -> Option<usize> {
+    let index = match endpoint {
         Endpoint::Node(node) => node.checked_mul(2)?,
         Endpoint::Client(client) => client.checked_mul(2)? | 1,
     };
-    (place < PLACES).then_some(place as usize)
+    if index < TABLE_SIZE_MAX { Some(index as usize) } else { None }
 }
 
-/// Returns the item at `place`, and grows the vector if necessary.
-fn at<T: Default>(row: &mut Vec<T>, place: usize) -> &mut T {
-    if row.len() <= place {
-        row.resize_with(place + 1, T::default);
+/// Returns the item at `index`, and grows the vector if necessary.
+fn get_or_grow<T: Default>(items: &mut Vec<T>, index: usize) -> &mut T {
+    if items.len() <= index {
+        items.resize_with(index + 1, T::default);
     }
-    &mut row[place]
+    &mut items[index]
 }
 
 impl InFlight {
+    /// Returns a link, and creates it at its first use.
     #[inline]
     fn link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
-        match (place(from), place(to)) {
+        match (table_index(from), table_index(to)) {
             (Some(from), Some(to)) if self.links.get(from).is_some_and(|row| to < row.len()) => {
                 &mut self.links[from][to]
             }
-            _ => self.rare_link(from, to),
+            _ => self.new_or_unrouted_link(from, to),
         }
     }
 
-    /// A link that is new, or that leads to an unknown endpoint.
+    /// The slow path of [`link`](Self::link), for a link that is not in the table.
     #[cold]
-    fn rare_link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
-        match (place(from), place(to)) {
-            (Some(from), Some(to)) => at(at(&mut self.links, from), to),
+    fn new_or_unrouted_link(&mut self, from: Endpoint, to: Endpoint) -> &mut Link {
+        match (table_index(from), table_index(to)) {
+            (Some(from), Some(to)) => {
+                let row = get_or_grow(&mut self.links, from);
+                get_or_grow(row, to)
+            }
             _ => self.unrouted.or_default((from, to)),
         }
     }
@@ -108,40 +134,46 @@ impl InFlight {
     /// Adds a message, and returns its name.
     #[inline]
     pub fn post(&mut self, from: Endpoint, to: Endpoint, operation: u64, bytes: &[u8]) -> MessageName {
-        let mut room = self.spare.pop().unwrap_or_default();
-        let buffer = Arc::make_mut(&mut room);
-        buffer.clear();
-        buffer.extend_from_slice(bytes);
+        // Nobody shares a spare buffer, so `make_mut` copies nothing.
+        let mut buffer = self.spare.pop().unwrap_or_default();
+        let content = Arc::make_mut(&mut buffer);
+        content.clear();
+        content.extend_from_slice(bytes);
         self.bytes += bytes.len() as u64;
+
         let link = self.link(from, to);
-        let n = link.first + link.messages.len() as u64;
-        link.messages.push_back(Some(Message { operation, bytes: room }));
-        MessageName { from, to, n }
+        let number = link.first_number + link.messages.len() as u64;
+        link.messages.push_back(Some(Message { operation, bytes: buffer }));
+        MessageName { from, to, n: number }
     }
 
-    /// Returns the message with this name, and removes it unless `keep` is set.
+    /// Returns the message with this name, if it is in flight. With `keep` it stays, so that it can arrive again.
     #[inline]
     pub fn take(&mut self, name: MessageName, keep: bool) -> Option<Message> {
         let link = self.link(name.from, name.to);
-        let index = usize::try_from(name.n.checked_sub(link.first)?).ok()?;
+        let index = usize::try_from(name.n.checked_sub(link.first_number)?).ok()?;
         let slot = link.messages.get_mut(index)?;
         if keep {
             return slot.clone();
         }
+
+        // Leave a gap, so that later messages keep their indexes. Only gaps at the front can go.
         let message = slot.take();
         while let Some(None) = link.messages.front() {
             link.messages.pop_front();
-            link.first += 1;
+            link.first_number += 1;
         }
-        self.bytes -= message.as_ref().map_or(0, |message| message.bytes.len() as u64);
+
+        if let Some(message) = &message {
+            self.bytes -= message.bytes.len() as u64;
+        }
         message
     }
 
-    /// Keeps the buffer of a used message for reuse.
+    /// Keeps the buffer of a used message for reuse, unless a duplicate or a snapshot still shares it.
     #[inline]
     pub fn recycle(&mut self, message: Message) {
-        const SPARE_MAX: usize = 64;
-        if self.spare.len() < SPARE_MAX && Arc::strong_count(&message.bytes) == 1 {
+        if self.spare.len() < SPARE_BUFFERS_MAX && Arc::strong_count(&message.bytes) == 1 {
             self.spare.push(message.bytes);
         }
     }

@@ -1,7 +1,21 @@
-//! Faults within a turn: crashes after an effect, failed writes, fault points of the guest.
+//! Faults within a turn: crashes after an effect, failed writes, and the fault points of a node.
 //!
-//! In a live run the injector gets [injections](Injection) from the scheduler. In a replay it has the decisions of the recorded run,
-//! by name. Each decision is recorded as a cause.
+//! A *turn* is one call into a node, and its *effects* are the messages, writes, syncs and alarms in that call. The
+//! scheduler acts only between turns, so it cannot crash a node between two of its messages. Instead it leaves an
+//! [`Injection`] with the [`Injector`], and the turn asks the injector at each opportunity:
+//!
+//! | opportunity | method | possible [`Decision`] |
+//! |---|---|---|
+//! | after an effect | [`crashes`](Injector::crashes) | the node crashes |
+//! | before a write or a truncation | [`operation`](Injector::operation) | it fails, or lands at a wrong offset |
+//! | at a fault point | [`chance`](Injector::chance) | the point fires |
+//!
+//! A *fault point* is a numbered line in a node's code, at which the node asks whether it should take a rare path.
+//!
+//! The turn records each decision as an event, with its position in the run. A replay has no scheduler and no
+//! injections. Its injector has the [recorded](Injector::recorded) decisions, and repeats each one at its position.
+//!
+//! Two exported names are easy to confuse: a [`Site`] is such a position, and [`Sites`] configures the fault points.
 
 use raftbox_abi::boundary::status;
 use raftbox_event::crash_point::CrashPoint;
@@ -14,7 +28,10 @@ use raftbox_event::{Decision, Effect, NodeId};
 pub use self::{Injection as Order, Injector as Decider};
 pub use raftbox_event::crash_point::CrashPoint as Moment;
 
-/// Identifies a decision: node, boot, call in that boot, and the number of the effect, fault point visit or disk operation in that call.
+/// The position of a decision in a run: the node, its boot, the call in that boot, and the opportunity in that call.
+///
+/// Effects, visits to fault points and disk operations are counted separately. For an effect, `(2, 1, 40, 0)` means
+/// the first effect in the 41st turn of S2's first boot.
 pub type Site = (NodeId, u32, u64, u32);
 
 /// A fault that the scheduler orders for later turns.
@@ -32,78 +49,112 @@ pub enum Injection {
     Misdirect(NodeId, u64),
     /// Sets whether the node's disk is full. Every write and truncate of a full disk fails.
     Full(NodeId, bool),
-    /// Fault sites of guests fire.
+    /// Sets how often the fault points of all nodes fire.
     Sites(Sites),
 }
 
-/// Which fault sites of guests fire, and how often.
+/// Which fault points fire, and how often.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Sites {
     /// The seed of their draws.
     pub seed: u64,
-    /// The share of sites that are active in a run.
+    /// The share of fault points that are active in a run. The others never fire.
     pub active: Ratio,
-    /// The share of visits to an active site that fire.
+    /// The share of visits to an active fault point that fire.
     pub fires: Ratio,
 }
 
 impl Sites {
-    fn is_active(&self, site: u32) -> bool {
-        Draw::new(self.seed, Concern::Site, [u64::from(site), 0, 0]).happens(self.active)
+    /// Whether a fault point is active. The answer is the same for all nodes and all visits.
+    fn is_active(&self, fault_point: u32) -> bool {
+        Draw::new(self.seed, Concern::Site, [u64::from(fault_point), 0, 0]).happens(self.active)
+    }
+
+    /// Returns a mask with bit `n` set if fault point `n` is inactive.
+    fn inactive_mask(&self) -> u64 {
+        let mut mask = 0;
+        for fault_point in 0..u64::BITS {
+            if !self.is_active(fault_point) {
+                mask |= 1 << fault_point;
+            }
+        }
+        mask
     }
 }
 
-/// The kind of occurrence that the last number of a [`Site`] counts.
+/// The kind of opportunity that the last number of a [`Site`] counts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Occurrence {
+enum Opportunity {
     Effect,
-    Visit,
-    Operation,
+    FaultPoint,
+    DiskOperation,
+}
+
+impl Opportunity {
+    fn of(decision: Decision) -> Self {
+        match decision {
+            Decision::Crash => Self::Effect,
+            Decision::Chance { .. } => Self::FaultPoint,
+            Decision::Failed { .. } | Decision::Misdirected { .. } => Self::DiskOperation,
+        }
+    }
 }
 
 /// Decides which faults happen within turns.
 #[derive(Clone, Debug, Default)]
 pub struct Injector {
-    crashes: Map<NodeId, CrashPoint>,
-    fails: Set<NodeId>,
-    full: Set<NodeId>,
-    misdirects: Map<NodeId, u64>,
-    sites: Option<Sites>,
-    /// A bit for each of the first 64 sites that is inactive in this run. Visits to them need no draw.
-    inactive: u64,
-    recorded: Map<(Occurrence, Site), Decision>,
+    /// The nodes that will crash, each with the effect that it waits for.
+    pending_crashes: Map<NodeId, CrashPoint>,
+    /// The nodes whose next disk operation fails.
+    pending_failures: Set<NodeId>,
+    /// The nodes whose disks are full. Unlike the pending faults, this one lasts until it is cancelled.
+    full_disks: Set<NodeId>,
+    /// The nodes whose next write lands too far into its file, each with the distance in bytes.
+    pending_misdirections: Map<NodeId, u64>,
+    fault_points: Option<Sites>,
+    /// A bit for each of the first 64 fault points that is inactive in this run. Visits to them need no draw.
+    inactive_mask: u64,
+    /// In a replay, the decisions of the original run.
+    recorded: Map<(Opportunity, Site), Decision>,
 }
 
 impl Injector {
     /// Creates an injector that repeats the decisions of a recorded run.
     #[must_use]
     pub fn recorded(decisions: impl IntoIterator<Item = (Site, Decision)>) -> Self {
-        let kind = |decision| match decision {
-            Decision::Crash => Occurrence::Effect,
-            Decision::Chance { .. } => Occurrence::Visit,
-            Decision::Failed { .. } | Decision::Misdirected { .. } => Occurrence::Operation,
-        };
-        let recorded = decisions.into_iter().map(|(site, decision)| ((kind(decision), site), decision));
+        let recorded = decisions.into_iter().map(|(site, decision)| ((Opportunity::of(decision), site), decision));
         Self { recorded: recorded.collect(), ..Self::default() }
     }
 
     /// Accepts an injection for later turns.
-    pub fn order(&mut self, order: Injection) {
-        match order {
-            Injection::Crash(node, point) => drop(self.crashes.insert(node, point)),
-            Injection::NoCrash(node) => drop(self.crashes.remove(&node)),
-            Injection::Mend(node) => {
-                self.misdirects.remove(&node);
-                self.fails.remove(&node);
-                self.full.remove(&node);
+    pub fn order(&mut self, injection: Injection) {
+        match injection {
+            Injection::Crash(node, point) => {
+                self.pending_crashes.insert(node, point);
             }
-            Injection::FailWrite(node) => drop(self.fails.insert(node)),
-            Injection::Misdirect(node, by) => drop(self.misdirects.insert(node, by)),
-            Injection::Full(node, true) => drop(self.full.insert(node)),
-            Injection::Full(node, false) => drop(self.full.remove(&node)),
-            Injection::Sites(sites) => {
-                self.sites = Some(sites);
-                self.inactive = (0..u64::BITS).map(|site| u64::from(!sites.is_active(site)) << site).sum();
+            Injection::NoCrash(node) => {
+                self.pending_crashes.remove(&node);
+            }
+            Injection::Mend(node) => {
+                self.pending_misdirections.remove(&node);
+                self.pending_failures.remove(&node);
+                self.full_disks.remove(&node);
+            }
+            Injection::FailWrite(node) => {
+                self.pending_failures.insert(node);
+            }
+            Injection::Misdirect(node, distance) => {
+                self.pending_misdirections.insert(node, distance);
+            }
+            Injection::Full(node, true) => {
+                self.full_disks.insert(node);
+            }
+            Injection::Full(node, false) => {
+                self.full_disks.remove(&node);
+            }
+            Injection::Sites(fault_points) => {
+                self.fault_points = Some(fault_points);
+                self.inactive_mask = fault_points.inactive_mask();
             }
         }
     }
@@ -112,61 +163,84 @@ impl Injector {
     #[must_use]
     #[inline]
     pub fn is_idle(&self) -> bool {
-        self.crashes.is_empty() && self.recorded.is_empty()
+        self.pending_crashes.is_empty() && self.recorded.is_empty()
     }
 
-    /// Whether the node crashes after this effect.
+    /// Whether the node crashes after this effect. A pending crash happens only once.
     pub fn crashes(&mut self, site: Site, effect: &Effect<'_>) -> bool {
-        self.crashes_as(site, Some(site.3), effect)
+        let (.., effect_number) = site;
+        self.decide_crash(site, Some(effect_number), effect)
     }
 
-    /// Like `crashes`. `nth` is the effect's number for `CrashPoint::Nth`, or `None` if no crash point may match it.
-    pub(super) fn crashes_as(&mut self, site: Site, nth: Option<u32>, effect: &Effect<'_>) -> bool {
-        if self.recorded.contains_key(&(Occurrence::Effect, site)) {
+    /// Like [`crashes`](Self::crashes), for a caller that does not count all effects. `nth` is the effect's number for
+    /// `CrashPoint::Nth`, or `None` if no pending crash may follow this effect.
+    pub(super) fn decide_crash(&mut self, site: Site, nth: Option<u32>, effect: &Effect<'_>) -> bool {
+        if self.recorded.contains_key(&(Opportunity::Effect, site)) {
             return true;
         }
-        let crashes = self.crashes.get(&site.0).zip(nth).is_some_and(|(point, nth)| point.is(nth, effect));
-        if crashes {
-            self.crashes.remove(&site.0);
+
+        let (node, ..) = site;
+        if let Some(crash_point) = self.pending_crashes.get(&node)
+            && let Some(nth) = nth
+            && crash_point.is(nth, effect)
+        {
+            self.pending_crashes.remove(&node);
+            return true;
         }
-        crashes
+        false
     }
 
-    /// Whether the fault point `name` fires at this visit.
+    /// Whether a fault point fires at this visit.
     #[inline]
-    pub fn chance(&mut self, at: Site, name: u32) -> bool {
-        if self.recorded.get(&(Occurrence::Visit, at)) == Some(&Decision::Chance { site: name }) {
+    pub fn chance(&mut self, site: Site, fault_point: u32) -> bool {
+        if self.recorded.get(&(Opportunity::FaultPoint, site)) == Some(&Decision::Chance { site: fault_point }) {
             return true;
         }
-        let is_inactive = self.inactive.unbounded_shr(name) & 1 == 1;
-        let Some(sites) = self.sites.as_ref().filter(|_| !is_inactive) else { return false };
-        let (node, boot, call, n) = at;
-        let key = [u64::from(node) << 32 | u64::from(boot), call, u64::from(name) << 32 | u64::from(n)];
-        // Few visits fire, so this is drawn first.
-        Draw::new(sites.seed, Concern::Site, key).happens(sites.fires) && sites.is_active(name)
+
+        let Some(config) = &self.fault_points else { return false };
+        let is_known_inactive = self.inactive_mask.unbounded_shr(fault_point) & 1 == 1;
+        if is_known_inactive {
+            return false;
+        }
+
+        // The draw depends only on the visit's position and its fault point, which are packed into a key of three
+        // numbers.
+        let (node, boot, call, visit) = site;
+        let key = [u64::from(node) << 32 | u64::from(boot), call, u64::from(fault_point) << 32 | u64::from(visit)];
+
+        // A point beyond the mask can still be inactive. Few visits fire, so it is cheaper to ask that last.
+        Draw::new(config.seed, Concern::Site, key).happens(config.fires) && config.is_active(fault_point)
     }
 
-    /// Whether a disk operation would find its disk full.
+    /// Whether a disk operation would find its disk full. It uses up no pending fault.
     pub(super) fn is_full(&self, site: Site) -> bool {
-        self.full.contains(&site.0)
-            || self.recorded.get(&(Occurrence::Operation, site)) == Some(&Decision::Failed { status: status::FULL })
+        let (node, ..) = site;
+        self.full_disks.contains(&node)
+            || self.recorded.get(&(Opportunity::DiskOperation, site))
+                == Some(&Decision::Failed { status: status::FULL })
     }
 
-    /// Decides the fault of a disk operation, if any. `begins` is the offset of a write, and `None` for other operations.
+    /// Decides the fault of a disk operation, if any. `write_offset` is `None` for an operation that is not a write.
     #[inline]
-    pub fn operation(&mut self, site: Site, begins: Option<u64>) -> Option<Decision> {
-        if let Some(decision) = self.recorded.get(&(Occurrence::Operation, site)) {
+    pub fn operation(&mut self, site: Site, write_offset: Option<u64>) -> Option<Decision> {
+        if let Some(decision) = self.recorded.get(&(Opportunity::DiskOperation, site)) {
             return Some(*decision);
         }
-        if self.full.contains(&site.0) {
+
+        // An operation has at most one fault. The others stay pending.
+        let (node, ..) = site;
+        if self.full_disks.contains(&node) {
             return Some(Decision::Failed { status: status::FULL });
         }
-        if self.fails.remove(&site.0) {
+        if self.pending_failures.remove(&node) {
             return Some(Decision::Failed { status: status::IO });
         }
-        let begins = begins?;
-        let by = self.misdirects.remove(&site.0)?;
-        Some(Decision::Misdirected { to: begins.saturating_add(by) })
+        if let Some(offset) = write_offset
+            && let Some(distance) = self.pending_misdirections.remove(&node)
+        {
+            return Some(Decision::Misdirected { to: offset.saturating_add(distance) });
+        }
+        None
     }
 }
 

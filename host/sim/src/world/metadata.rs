@@ -1,26 +1,46 @@
-//! The metadata of a program's files: modification times, holes of sparse files, permissions, and which data faults have damaged.
+//! The metadata of a program's files: modification times, holes of sparse files, permissions, and which data faults
+//! have damaged.
+//!
+//! A *program* is an ordinary server on a simulated Linux. Its disk has only numbered files with bytes. One of them,
+//! the *journal of names*, has a line for each change of a directory. The file system in `raftbox-programs` keeps
+//! everything else that must outlive a boot in the disk's [`Metadata`].
 //!
 //! A change is durable at once, as a journaling file system can make it, so it needs no event.
+//!
+//! The disk also records the damage of faults here. The file system can then report that a program has read damaged
+//! data, which can excuse the program's failure. A byte is *corrupted* if it is known to be wrong, and *in doubt* if it
+//! may be.
 
 use raftbox_event::NAMES_FILE;
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Byte ranges of a file, such as the holes of a sparse one. Each has its start and its end, and no two overlap.
+/// A set of byte offsets in a file, such as the holes of a sparse one.
+///
+/// It maps the start of each range to its end. No two ranges overlap, but neighbours are not merged:
+///
+/// ```text
+/// insert(0..10)    0..10
+/// remove(4..6)     0..4, 6..10
+/// insert(8..12)    0..4, 6..8, 8..12
+/// ```
 #[derive(Clone, Debug, Default)]
 pub struct ByteRanges(BTreeMap<u64, u64>);
 
 impl ByteRanges {
-    /// Returns the ranges that reach into some bytes.
-    fn touching(&self, bytes: &Range<u64>) -> impl Iterator<Item = Range<u64>> {
-        let before_end = self.0.range(..bytes.end).rev().map(|(start, end)| *start..*end);
-        before_end.take_while(|range| range.end > bytes.start && !bytes.is_empty())
+    /// Returns the ranges that overlap `bytes`, the last one first.
+    fn overlapping(&self, bytes: &Range<u64>) -> impl Iterator<Item = Range<u64>> {
+        // The ends have the same order as the starts. So a backward search can stop at the first range that ends too
+        // early.
+        let candidates = self.0.range(..bytes.end).rev().map(|(start, end)| *start..*end);
+        candidates.take_while(|range| range.end > bytes.start && !bytes.is_empty())
     }
 
-    /// Returns how many of some bytes lie in the ranges.
+    /// Returns how many of `bytes` are in the set.
     #[must_use]
+    // RENAME: overlap_len
     pub fn within(&self, bytes: &Range<u64>) -> u64 {
-        self.touching(bytes).map(|range| range.end.min(bytes.end) - range.start.max(bytes.start)).sum()
+        self.overlapping(bytes).map(|range| range.end.min(bytes.end) - range.start.max(bytes.start)).sum()
     }
 
     /// Whether it has no byte.
@@ -37,42 +57,57 @@ impl ByteRanges {
         }
     }
 
-    /// Adds a range behind all others.
+    /// Adds a range after all others.
+    ///
+    /// # Panics
+    /// If the set has a byte at or after the start of this range.
     pub fn push(&mut self, bytes: Range<u64>) {
         assert_eq!(self.within(&(bytes.start..u64::MAX)), 0, "ranges are added in order");
-        self.0.extend((!bytes.is_empty()).then_some((bytes.start, bytes.end)));
+        if !bytes.is_empty() {
+            self.0.insert(bytes.start, bytes.end);
+        }
     }
 
-    /// Takes some bytes out of the ranges.
+    /// Removes `bytes` from the set.
     pub fn remove(&mut self, bytes: &Range<u64>) {
-        for range in Vec::from_iter(self.touching(bytes)) {
+        let overlapping: Vec<Range<u64>> = self.overlapping(bytes).collect();
+        for range in overlapping {
             self.0.remove(&range.start);
-            let around = [(range.start, bytes.start), (bytes.end, range.end)];
-            self.0.extend(around.into_iter().filter(|(start, end)| start < end));
+
+            // Put back the parts that stick out on either side.
+            if range.start < bytes.start {
+                self.0.insert(range.start, bytes.start);
+            }
+            if bytes.end < range.end {
+                self.0.insert(bytes.end, range.end);
+            }
         }
     }
 }
 
 /// The metadata of a file.
 #[derive(Clone, Debug, Default)]
+// RENAME: FileMetadata
 pub struct About {
     /// The time of its last change, in nanoseconds.
     pub modified: Option<u64>,
     /// The size that it had then, in bytes.
     pub size: Option<u64>,
-    /// Its holes.
+    /// The parts of a sparse file that were never written.
     pub holes: ByteRanges,
-    /// The bytes that `rot` has changed, by their offsets, each with its wrong value.
+    /// The bytes that the fault `rot` has changed, by their offsets, each with its wrong value.
     pub corrupted: BTreeMap<u64, u8>,
-    /// Whether a fault has ever put all of it in doubt: writes were lost or misplaced, or it comes from another machine.
+    /// Whether a fault has ever put all of it in doubt: writes were lost or misplaced, or it comes from another
+    /// machine.
     pub is_suspect: bool,
-    /// The bytes that are still in doubt, because no durable write has replaced them. They reach beyond its end if that can be wrong.
+    /// The bytes that are still in doubt, because no durable write has replaced them. They reach beyond the end of the
+    /// file if its length can be wrong.
     pub doubtful: ByteRanges,
 }
 
 impl About {
     /// Puts the bytes before `end` in doubt.
-    pub(super) fn suspect(&mut self, end: u64) {
+    pub(super) fn suspect_up_to(&mut self, end: u64) {
         self.is_suspect = true;
         self.doubtful.insert(0..end);
     }
@@ -81,37 +116,42 @@ impl About {
 /// The metadata on a disk.
 #[derive(Clone, Debug, Default)]
 pub struct Metadata {
-    /// That of each file, by its number.
+    /// The metadata of each file, by the number of the file.
     pub files: BTreeMap<u32, About>,
     /// The time of the last change of each folder, by its path.
     pub folders: BTreeMap<String, u64>,
-    /// The permissions that a new file or folder has after a line of the journal of names, by the number of that line. They really
-    /// come from a later line, which a crash can lose.
+    /// The permissions that a new file or folder has after a line of the journal of names, by the number of that line.
+    /// They really come from a later line, which a crash can lose.
+    // RENAME: permissions
     pub rights: BTreeMap<u64, u16>,
     /// Whether a fault has changed or moved the disk.
     pub had_fault: bool,
 }
 
 impl Metadata {
-    /// Records that a byte now has a wrong value.
-    pub(super) fn corrupt(&mut self, file: u32, offset: u64, value: u8) {
+    /// Records that a fault has given a byte this wrong value.
+    pub(super) fn record_corrupt_byte(&mut self, file: u32, offset: u64, value: u8) {
         self.had_fault = true;
         if file == NAMES_FILE {
-            return self.suspect_all();
+            // With a damaged journal of names, any path can lead to the wrong file.
+            self.suspect_all();
+        } else {
+            self.files.entry(file).or_default().corrupted.insert(offset, value);
         }
-        self.files.entry(file).or_default().corrupted.insert(offset, value);
     }
 
     /// Records that any part of a file can be wrong.
-    pub(super) fn suspect(&mut self, file: u32) {
+    pub(super) fn suspect_file(&mut self, file: u32) {
         self.had_fault = true;
-        self.files.entry(file).or_default().suspect(u64::MAX);
+        self.files.entry(file).or_default().suspect_up_to(u64::MAX);
     }
 
     /// Records that any part of any file can be wrong.
     pub(super) fn suspect_all(&mut self) {
         self.had_fault = true;
-        self.files.values_mut().for_each(|about| about.suspect(u64::MAX));
+        for file in self.files.values_mut() {
+            file.suspect_up_to(u64::MAX);
+        }
     }
 }
 

@@ -1,18 +1,29 @@
-//! Serves the programs of a cluster during their turns: the same network, disks, clocks and events as for guests.
+//! The hardware of a program's machine: its network, its disk and its clocks.
 //!
-//! All times are in microseconds since the start of the run. Files and machines have numbers. Each effect may end the turn, and with it
-//! the program.
+//! A *program* is an ordinary server or client. The crate `raftbox-programs` simulates Linux for it, with paths,
+//! descriptors and TCP. That kernel calls these methods during a [`Turn`], one call into the machine. At this level
+//! there are only datagrams, numbered machines and numbered files: the same as for Raft nodes that are written for
+//! raftbox.
+//!
+//! The methods record two kinds of events:
+//!
+//! - An *effect* is an action of the program, such as a write. A crash can be injected right after it. The method then
+//!   returns [`Stop`], and the caller must end the turn, and with it the program.
+//! - A *note* only informs the checkers and the reports. No injected crash can follow it.
+//!
+//! All times are in microseconds since the start of the run.
 
 use super::turn::Turn;
 use crate::engine::{Host as _, Stop};
 use raftbox_abi::boundary::status;
 use raftbox_event::{
-    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, NAMES_FILE, NodeId, SyncScope,
-    SyncedBytes, is_client, is_server,
+    Connection, DATAGRAM, Decision, DiskEncounter, Effect, Endpoint, FileName, NAMES_FILE, SyncScope, SyncedBytes,
+    is_client, is_server,
 };
 use raftbox_observe::roster::Roster;
 
-const ZEROS: [u8; 4096] = [0; 4096];
+const PAGE_SIZE: usize = 4096;
+const ZERO_PAGE: [u8; PAGE_SIZE] = [0; PAGE_SIZE];
 
 /// The answer of a disk to a write.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,34 +38,36 @@ pub enum Written {
 
 #[doc(hidden)]
 impl Turn {
-    fn node(&mut self) -> NodeId {
-        self.context().node
-    }
-
-    /// Returns the offset at which a write lands, or the failure of the disk operation.
-    fn place(&mut self, begins: Option<u64>) -> Result<u64, Written> {
-        match self.operation(begins) {
+    /// Lets the injector decide the fault of a disk operation. Returns the offset at which a write lands, or the
+    /// failure. A truncation has no `write_offset`, and gets 0.
+    fn try_disk_operation(&mut self, write_offset: Option<u64>) -> Result<u64, Written> {
+        match self.decide_disk_fault(write_offset) {
             Some(Decision::Failed { status: status::FULL }) => Err(Written::Full),
             Some(Decision::Failed { .. }) => Err(Written::Failed),
             Some(Decision::Misdirected { to }) => Ok(to),
-            _ => Ok(begins.unwrap_or_default()),
+            _ => Ok(write_offset.unwrap_or_default()),
         }
     }
 
-    fn write(&mut self, file: u32, offset: u64, at: u64, bytes: &[u8]) -> Result<(), Stop> {
-        let node = self.node();
-        self.context().disk.write(file, at, bytes);
-        self.context().disk.drop_overwritten();
-        if at != offset {
-            self.context().disk.has_misdirected = true;
-            self.metadata().suspect(file);
+    /// Performs a write that cannot fail any more. The program asked for `offset`, and the event shows that one. The
+    /// bytes land at `actual_offset`, which differs if a fault has misdirected the write.
+    fn write_and_record(&mut self, file: u32, offset: u64, actual_offset: u64, bytes: &[u8]) -> Result<(), Stop> {
+        let disk = &mut self.context().disk;
+        disk.write(file, actual_offset, bytes);
+        disk.drop_overwritten();
+        if actual_offset != offset {
+            disk.has_misdirected = true;
+            disk.metadata.suspect_file(file);
         }
+
+        let node = self.node();
         let len = u32::try_from(bytes.len()).map_err(|_| Stop::Forbidden("a write has more than 4 GiB".into()))?;
         let hash = raftbox_abi::hash(bytes);
-        self.effect(&Effect::Write { node, file, offset, len, hash })
+        self.record_effect(&Effect::Write { node, file, offset, len, hash })
     }
 
     /// Returns the number of the machine's boot, from 1.
+    // RENAME: boot_number
     pub fn boot(&mut self) -> u32 {
         self.context().boot
     }
@@ -64,39 +77,45 @@ impl Turn {
         &self.roster
     }
 
-    /// Returns the arguments that the operator has chosen for its program.
+    /// Returns the arguments for the next command of the operator, the client that changes the members.
+    // RENAME: operator_args
     pub fn command(&self) -> impl Iterator<Item = &str> {
-        self.command.split('\0')
+        self.operator_args.split('\0')
     }
 
-    /// Returns the steady clock of the machine, which may drift and never jumps.
+    /// Returns the time on the monotonic clock of the machine, which may drift and never jumps.
+    // RENAME: monotonic_now
     pub fn steady(&mut self) -> u64 {
-        let at = self.at;
-        self.context().steady.local(at)
+        let world_time = self.world_time;
+        self.context().steady.local(world_time)
     }
 
     /// Sends a datagram to another machine. The network may lose it.
     pub fn send_datagram(&mut self, to: u32, datagram: &[u8]) -> Result<(), Stop> {
+        // A message from or to a client normally names one of its operations. `DATAGRAM` says that this one has none.
         let has_client = is_client(to) || is_client(self.node());
-        self.send_message(Endpoint::of_node(to), if has_client { DATAGRAM } else { 0 }, datagram)
+        let operation = if has_client { DATAGRAM } else { 0 };
+        self.send_message(Endpoint::of_node(to), operation, datagram)
     }
 
     /// Records a change of a connection to a port.
+    // RENAME: record_connection
     pub fn connection(&mut self, peer: u32, port: u16, change: Connection) -> Result<(), Stop> {
         let node = self.node();
-        self.effect(&Effect::Connection { node, peer, port, change })
+        self.record_effect(&Effect::Connection { node, peer, port, change })
     }
 
-    /// Returns what is on the disk of a file.
+    /// Returns the whole content of a file, with its unsynced writes.
     pub fn read_file(&mut self, file: u32) -> Vec<u8> {
         let disk = &mut self.context().disk;
         let mut bytes = vec![0; usize::try_from(disk.len(file)).expect("it is in memory")];
-        // Most of a reserved file is zero. Memory that is never written costs nothing.
-        let mut page = ZEROS;
-        for (offset, room) in (0..).step_by(page.len()).zip(bytes.chunks_mut(page.len())) {
+
+        // Most of a preallocated file is zero. Skip those pages, since memory that is never written costs nothing.
+        let mut page = ZERO_PAGE;
+        for (offset, destination) in (0..).step_by(PAGE_SIZE).zip(bytes.chunks_mut(PAGE_SIZE)) {
             disk.read(file, offset, &mut page);
-            if page != ZEROS {
-                room.copy_from_slice(&page[..room.len()]);
+            if page != ZERO_PAGE {
+                destination.copy_from_slice(&page[..destination.len()]);
             }
         }
         bytes
@@ -107,22 +126,25 @@ impl Turn {
         self.context().disk.provide(file, bytes);
     }
 
-    /// Writes to a file.
+    /// Writes to a file, not yet durably. An injected fault can fail the write, or misdirect it without an error.
     pub fn write_file(&mut self, file: u32, offset: u64, bytes: &[u8]) -> Result<Written, Stop> {
-        match self.place(Some(offset)) {
-            Ok(at) => self.write(file, offset, at, bytes).map(|()| Written::Done),
-            Err(failed) => Ok(failed),
-        }
+        let actual_offset = match self.try_disk_operation(Some(offset)) {
+            Ok(actual_offset) => actual_offset,
+            Err(failure) => return Ok(failure),
+        };
+        self.write_and_record(file, offset, actual_offset, bytes)?;
+        Ok(Written::Done)
     }
 
     /// Writes the part of a failed write that still had room.
     pub fn write_part(&mut self, file: u32, offset: u64, bytes: &[u8]) -> Result<(), Stop> {
-        self.write(file, offset, offset, bytes)
+        self.write_and_record(file, offset, offset, bytes)
     }
 
     /// Whether any write is not durable yet.
     pub fn has_unsynced(&mut self) -> bool {
-        self.context().disk.unsynced().0 > 0
+        let (operation_count, _bytes) = self.context().disk.unsynced();
+        operation_count > 0
     }
 
     /// Lets the next sync save data that failed syncs have given up. `is_wanted` gets its file and its offset.
@@ -130,14 +152,18 @@ impl Turn {
         self.context().disk.retry_failed_writes(is_wanted);
     }
 
-    /// Sets whether a sync saves all of each page that was written, also if the file was truncated before a failed sync.
+    /// Sets whether a sync saves all of each page that was written, also if the file was truncated before a failed
+    /// sync.
+    // RENAME: set_saves_whole_pages
     pub fn save_whole_pages(&mut self, saves: bool) {
         self.context().disk.saves_whole_pages = saves;
     }
 
     /// Sets whether the disk forgets old versions of bytes that are written again and again without a sync.
+    // RENAME: set_forgets_overwritten
     pub fn forget_overwritten(&mut self, forgets: bool) {
-        self.context().disk.kept_bytes = forgets.then_some(0);
+        // The disk counts the bytes that remain after each clean-up. Without that count, it never cleans up.
+        self.context().disk.kept_bytes = if forgets { Some(0) } else { None };
     }
 
     /// Returns the metadata on the disk.
@@ -157,46 +183,58 @@ impl Turn {
 
     /// Appends to the journal of names, which stores the directory entries. This works even on a full disk.
     pub fn write_names(&mut self, offset: u64, bytes: &[u8]) -> Result<(), Stop> {
-        self.write(NAMES_FILE, offset, offset, bytes)
+        self.write_and_record(NAMES_FILE, offset, offset, bytes)
     }
 
-    /// Sets the length of a file. A file can shrink on a full disk.
+    /// Sets the length of a file, not yet durably. `grows` says whether the file gets longer.
     pub fn truncate_file(&mut self, file: u32, len: u64, grows: bool) -> Result<Written, Stop> {
-        match self.place(None) {
-            Err(failed) if grows || failed != Written::Full => return Ok(failed),
-            _ => {}
+        match self.try_disk_operation(None) {
+            Ok(_) => {}
+            // A file can shrink on a full disk.
+            Err(Written::Full) if !grows => {}
+            Err(failure) => return Ok(failure),
         }
+
         let node = self.node();
         self.context().disk.truncate(file, len);
-        self.effect(&Effect::Truncate { node, file, len })?;
+        self.record_effect(&Effect::Truncate { node, file, len })?;
         Ok(Written::Done)
     }
 
-    /// Starts a sync. Returns its number, which the disk's answer repeats.
+    /// Starts a sync of the files in `scope`, or of some `bytes` of one file. Returns its number, which the disk's
+    /// answer repeats.
     pub fn sync_file(&mut self, mut scope: SyncScope, bytes: SyncedBytes) -> Result<u64, Stop> {
-        let (node, part) = (self.node(), self.context().disk.part_for(scope.file(), bytes));
-        if let Some((kind, body)) = part.map(SyncedBytes::encode) {
+        let node = self.node();
+
+        // The event of a sync has no field for a range. So if this one leaves out some writes, a note gives its range.
+        let partial_range = self.context().disk.partial_sync_range(scope.file(), bytes);
+        if let Some(range) = partial_range {
+            let (kind, body) = range.encode();
             self.step.effect(&Effect::Note { node, kind, body: &body });
             scope = scope.part();
         }
-        let sync = self.context().disk.sync_scope(scope, part.unwrap_or(SyncedBytes::ALL));
-        self.effect(&scope.effect(node, sync))?;
+
+        let sync = self.context().disk.sync_scope(scope, partial_range.unwrap_or(SyncedBytes::ALL));
+        self.record_effect(&scope.effect(node, sync))?;
         Ok(sync)
     }
 
-    /// Records the path of a file. The program does not cause this note, so no injected crash can follow it.
+    /// Records the path of a file as a note.
+    // RENAME: note_file_name
     pub fn name_file(&mut self, name: &FileName<'_>) {
-        let (node, (kind, body)) = (self.node(), name.encode());
+        let node = self.node();
+        let (kind, body) = name.encode();
         self.step.effect(&Effect::Note { node, kind, body: &body });
     }
 
-    /// Records that the program has run into a fault of its disk. No injected crash can follow this note.
+    /// Records as a note that the program has run into a fault of its disk.
     pub fn note_disk(&mut self, note: DiskEncounter) {
         let node = self.node();
         self.step.effect(&note.effect(node));
     }
 
-    /// Records a fact of a Raft node. No injected crash can follow this note.
+    /// Records a *fact* as a note: a line in which the program's Raft library reports a step, such as a vote.
+    // RENAME: note_fact
     pub fn fact(&mut self, text: &[u8]) {
         let node = self.node();
         self.step.effect(&Effect::Note { node, kind: raftbox_observe::facts::NOTE, body: text });
@@ -205,25 +243,30 @@ impl Turn {
     /// Returns the seed for the remaining choices of the program, if the run has got another one since the last call.
     pub fn take_seed(&mut self) -> Option<u64> {
         let context = self.context();
-        std::mem::take(&mut context.is_reseeded).then(|| context.stream.number())
+        if !context.is_reseeded {
+            return None;
+        }
+        context.is_reseeded = false;
+        Some(context.stream.number())
     }
 
-    /// Whether a failpoint fires. Clients have no faults.
-    pub fn fires(&mut self, site: u32) -> bool {
-        is_server(self.node()) && self.chance(site)
+    /// Whether the failpoint with this number fires, so that the program takes its rare path. Clients have no faults.
+    // RENAME: failpoint_fires
+    pub fn fires(&mut self, failpoint: u32) -> bool {
+        is_server(self.node()) && self.chance(failpoint)
     }
 
     /// Records a printed line.
     pub fn print(&mut self, line: &[u8]) -> Result<(), Stop> {
         let node = self.node();
-        self.prints += 1;
-        self.effect(&Effect::Printed { node, line })
+        self.counts.printed_lines += 1;
+        self.record_effect(&Effect::Printed { node, line })
     }
 
-    /// Records that the program has ended by itself.
+    /// Records that the program has ended by itself. Its machine stays on.
     pub fn exit(&mut self, code: u32) -> Result<(), Stop> {
         let node = self.node();
         self.context().has_exited = true;
-        self.effect(&Effect::Exited { node, code })
+        self.record_effect(&Effect::Exited { node, code })
     }
 }

@@ -1,7 +1,7 @@
 //! The content of a disk after a crash.
 
 use super::Disk;
-use super::queue::{Operation, Waiting};
+use super::queue::{Operation, WriteBuffer};
 use raftbox_abi::boundary::SECTOR;
 use raftbox_event::Survivor;
 use raftbox_event::sorted::SharedSort as _;
@@ -23,7 +23,7 @@ impl Disk {
             if truncates && survives {
                 self.durable.get_mut(file).truncate(offset);
             } else if !truncates {
-                let bytes = self.waiting.of(next);
+                let bytes = self.write_buffer.bytes_of(next);
                 for survivor in mine {
                     let (from, to) = sectors(offset, len as u64, survivor.sector, survivor.count);
                     if from < to {
@@ -40,15 +40,18 @@ impl Disk {
             operation += 1;
         }
         self.fate = fate;
-        (self.current, self.failed, self.has_misdirected) = (None, false, false);
+        self.view = None;
+        self.has_failed_sync = false;
+        self.has_misdirected = false;
         #[cfg(any(test, feature = "wasmtime"))]
         self.find_holes();
         self.given_up.clear();
         self.retried.clear();
         self.syncs.clear();
-        self.waiting = Waiting::default();
-        (self.settled, self.syncs_asked) = (0, 0);
-        self.check();
+        self.write_buffer = WriteBuffer::default();
+        self.settled = 0;
+        self.syncs_started = 0;
+        self.assert_invariants();
     }
 
     /// Updates the recorded holes of sparse files after a crash. A lost truncation brings back both data and holes.

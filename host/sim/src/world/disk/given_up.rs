@@ -25,7 +25,7 @@ impl Disk {
     pub(super) fn follow_pages(&mut self, operation: Operation, ok: bool) {
         let (Operation { file, offset, len, truncates, .. }, page) = (operation, BLOCK as u64);
         if !ok {
-            let (mut at, mut rest) = (offset, self.waiting.of(operation));
+            let (mut at, mut rest) = (offset, self.write_buffer.bytes_of(operation));
             while let Some(part) = rest.split_off(..rest.len().min(BLOCK - place(at).1)).filter(|part| !part.is_empty())
             {
                 self.given_up.push(Extent { file, at, bytes: part.to_vec() });

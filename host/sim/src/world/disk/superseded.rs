@@ -2,7 +2,7 @@
 
 use super::Disk;
 use super::blocks::File;
-use super::queue::Waiting;
+use super::queue::WriteBuffer;
 use crate::world::metadata::ByteRanges;
 use std::collections::BTreeMap;
 
@@ -14,25 +14,25 @@ impl Disk {
     pub(in crate::world) fn drop_unsynced(&mut self, file: u32) {
         let first = self.operations.first_on(file);
         for operation in self.operations.from_mut(first).filter(|operation| operation.file == file) {
-            self.waiting.needed -= operation.len;
+            self.write_buffer.needed -= operation.len;
             (operation.offset, operation.truncates, operation.len) = (0, false, 0);
         }
-        if let Some(current) = &mut self.current {
-            *current.get_mut(file) = File::default();
+        if let Some(view) = &mut self.view {
+            *view.get_mut(file) = File::default();
         }
         self.compact();
     }
 
     /// Frees older writes that were wholly overwritten or truncated, as a page cache does. It runs when the unsynced bytes have doubled.
     pub(in crate::world) fn drop_overwritten(&mut self) {
-        let Some(kept) = self.kept_bytes.map(|kept| kept.min(self.waiting.bytes.len() as u64)) else { return };
+        let Some(kept) = self.kept_bytes.map(|kept| kept.min(self.write_buffer.bytes.len() as u64)) else { return };
         self.kept_bytes = Some(kept);
-        if (self.waiting.bytes.len() as u64) < 2 * kept.max(RECENT) {
+        if (self.write_buffer.bytes.len() as u64) < 2 * kept.max(RECENT) {
             return;
         }
         // Skip the writes that a pending sync covers: it must save them as they were.
         let in_sync = self.syncs.back().map_or(0, |sync| sync.covers - self.settled);
-        let (end, mut unwritten) = (self.waiting.end(), BTreeMap::<u32, ByteRanges>::new());
+        let (end, mut unwritten) = (self.write_buffer.end(), BTreeMap::<u32, ByteRanges>::new());
         for operation in self.operations.from_mut(in_sync.try_into().expect("they are in memory")).rev() {
             let rest = unwritten.entry(operation.file).or_insert_with(|| {
                 let mut all = ByteRanges::default();
@@ -42,25 +42,25 @@ impl Disk {
             let bytes =
                 operation.offset..if operation.truncates { u64::MAX } else { operation.offset + operation.len as u64 };
             if end - operation.start > RECENT && rest.within(&bytes) == 0 {
-                self.waiting.needed -= std::mem::take(&mut operation.len);
+                self.write_buffer.needed -= std::mem::take(&mut operation.len);
             }
             rest.remove(&bytes);
         }
         self.compact();
-        self.kept_bytes = Some(self.waiting.bytes.len() as u64);
+        self.kept_bytes = Some(self.write_buffer.bytes.len() as u64);
     }
 
     /// Copies the bytes that operations still have, if most are obsolete.
     fn compact(&mut self) {
-        if self.waiting.bytes.len() > 2 * self.waiting.needed + self.operations.len() {
-            let mut kept = Waiting { needed: self.waiting.needed, ..Waiting::default() };
+        if self.write_buffer.bytes.len() > 2 * self.write_buffer.needed + self.operations.len() {
+            let mut kept = WriteBuffer { needed: self.write_buffer.needed, ..WriteBuffer::default() };
             for operation in self.operations.from_mut(0) {
                 let start = kept.end();
-                kept.bytes.extend_from_slice(self.waiting.of(*operation));
+                kept.bytes.extend_from_slice(self.write_buffer.bytes_of(*operation));
                 operation.start = start;
             }
-            self.waiting = kept;
+            self.write_buffer = kept;
         }
-        self.check();
+        self.assert_invariants();
     }
 }

@@ -28,14 +28,14 @@ impl Disk {
     }
 
     pub(in crate::world) fn sync_scope(&mut self, scope: SyncScope, bytes: SyncedBytes) -> u64 {
-        self.start_sync(self.syncs_asked, Some(scope), bytes)
+        self.start_sync(self.syncs_started, Some(scope), bytes)
     }
 
     /// Returns the part of a file that a sync of some pages covers, or `None` if that part has all its writes.
     ///
     /// Operations on the same bytes must become durable in their order. So the part grows by each write that reaches into it.
     #[cfg(any(test, feature = "wasmtime"))]
-    pub(in crate::world) fn part_for(&self, file: u32, bytes: SyncedBytes) -> Option<SyncedBytes> {
+    pub(in crate::world) fn partial_sync_range(&self, file: u32, bytes: SyncedBytes) -> Option<SyncedBytes> {
         if bytes == SyncedBytes::ALL || self.has_misdirected {
             return None;
         }
@@ -60,8 +60,8 @@ impl Disk {
     }
 
     fn start_sync(&mut self, ticket: u64, file: Option<SyncScope>, bytes: SyncedBytes) -> u64 {
-        let number = self.syncs_asked;
-        self.syncs_asked += 1;
+        let number = self.syncs_started;
+        self.syncs_started += 1;
         let covers = self.issued();
         self.syncs.push_back(PendingSync { number, ticket, covers, file, bytes });
         number
@@ -78,8 +78,8 @@ impl Disk {
         let (issued, lost) = (self.issued(), self.lost);
         if !ok {
             // Build the node's view now, before the failed writes are dropped.
-            self.failed = true;
-            self.current();
+            self.has_failed_sync = true;
+            self.view();
         }
         #[cfg(any(test, feature = "wasmtime"))]
         if !ok || self.lies {
@@ -94,9 +94,9 @@ impl Disk {
         while sync.file.is_none() && self.settled < sync.covers {
             self.settle(ok);
         }
-        if self.operations.is_empty() && !self.failed {
+        if self.operations.is_empty() && !self.has_failed_sync {
             // The comparison is only for guests. A program's removed files leave the view before they leave the durable data.
-            let view = self.current.take().filter(|_| sync.file.is_none());
+            let view = self.view.take().filter(|_| sync.file.is_none());
             assert!(view.is_none_or(|view| view == self.durable), "a node reads the same before and after a sync");
         }
         assert!(self.issued() == issued, "each operation is settled or still in doubt");
@@ -105,7 +105,7 @@ impl Disk {
             sync.file.is_some() || self.settled == sync.covers,
             "a sync of all files settles exactly the earlier operations"
         );
-        self.check();
+        self.assert_invariants();
         Some(sync.ticket)
     }
 
@@ -115,7 +115,7 @@ impl Disk {
         self.metadata.had_fault = true;
         for file in Vec::from_iter(self.metadata.files.keys().copied()) {
             let end = self.len(file).max(self.durable.get(file).map_or(0, |durable| durable.len));
-            self.metadata.files.entry(file).or_default().suspect(end);
+            self.metadata.files.entry(file).or_default().suspect_up_to(end);
         }
     }
 
@@ -135,15 +135,15 @@ impl Disk {
     fn settle(&mut self, ok: bool) {
         let operation = self.operations.pop_front().expect("a sync covers only operations that were issued");
         self.finish(operation, ok);
-        self.waiting.trim(self.operations.front());
+        self.write_buffer.trim(self.operations.front());
     }
 
     /// Makes an operation that has left the queue durable if `ok`, and counts it as lost if not.
     fn finish(&mut self, operation: Operation, ok: bool) {
         self.settled += 1;
-        self.waiting.needed -= operation.len;
+        self.write_buffer.needed -= operation.len;
         if ok {
-            self.durable.apply(operation, self.waiting.of(operation));
+            self.durable.apply(operation, self.write_buffer.bytes_of(operation));
             #[cfg(any(test, feature = "wasmtime"))]
             self.repair(operation);
         } else {
@@ -168,7 +168,7 @@ impl Disk {
                 self.operations.push_back(operation);
             }
         }
-        self.waiting.trim(self.operations.front());
+        self.write_buffer.trim(self.operations.front());
         assert!(self.operations.len() >= later, "a sync settles no later operation");
         let mut earlier = self.operations.range(untouched..).rev().skip(later);
         assert!(!earlier.any(settles), "a sync leaves nothing that it covers in doubt");
