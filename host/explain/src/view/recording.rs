@@ -1,6 +1,6 @@
 //! A recorded run: its events, and views after any of them.
 //!
-//! A [`Recording`] has the bytes of all events, and places in them where reading can start. It also keeps some views.
+//! A [`Recording`] has the bytes of all events, and *seek points* where reading can start. It also keeps some views.
 //! For any other view, it copies the nearest one before and applies the events between. The number of kept views is
 //! limited: if there are too many, it drops every second one. So a step back costs the same as a step forward, and
 //! memory beside the events and the [tables](super::tables) does not grow with the run.
@@ -24,15 +24,17 @@ use raftbox_event::{Cause, Decoder, Effect, Endpoint, Event, Micros, Moot, print
 use raftbox_observe::Observed;
 use raftbox_scenario::Scenario;
 
-/// The number of events between two places where reading can start.
-const PLACE_EVENTS: u64 = 64;
+/// The number of events between two seek points.
+const SEEK_INTERVAL: u64 = 64;
 /// The maximum number of kept views.
 const VIEWS_MAX: usize = 256;
 
-/// A place where reading can start, and the time of the last cause before it.
+/// The start of an event, from which a decoder can read.
 #[derive(Clone, Copy, Debug)]
-struct Place {
-    bytes: usize,
+struct SeekPoint {
+    /// The offset of the event in the bytes of the recording.
+    offset: usize,
+    /// The time of the last cause before it. Events store only the difference to that time.
     at: Micros,
 }
 
@@ -40,7 +42,7 @@ struct Place {
 #[derive(Clone, Debug)]
 pub struct Recording {
     bytes: Vec<u8>,
-    places: Vec<Place>,
+    seek_points: Vec<SeekPoint>,
     events: u64,
     start: View,
     /// The view after the last event.
@@ -65,12 +67,12 @@ impl Recording {
         let start = View::of(scenario);
         Self {
             bytes: Vec::new(),
-            places: Vec::new(),
+            seek_points: Vec::new(),
             events: 0,
             last: start.clone(),
             start,
             views: Vec::new(),
-            spacing: PLACE_EVENTS,
+            spacing: SEEK_INTERVAL,
             tables: Tables::of(scenario),
             timeline: if cfg!(target_family = "wasm") { None } else { Some(Timeline::of(scenario)) },
             story: Vec::new(),
@@ -107,7 +109,7 @@ impl Recording {
         read.map_err(|(_, malformed)| malformed)
     }
 
-    /// Observes the events in `bytes` from `base` on. An error has the place of the unreadable event.
+    /// Observes the events in `bytes` from `base` on. An error has the offset of the unreadable event.
     fn read(
         &mut self,
         base: usize,
@@ -116,17 +118,17 @@ impl Recording {
     ) -> Result<(), (usize, Malformed)> {
         let mut decoder = Decoder::new(&bytes[base..], self.last.at());
         loop {
-            let place = base + decoder.place();
+            let offset = base + decoder.place();
             let before = decoder.at();
             let (at, event) = match decoder.next() {
                 None => return Ok(()),
                 Some(Ok(event)) => event,
                 Some(Err(Malformed { what, .. })) => {
-                    return Err((place, Malformed { offset: place as u64, what }));
+                    return Err((offset, Malformed { offset: offset as u64, what }));
                 }
             };
-            if self.events.is_multiple_of(PLACE_EVENTS) {
-                self.places.push(Place { bytes: place, at: before });
+            if self.events.is_multiple_of(SEEK_INTERVAL) {
+                self.seek_points.push(SeekPoint { offset, at: before });
             }
             let moot = if matches!(event, Event::Cause(_)) { next_moot(&decoder) } else { None };
             let note = note(&event);
@@ -238,10 +240,10 @@ impl Recording {
 
     /// The events from this number on, each with its number and time.
     pub fn iter(&self, from: u64) -> impl Iterator<Item = (EventRef, Event<'_>)> {
-        let place = usize::try_from(from / PLACE_EVENTS).ok().and_then(|index| self.places.get(index));
-        let (bytes, at) = place.map_or((self.bytes.len(), 0), |place| (place.bytes, place.at));
-        let first = from / PLACE_EVENTS * PLACE_EVENTS;
-        let events = Decoder::new(&self.bytes[bytes..], at).map(|event| event.expect("it was read before"));
+        let nearest = usize::try_from(from / SEEK_INTERVAL).ok().and_then(|index| self.seek_points.get(index));
+        let SeekPoint { offset, at } = nearest.copied().unwrap_or(SeekPoint { offset: self.bytes.len(), at: 0 });
+        let first = from / SEEK_INTERVAL * SEEK_INTERVAL;
+        let events = Decoder::new(&self.bytes[offset..], at).map(|event| event.expect("it was read before"));
         let numbered = (first..).zip(events).map(|(event, (at, body))| (EventRef { event, at }, body));
         numbered.skip_while(move |(moment, _)| moment.event < from)
     }
@@ -261,8 +263,8 @@ impl Recording {
     /// The number of events up to `at`.
     #[must_use]
     pub fn events_at(&self, at: Micros) -> u64 {
-        let place = self.places.partition_point(|place| place.at <= at).saturating_sub(1) as u64;
-        let later = self.iter(place * PLACE_EVENTS).find(|(moment, _)| moment.at > at);
+        let seek_index = self.seek_points.partition_point(|point| point.at <= at).saturating_sub(1) as u64;
+        let later = self.iter(seek_index * SEEK_INTERVAL).find(|(moment, _)| moment.at > at);
         later.map_or(self.events, |(moment, _)| moment.event)
     }
 
@@ -395,8 +397,8 @@ impl Recording {
         // Bytes compare faster than events, so this first skips the equal start in large chunks.
         let ours = self.bytes.chunks(4096);
         let same = ours.zip(other.bytes.chunks(4096)).take_while(|(one, two)| one == two).count() * 4096;
-        let place = self.places.partition_point(|place| place.bytes <= same).saturating_sub(1) as u64;
-        let from = place * PLACE_EVENTS;
+        let seek_index = self.seek_points.partition_point(|point| point.offset <= same).saturating_sub(1) as u64;
+        let from = seek_index * SEEK_INTERVAL;
         self.iter(from).zip(other.iter(from)).find(|(one, two)| one != two).map(|((moment, _), _)| moment.event)
     }
 }
