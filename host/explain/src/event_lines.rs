@@ -1,4 +1,4 @@
-//! One line for each event.
+//! One line for each event: the most detailed description of a run.
 //!
 //! ```text
 //!     0.171814  S5       ◆ role       S5 becomes candidate in term 1
@@ -27,14 +27,19 @@
 //! | `!` | a node logs an error |
 //! | `·` | anything else |
 //!
-//! Only a guest knows the format of its messages, so [`Text`] takes a function that describes them.
+//! An event is a *cause*, such as a message that arrives, or an *effect* of a node, such as a write. A node is a
+//! *guest* or a *program*. A guest is a Raft module for raftbox's own interface, and reports its steps in *notes*. A
+//! program is an ordinary server or client on the simulated Linux.
+//!
+//! The caller passes each event to [`Text::line`], in order. Only a guest knows the format of its messages, so [`Text`]
+//! takes a function that describes them.
 
 pub use super::marks::Tone;
 pub use super::phrases::{clock, level, log_line, milliseconds, names, operation, printable, read_mode, reply, role};
 pub use super::refusals::refusal;
 
 use super::marks::marking;
-use super::phrases::{attempt, exchange, members, request};
+use super::phrases::{attempt_suffix, describe_members, describe_request, describe_rpc, is_error_level};
 use raftbox_abi::note::Body;
 use raftbox_abi::note::rpc::RpcNote;
 use raftbox_event::{
@@ -52,7 +57,7 @@ pub struct Line {
     pub at: Micros,
     /// The node, the client or the link that the event belongs to.
     pub who: String,
-    /// The mark.
+    /// A symbol for the kind of event. The [module](self) has their table.
     pub mark: char,
     /// What happens, in one or two words.
     pub what: &'static str,
@@ -71,23 +76,23 @@ impl fmt::Display for Line {
 }
 
 impl Line {
-    /// The line for a text that a node logs.
+    /// Returns the line for a text that a node logs. [`level`] names the levels.
     #[must_use]
-    pub fn logged(at: Micros, node: NodeId, number: u32, text: &str) -> Self {
-        let (mark, tone) = if number < 2 { ('!', Tone::Bad) } else { ('·', Tone::Plain) };
-        let detail = one_line(text);
-        Self { at, who: Endpoint::of_node(node).to_string(), mark, what: level(number), detail, tone }
+    pub fn logged(at: Micros, node: NodeId, log_level: u32, text: &str) -> Self {
+        let (mark, tone) = if is_error_level(log_level) { ('!', Tone::Bad) } else { ('·', Tone::Plain) };
+        let who = Endpoint::of_node(node).to_string();
+        Self { at, who, mark, what: level(log_level), detail: one_line(text), tone }
     }
 }
 
-/// A time in seconds, with six decimals, right aligned.
+/// Formats a time in seconds, with six decimals, right aligned.
 #[must_use]
 pub fn seconds(at: Micros) -> String {
     format!("{:>5}.{:06}", at / 1_000_000, at % 1_000_000)
 }
 
-/// The node, the client or the link that an event belongs to; empty if it belongs to none.
-fn who(event: &Event<'_>) -> String {
+/// Names the node, the client or the link that an event belongs to. The name is empty if it belongs to none.
+fn subject_name(event: &Event<'_>) -> String {
     match event {
         Event::Cause(Cause::Deliver { message, .. } | Cause::Lose { message, .. })
         | Event::Effect(Effect::Sent { message, .. }) => format!("{}→{}", message.from, message.to),
@@ -100,31 +105,38 @@ fn who(event: &Event<'_>) -> String {
     }
 }
 
-/// The details of a note.
-fn note(node: NodeId, body: &Body) -> String {
-    let vote = |vote: NodeId| if vote == 0 { "no vote".into() } else { format!("voted for S{vote}") };
+/// Describes the vote of a node. Notes have 0 for none.
+fn describe_vote(candidate: NodeId) -> String {
+    if candidate == 0 { "no vote".into() } else { format!("voted for S{candidate}") }
+}
+
+/// Returns the details of a guest's note. They follow the word for its kind, such as "appends".
+fn note_details(node: NodeId, body: &Body) -> String {
     match body {
-        Body::Recovered { term, vote: cast, snapshot, last, .. } => {
-            let log = match (snapshot.0, last.0) {
+        Body::Recovered { term, vote, snapshot: (snapshot_index, ..), last: (last_index, ..), .. } => {
+            let log = match (snapshot_index, last_index) {
                 (0, 0) => "an empty log".into(),
-                (0, index) => format!("log 1..{index}"),
-                (base, index) => format!("a snapshot up to {base} and log up to {index}"),
+                (0, _) => format!("log 1..{last_index}"),
+                _ => format!("a snapshot up to {snapshot_index} and log up to {last_index}"),
             };
-            format!("term {term}, {}, {log}", vote(*cast))
+            format!("term {term}, {}, {log}", describe_vote(*vote))
         }
-        Body::Role { role: new, term, leader } => role(node, *new, *term, *leader),
-        Body::HardState { term, vote: cast } => format!("term {term}, {}, on disk", vote(*cast)),
+        Body::Role { role: new_role, term, leader } => role(node, *new_role, *term, *leader),
+        Body::HardState { term, vote } => format!("term {term}, {}, on disk", describe_vote(*vote)),
+
         Body::Append { index, term, kind, .. } => format!("{index}@{term}, a {}", kind.word()),
         Body::Truncate { from } => format!("all entries from {from} on"),
         Body::Durable { last } => format!("log up to {last}"),
         Body::Commit { index } => format!("up to {index}"),
         Body::Apply { index, term, .. } => format!("{index}@{term}"),
         Body::Config { index, voters, outgoing, learners } => {
+            // The first members come from no entry.
             let entry = if *index > 0 { format!(" (entry {index})") } else { String::new() };
-            members(voters, outgoing, learners) + &entry
+            describe_members(voters, outgoing, learners) + &entry
         }
         Body::Snapshot { index, term, .. } => format!("up to {index}@{term}"),
         Body::Install { index, term, .. } => format!("the leader's snapshot up to {index}@{term}"),
+
         Body::Read { client, mode, index, .. } => format!("for C{client} at {index}, {}", read_mode(*mode)),
         Body::Lease { until: 0 } => "given up".into(),
         Body::Lease { until } => format!("until {} on its clock", seconds(*until).trim()),
@@ -133,71 +145,99 @@ fn note(node: NodeId, body: &Body) -> String {
     }
 }
 
-/// The unsynced data that survived a crash.
-fn survivors(survivors: &[Survivor]) -> String {
+/// Lists the *survivors* of a crash: the sectors of unsynced disk operations that have reached the disk anyway.
+fn describe_survivors(survivors: &[Survivor]) -> String {
     if survivors.is_empty() {
         return String::new();
     }
-    let one = |Survivor { operation, sector, count }: &Survivor| match count {
-        1 => format!("operation {operation} sector {sector}"),
-        _ => format!("operation {operation} sectors {sector} to {}", sector.saturating_add(count.saturating_sub(1))),
-    };
-    format!("unsynced data that survived: {}", survivors.iter().map(one).collect::<Vec<_>>().join(", "))
+    let descriptions: Vec<String> = survivors.iter().map(describe_survivor).collect();
+    format!("unsynced data that survived: {}", descriptions.join(", "))
 }
 
-/// Turns events into lines. It must see every event, because it describes a message when a node sends it.
+fn describe_survivor(Survivor { operation, sector, count }: &Survivor) -> String {
+    if *count == 1 {
+        return format!("operation {operation} sector {sector}");
+    }
+    let last_sector = sector.saturating_add(count.saturating_sub(1));
+    format!("operation {operation} sectors {sector} to {last_sector}")
+}
+
+/// Turns events into lines.
+///
+/// It must see every event. Only the event that sends a message has its bytes, so the description is kept from there.
 pub struct Text<D> {
     describe: D,
     /// The messages in flight, with their descriptions.
     in_flight: BTreeMap<MessageName, String>,
-    /// The last path of each file of each program.
+    /// The last path of each file of each program, by the machine and the number of the file.
     paths: BTreeMap<(NodeId, u32), String>,
 }
 
 impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
-    /// At the start of a run. `describe` describes a message between nodes in one line.
+    /// Returns the state at the start of a run. `describe` describes a message between nodes in one line.
     pub fn new(describe: D) -> Self {
         Self { describe, in_flight: BTreeMap::new(), paths: BTreeMap::new() }
     }
 
-    /// The line of the next event.
+    /// Returns the line of the next event.
     pub fn line(&mut self, observed: &Observed<'_>) -> Line {
         let (mark, what, tone) = marking(observed);
         let detail = match observed.event {
-            Event::Cause(cause) => self.cause(cause),
-            Event::Effect(effect) => self.effect(effect, observed),
+            Event::Cause(cause) => self.cause_details(cause),
+            Event::Effect(effect) => self.effect_details(effect, observed),
         };
-        let (who, detail) = (who(observed.event), printable(&detail).into_owned());
-        Line { at: observed.at, who, mark, what, detail, tone }
+
+        // Texts from nodes can have control characters, which must not reach the terminal.
+        let detail = printable(&detail).into_owned();
+        Line { at: observed.at, who: subject_name(observed.event), mark, what, detail, tone }
     }
 
-    /// The name of a file. Only programs report paths.
-    fn file(&self, node: NodeId, file: u32) -> String {
+    /// Returns the name of a file. Only programs report paths.
+    fn file_name(&self, node: NodeId, file: u32) -> String {
         if self.paths.is_empty() {
             return FileName::numbered(file);
         }
         FileName::label(file, self.paths.get(&(node, file)).map(String::as_str))
     }
 
-    /// The description of a message. It is removed, unless the network keeps the message.
-    fn take(&mut self, name: MessageName, keep: bool) -> String {
-        let words = if keep { self.in_flight.get(&name).cloned() } else { self.in_flight.remove(&name) };
-        format!("#{} {}", name.n, words.unwrap_or_default())
+    /// Describes a message at its departure, and keeps the description for its arrival or its loss.
+    fn record_message(&mut self, name: MessageName, operation: u64, bytes: &[u8]) -> String {
+        // raftbox knows only the protocol between guests and their clients. A client that is a program has `DATAGRAM`.
+        let is_between_nodes = matches!((name.from, name.to), (Endpoint::Node(_), Endpoint::Node(_)));
+        let description = if is_between_nodes || operation == DATAGRAM {
+            (self.describe)(bytes).unwrap_or_else(|| format!("{} bytes", bytes.len()))
+        } else if matches!(name.from, Endpoint::Client(_)) {
+            describe_request(bytes)
+        } else {
+            reply(bytes) + &attempt_suffix(operation)
+        };
+
+        let detail = format!("#{} {description}", name.n);
+        self.in_flight.insert(name, description);
+        detail
     }
 
-    /// The details of a cause.
-    fn cause(&mut self, cause: &Cause) -> String {
+    /// Returns the description of a message. It is forgotten, unless the network keeps the message for a later
+    /// delivery.
+    fn recall_message(&mut self, name: MessageName, keep: bool) -> String {
+        let description = if keep { self.in_flight.get(&name).cloned() } else { self.in_flight.remove(&name) };
+        format!("#{} {}", name.n, description.unwrap_or_default())
+    }
+
+    fn cause_details(&mut self, cause: &Cause) -> String {
         match cause.input() {
-            Input::Boot { survivors: left, .. } => survivors(left),
+            Input::Boot { survivors, .. } => describe_survivors(survivors),
             Input::Operate { node, operation } => operation.words(node),
+            // The other columns say all about these.
             Input::Crash { .. }
             | Input::Pause { .. }
             | Input::Signal { .. }
             | Input::Unknown { .. }
             | Input::Resume { .. }
             | Input::Link { .. } => String::new(),
+
             Input::Deliver { message, copy, keep, alterations } => {
-                let mut detail = self.take(message, keep);
+                let mut detail = self.recall_message(message, keep);
                 if copy > 0 {
                     detail += &format!(" (copy {copy})");
                 }
@@ -206,53 +246,46 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
                 }
                 detail
             }
-            Input::Lose { message, keep } => self.take(message, keep) + if keep { " (for now)" } else { "" },
+            Input::Lose { message, keep } => self.recall_message(message, keep) + if keep { " (for now)" } else { "" },
+
             Input::Wake { alarm, .. } => format!("alarm {alarm} rings"),
             Input::Synced { sync, status: 0, .. } => format!("sync {sync}"),
             Input::Synced { sync, status, .. } => format!("sync {sync} fails with status {status}"),
+
             Input::Request { operation, attempt, body, .. } => {
-                format!("{} (operation {operation}, attempt {attempt})", request(body))
+                format!("{} (operation {operation}, attempt {attempt})", describe_request(body))
             }
-            Input::ClientTimeout { operation, attempt, last, .. } => {
-                let then = if last { "; gives up" } else { "" };
-                format!("for operation {operation}, attempt {attempt}{then}")
+            Input::ClientTimeout { operation, attempt, last: is_last_attempt, .. } => {
+                let consequence = if is_last_attempt { "; gives up" } else { "" };
+                format!("for operation {operation}, attempt {attempt}{consequence}")
             }
+
             Input::Clock { jump, ppm, .. } => clock(jump, ppm),
+            // A decision is a fault in the middle of a turn, while a node reacts to one input.
             Input::Decide { decision: Decision::Crash, n, .. } => format!("during a turn, after effect {n}"),
             Input::Decide { decision: Decision::Chance { site }, .. } => format!("fault point {site} fired"),
             Input::Decide { decision, .. } => decision.words(),
-            Input::Disk { node, fault } => fault.describe(&|file| self.file(node, file)),
+            Input::Disk { node, fault } => fault.describe(&|file| self.file_name(node, file)),
         }
     }
 
-    /// The details of an effect.
-    fn effect(&mut self, effect: &Effect<'_>, observed: &Observed<'_>) -> String {
+    fn effect_details(&mut self, effect: &Effect<'_>, observed: &Observed<'_>) -> String {
         match *effect {
-            Effect::Sent { message, operation, bytes } => {
-                let words = match (message.from, message.to) {
-                    (from, to)
-                        if operation == DATAGRAM || matches!((from, to), (Endpoint::Node(_), Endpoint::Node(_))) =>
-                    {
-                        (self.describe)(bytes).unwrap_or_else(|| format!("{} bytes", bytes.len()))
-                    }
-                    (Endpoint::Client(_), _) => request(bytes),
-                    _ => reply(bytes) + &attempt(operation),
-                };
-                let detail = format!("#{} {words}", message.n);
-                self.in_flight.insert(message, words);
-                detail
-            }
-            Effect::Received { operation, body, .. } => reply(body) + &attempt(operation),
+            Effect::Sent { message, operation, bytes } => self.record_message(message, operation, bytes),
+            Effect::Received { operation, body, .. } => reply(body) + &attempt_suffix(operation),
             Effect::WakeAt { alarm, at: u64::MAX, .. } => format!("alarm {alarm} off"),
             Effect::WakeAt { alarm, at, .. } => format!("alarm {alarm} to {} on its clock", seconds(at).trim()),
+
             Effect::Write { node, file, offset, len, .. } => {
-                format!("{len} bytes at {offset} of {}", self.file(node, file))
+                format!("{len} bytes at {offset} of {}", self.file_name(node, file))
             }
-            Effect::Truncate { node, file, len } => format!("{} to {len} bytes", self.file(node, file)),
+            Effect::Truncate { node, file, len } => format!("{} to {len} bytes", self.file_name(node, file)),
             Effect::Sync { node, sync, .. } | Effect::SyncFile { node, sync, .. } => match effect.sync_scope() {
-                Some(scope) => format!("sync {sync}, of {}", scope.describe(&|file| self.file(node, file))),
+                Some(scope) => format!("sync {sync}, of {}", scope.describe(&|file| self.file_name(node, file))),
                 None => format!("sync {sync}"),
             },
+
+            // These four effects of programs are stored as notes, so they must come before the arm for other notes.
             _ if let Some(bytes) = SyncedBytes::of(effect) => format!("it {}", bytes.words()),
             _ if let Some(note) = DiskEncounter::of(effect) => format!("it {}", note.words()),
             _ if let Some((node, name)) = FileName::of(effect) => {
@@ -263,12 +296,14 @@ impl<D: FnMut(&[u8]) -> Option<String>> Text<D> {
             }
             _ if let Some((_, fact)) = raftbox_observe::facts::text(observed.event) => format!("@raft {fact}"),
             Effect::Note { node, kind, body } => match observed.note {
-                Some(decoded) => note(node, &decoded.body),
-                None if let Some(note) = RpcNote::decode(kind, body) => format!("it {}", exchange(note)),
+                Some(decoded) => note_details(node, &decoded.body),
+                None if let Some(note) = RpcNote::decode(kind, body) => format!("it {}", describe_rpc(note)),
                 None => format!("kind {kind:#x}, {} bytes", body.len()),
             },
+
             Effect::Halted { code, reason, .. } => format!("code {code}: {}", String::from_utf8_lossy(reason)),
             Effect::Trapped { .. } => "and is down".into(),
+            // The cause before this event was ignored, for example because its node is down.
             Effect::Moot { reason } => reason.words().into(),
             Effect::Printed { line, .. } => String::from_utf8_lossy(line).into_owned(),
             Effect::Exited { code, .. } => format!("with code {code}"),

@@ -4,7 +4,7 @@
 
 use super::account::{Arrow, FailureAccount, Phase, Span};
 use crate::account_line::{Lane, Line};
-use crate::phrases::{Describe, cut_links, members, shortened};
+use crate::phrases::{Describe, cut_links, describe_members, shortened};
 use crate::view;
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::datagram::Packet;
@@ -146,7 +146,7 @@ impl<'a> Phases<'a> {
         }
         let Body::Config { index: 2.., voters, outgoing, learners } = &observed.note?.body else { return None };
         let leads = self.nodes.get(observed.event.node()?)?.role == Some(Role::Leader);
-        leads.then(|| members(voters, outgoing, learners))
+        leads.then(|| describe_members(voters, outgoing, learners))
     }
 }
 

@@ -4,7 +4,7 @@
 //! outcome is unknown, because it may have taken effect, or may do so later (thesis, 6.3).
 
 use super::{EventRef, Seen};
-use crate::phrases::{reply, request};
+use crate::phrases::{describe_request, reply};
 use raftbox_abi::client::{Attempt as AttemptId, Reply};
 use raftbox_abi::note::{Body, ReadMode};
 use raftbox_event::sorted::Map;
@@ -222,7 +222,7 @@ impl Operations {
             Some(before) => before.give_up(),
             None => {}
         }
-        let operation = self.add(client, number, &request(body), attempt.asked);
+        let operation = self.add(client, number, &describe_request(body), attempt.asked);
         operation.attempts = vec![attempt];
     }
 

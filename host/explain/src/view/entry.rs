@@ -125,7 +125,7 @@ impl Entries {
         let Some(entry) = self.get(index, term) else { return "an entry that no node noted".into() };
         match (entry.kind, self.request(entry.hash)) {
             (EntryKind::Command, Some(request)) => {
-                format!("C{}'s {}", request.client, phrases::request(&request.body))
+                format!("C{}'s {}", request.client, phrases::describe_request(&request.body))
             }
             _ if let Some(label) = self.labels.get(&entry.hash) => format!("the command {label}"),
             (kind, _) => format!("a {}", kind.word()),

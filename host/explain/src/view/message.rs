@@ -10,7 +10,7 @@
 
 use super::node::Node;
 use super::{EventRef, Seen};
-use crate::phrases::{reply, request};
+use crate::phrases::{describe_request, reply};
 use raftbox_abi::client::Reply;
 use raftbox_abi::note::Role;
 use raftbox_abi::note::rpc::{Rpc, RpcNote};
@@ -512,7 +512,7 @@ fn read(
             let decoded = Decoded::of_datagram(bytes, words.as_deref());
             (words.unwrap_or_else(size), Some(decoded))
         }
-        (Endpoint::Client(_), _) => (request(bytes), None),
+        (Endpoint::Client(_), _) => (describe_request(bytes), None),
         (Endpoint::Node(_), Endpoint::Client(_)) => (reply(bytes), Some(Decoded::of_reply(bytes))),
         (Endpoint::Node(_), Endpoint::Node(_)) => (describe(bytes).unwrap_or_else(size), None),
     }

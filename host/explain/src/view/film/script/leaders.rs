@@ -211,7 +211,7 @@ fn members(node: NodeId, voters: &[NodeId], learners: &[NodeId], joint: bool) ->
         "One voter changes at a time. So each majority of the old voters shares a server with each majority of the new \
          ones (thesis, 4.1)."
     };
-    let members = phrases::members(voters, &[], learners);
+    let members = phrases::describe_members(voters, &[], learners);
     let more =
         if joint { "Old and new voters both count now.".into() } else { format!("The cluster now has {members}.") };
     ScriptLine::new(Weight::Must, format!("S{node} changes the members."), more, because).mark("members")
