@@ -3,8 +3,15 @@
 //! [`Timeline`] is a fold over the events of a run. It prints nothing: the command and the page show its [`Entry`]s. It
 //! combines events that belong together. The twelve cut links of a partition become one sentence that names the sides.
 //! A cut-off node's failed pre-votes are counted, and reported when the node finds a leader. Of many rejections, the
-//! story has the first of each kind. The timeline reads the [notes](raftbox_abi::note), and does not know how a guest
-//! works.
+//! story has the first of each kind.
+//!
+//! An event is a *cause*, such as a message that arrives, or an *effect* of a node. A node is a *guest*, a Raft module
+//! for raftbox's own interface, or a *program*, an ordinary server on the simulated Linux. The timeline does not know
+//! how either works. It reads the [notes](raftbox_abi::note) in which guests report their steps, and the output of
+//! programs.
+//!
+//! This file passes each event to one observer for each subject. They all add their sentences to one list. A sentence
+//! that combines events is added late, so the list is not always in the order of the events.
 //!
 //! | file | concept |
 //! |---|---|
@@ -42,21 +49,21 @@ use faults::Faults;
 use log_lines::LogLines;
 use members::Members;
 pub use outline::FAULT;
-use outline::Part;
 use programs::Programs;
 pub use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Event, Micros, NodeId};
 use raftbox_observe::Observed;
-use raftbox_observe::nodes::{Node, Nodes};
+use raftbox_observe::nodes::Nodes;
 use raftbox_scenario::Scenario;
 pub use sentence::Entry;
-use sentence::Story;
 pub(crate) use sentence::{Details, Sentence, Topic};
+use sentence::{OutlineRole, Story};
 pub use violations::with_violations;
 
 /// The story of a run.
 #[derive(Clone, Debug)]
 pub struct Timeline {
+    /// The role and the log of each node, as it has reported them.
     nodes: Nodes,
     elections: Elections,
     faults: Faults,
@@ -66,15 +73,15 @@ pub struct Timeline {
     programs: Programs,
     members: Members,
     story: Story,
-    /// The end of the fault window, and whether the story has said that it ended.
-    heals: Micros,
-    healed: bool,
+    /// The end of the *fault window*, the part of the run with faults. Afterwards the cluster has to recover.
+    fault_window_end: Micros,
+    has_reported_window_end: bool,
     /// Whether only a majority is healed then. In a cluster of programs, all nodes are.
     heals_a_majority: bool,
 }
 
 impl Timeline {
-    /// The story of a run of this scenario, before its first event.
+    /// Returns the story of a run of this scenario, before its first event.
     #[must_use]
     #[doc(hidden)]
     pub fn of(scenario: &Scenario) -> Self {
@@ -88,8 +95,8 @@ impl Timeline {
             programs: Programs::new(scenario),
             members: Members::new(scenario),
             story: Story::default(),
-            heals: scenario.duration.0,
-            healed: false,
+            fault_window_end: scenario.duration.0,
+            has_reported_window_end: false,
             heals_a_majority: scenario.heals_a_majority(),
         }
     }
@@ -100,40 +107,69 @@ impl Timeline {
             Event::Cause(cause) => Some(cause),
             Event::Effect(_) => None,
         };
-        if let Some(cause) = cause {
-            self.faults.flush(Some(cause), observed.at, &mut self.story);
+
+        // Finish the past first: the faults that were collected for one sentence, and the waits that time has made
+        // long.
+        if cause.is_some() {
+            self.faults.flush(cause, observed.at, &mut self.story);
         }
         self.clients.advance(observed.at, &self.nodes, &mut self.story);
         self.disks.advance(observed.at, &mut self.story);
-        (self.story.event, self.story.at) = (observed.index, observed.at);
-        if !self.healed && observed.at >= self.heals && !matches!(cause, Some(Cause::Synced { .. }) | None) {
-            self.healed = true;
-            let healed = if self.heals_a_majority { "at least a majority" } else { "everything" };
-            let text = format!("the fault window ends: {healed} is healed; clients finish their operations");
-            self.story.add('·', Tone::Plain, text);
+
+        self.story.event = observed.number();
+        self.story.at = observed.at;
+        if let Some(cause) = cause {
+            self.report_window_end_if_due(cause);
         }
-        let first = self.story.sentences.len();
-        // The files see an effect first, so that a restart precedes the first line of its program. They see a cause last, so that
-        // they still know the file of a sync that fails.
-        if cause.is_none() {
+        self.describe_event(observed);
+
+        // The nodes come last, so that all observers see the state before the event.
+        self.nodes.observe(observed);
+    }
+
+    /// Reports the end of the fault window once, at the first cause from then on that is not the end of a sync.
+    fn report_window_end_if_due(&mut self, cause: &Cause) {
+        let is_due = self.story.at >= self.fault_window_end && !matches!(cause, Cause::Synced { .. });
+        if !is_due || self.has_reported_window_end {
+            return;
+        }
+        self.has_reported_window_end = true;
+
+        let healed = if self.heals_a_majority { "at least a majority" } else { "everything" };
+        let text = format!("the fault window ends: {healed} is healed; clients finish their operations");
+        self.story.add('·', Tone::Plain, text);
+    }
+
+    /// Lets each observer add its sentences about the current event.
+    fn describe_event(&mut self, observed: &Observed<'_>) {
+        let first_new_sentence = self.story.sentences.len();
+        let is_cause = matches!(observed.event, Event::Cause(_));
+
+        // The files see an effect first, so that a restart precedes the first line of its program.
+        if !is_cause {
             self.faults.follow_files(observed, &mut self.story);
         }
         self.log_lines.observe(observed.event, &mut self.story);
         self.programs.observe(observed.event, &mut self.story);
+
+        // A turning point is a major change of one node, such as a crash or a won election.
         let turning_point = turning_point::of(observed, |node| self.nodes.get(node));
         self.elections.observe(observed, &self.nodes, &mut self.story);
         if let Some((node, point)) = &turning_point {
             self.elections.add_turning_point(*node, point, &self.nodes, &mut self.story);
             self.faults.add_turning_point(*node, point, &self.nodes, &mut self.story);
         }
+
+        // The files see a cause last, so that they still know the file of a sync that fails.
         self.faults.observe(observed, &self.nodes, &mut self.story);
-        if cause.is_some() {
+        if is_cause {
             self.faults.follow_files(observed, &mut self.story);
         }
-        self.members.observe(observed, &mut self.story, first);
+
+        // The observer of the members also edits the sentences that those above have just added.
+        self.members.observe(observed, &mut self.story, first_new_sentence);
         self.disks.observe(observed, &mut self.story);
         self.clients.observe(observed, &mut self.story);
-        self.nodes.observe(observed);
     }
 
     /// Takes a line into account that a node logged right after the last event.
@@ -154,36 +190,45 @@ impl Timeline {
         if let Some(refusals) = self.elections.refusals() {
             self.story.add('·', Tone::Faint, refusals);
         }
-        let commit = highest_commit(&self.nodes);
-        if commit > 0 {
-            self.add_applied(commit);
+
+        let commit_index = highest_commit(&self.nodes);
+        if commit_index > 0 {
+            self.add_final_progress(commit_index);
         }
     }
 
-    /// Adds a sentence about the nodes that have applied the last committed entry, and the others.
-    fn add_applied(&mut self, commit: u64) {
-        let those = |is: &dyn Fn(&Node) -> bool| {
-            let nodes = self.nodes.iter().filter(|(_, node)| is(node));
-            nodes.map(|(id, _)| id).collect::<Vec<NodeId>>()
-        };
-        let down = those(&|node| !node.state.is_up());
-        let same = those(&|node| node.state.is_up() && node.applied == commit);
-        // No tap sees each entry that its program applies.
-        let behind = those(&|node| !self.programs.is_active && node.state.is_up() && node.applied != commit);
-        let mut text = if same.is_empty() {
-            format!("the last committed entry is {commit}")
+    /// Adds a sentence such as "S1 and S2 have applied all committed entries, up to 42; S3 is down".
+    fn add_final_progress(&mut self, commit_index: u64) {
+        let mut caught_up = Vec::new();
+        let mut behind = Vec::new();
+        let mut down = Vec::new();
+        for (id, node) in self.nodes.iter() {
+            if !node.state.is_up() {
+                down.push(id);
+            } else if node.applied == commit_index {
+                caught_up.push(id);
+            } else if !self.programs.is_active {
+                // A program does not report each entry that it applies, so only a guest is known to be behind.
+                behind.push(id);
+            }
+        }
+
+        let mut text = if caught_up.is_empty() {
+            format!("the last committed entry is {commit_index}")
         } else {
-            let have = if same.len() == 1 { "has" } else { "have" };
-            format!("{} {have} applied all committed entries, up to {commit}", node_range(&same))
+            let verb = if caught_up.len() == 1 { "has" } else { "have" };
+            format!("{} {verb} applied all committed entries, up to {commit_index}", node_range(&caught_up))
         };
         for (nodes, state) in [(behind, "behind"), (down, "down")] {
             if !nodes.is_empty() {
-                text += &format!("; {} {} {state}", node_range(&nodes), if nodes.len() == 1 { "is" } else { "are" });
+                let verb = if nodes.len() == 1 { "is" } else { "are" };
+                text += &format!("; {} {verb} {state}", node_range(&nodes));
             }
         }
-        let (mark, tone) =
-            if same.len() == self.nodes.iter().count() { ('✓', Tone::Good) } else { ('·', Tone::Plain) };
-        self.story.add(mark, tone, text).outlined_as(Part::Reaction);
+
+        let have_all_caught_up = caught_up.len() == self.nodes.iter().count();
+        let (mark, tone) = if have_all_caught_up { ('✓', Tone::Good) } else { ('·', Tone::Plain) };
+        self.story.add(mark, tone, text).outlined_as(OutlineRole::Reaction);
     }
 
     /// Returns and removes the sentences since the last call.
@@ -191,7 +236,7 @@ impl Timeline {
         self.take_sentences().into_iter().map(|sentence| sentence.entry).collect()
     }
 
-    /// The same with their data.
+    /// Like [`take`](Self::take), but keeps the topic and the machine of each sentence.
     pub(crate) fn take_sentences(&mut self) -> Vec<Sentence> {
         std::mem::take(&mut self.story.sentences)
     }
@@ -201,13 +246,13 @@ impl Timeline {
         self.disks.is_stalled(node)
     }
 
-    /// The current state of the nodes.
+    /// Returns the current state of the nodes.
     #[must_use]
     pub fn nodes(&self) -> &Nodes {
         &self.nodes
     }
 
-    /// The outcomes of the clients' operations so far.
+    /// Counts the outcomes of the clients' operations so far.
     #[must_use]
     pub fn tally(&self) -> Tally {
         self.clients.tally()

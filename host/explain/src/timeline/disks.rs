@@ -1,7 +1,6 @@
 //! Stalled disks in the story: a sync takes much longer than the scenario says.
 
-use super::outline::Part;
-use super::sentence::Story;
+use super::sentence::{OutlineRole, Story};
 use crate::marks::Tone;
 use raftbox_event::sorted::Map;
 use raftbox_event::units::seconds;
@@ -49,7 +48,7 @@ impl Disks {
                 story
                     .add_at(EventRef { at: noticed, ..story.now() }, '✗', Tone::Bad, text)
                     .explain(&details)
-                    .outlined_as(Part::Fault);
+                    .outlined_as(OutlineRole::Fault);
             }
         }
     }
@@ -67,7 +66,7 @@ impl Disks {
                     let (name, took) = (Endpoint::of_node(*node), seconds(observed.at - since));
                     story
                         .add('✓', Tone::Good, format!("{name}'s disk answers again, after {took}"))
-                        .outlined_as(Part::Recovery);
+                        .outlined_as(OutlineRole::Recovery);
                 }
             }
             Event::Cause(Cause::Pause { node }) => self.nodes.or_default(*node).paused = true,

@@ -4,10 +4,9 @@
 //! A vote counts when a message arrives at the candidate that the voter sent after its vote was durable. A node hears
 //! its leader when a message arrives intact that the other node sent as leader.
 
-use super::outline::Part;
-use super::sentence::{Sentence, Story, Topic};
+use super::sentence::{OutlineRole, Sentence, Story, Topic};
 use crate::marks::Tone;
-use crate::phrases::{installs, members, node_names, steps_down};
+use crate::phrases::{describe_members, installs, node_names, steps_down};
 use crate::refusals::{Family, family, refusal};
 use crate::turning_point::TurningPoint;
 use raftbox_abi::note::{Body, Refusal, Role};
@@ -197,7 +196,7 @@ impl Elections {
                 if !campaign.votes.is_empty() {
                     text += &format!(" in {}", seconds(story.at - campaign.since));
                 }
-                add_leadership(story, node, term, text).outlined(Part::Reaction, outline);
+                add_leadership(story, node, term, text).outlined(OutlineRole::Reaction, outline);
                 self.pre_votes.clear();
                 self.mentioned.clear();
             }
@@ -208,7 +207,7 @@ impl Elections {
                     (true, _, 0) => return,
                     _ => steps_down(node, before.term, &format!("discovers term {term}"), leader),
                 };
-                add_leadership(story, node, term, text).outlined(Part::Reaction, format!("S{node} steps down"));
+                add_leadership(story, node, term, text).outlined(OutlineRole::Reaction, format!("S{node} steps down"));
             }
             TurningPoint::Follows { term, leader } => {
                 let failed = if leader == 0 { None } else { self.pre_votes.remove(&node) };
@@ -226,18 +225,18 @@ impl Elections {
                 story
                     .add('✗', Tone::Term(before.term), text)
                     .about(node, Topic::State)
-                    .outlined(Part::Reaction, outline);
+                    .outlined(OutlineRole::Reaction, outline);
             }
             TurningPoint::Installs { index, term } => {
                 self.installed.push(Installed { node, index, term, moment: story.now() });
             }
             TurningPoint::Members { index, voters, outgoing, learners } => {
-                let now = members(voters, outgoing, learners);
+                let now = describe_members(voters, outgoing, learners);
                 let text = format!("S{node} changes the members in entry {index}: {now}");
                 story
                     .add('◆', Tone::Term(before.term), text)
                     .about(node, Topic::Leadership { term: None })
-                    .outlined_as(Part::Reaction);
+                    .outlined_as(OutlineRole::Reaction);
             }
             TurningPoint::Pauses | TurningPoint::Resumes | TurningPoint::Signal(_) => {}
         }
@@ -307,7 +306,7 @@ impl Elections {
             // The reason why a leader steps down always has a sentence.
             Family::Leadership => {
                 let sentence = story.add('✗', Tone::Plain, refusal(node, peer, why));
-                sentence.about(node, Topic::State).outlined(Part::Reaction, format!("S{node} steps down"));
+                sentence.about(node, Topic::State).outlined(OutlineRole::Reaction, format!("S{node} steps down"));
                 return;
             }
         };

@@ -3,8 +3,7 @@
 //! Boots, clock changes or link changes at the same time become one sentence, such as "the network splits: S1 | S2 S3".
 //! [`Faults::flush`] adds it when another cause arrives.
 
-use super::outline::Part;
-use super::sentence::{Details, Sentence, Story, Topic};
+use super::sentence::{Details, OutlineRole, Sentence, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{clock, names, node_names, node_range, printable};
 use crate::turning_point::{Stop, TurningPoint};
@@ -304,7 +303,7 @@ impl Faults {
         let loss = if has_loss { " without its last writes" } else { "" };
         let outline = format!("{}{} restarts{loss}", Endpoint::of_node(node), self.build(node));
         let sentence = story.add_at(booting.moment, '▲', Tone::Good, text);
-        sentence.about(node, Topic::Restarts { has_loss }).outlined(Part::Recovery, outline);
+        sentence.about(node, Topic::Restarts { has_loss }).outlined(OutlineRole::Recovery, outline);
     }
 
     /// Adds the combined sentences, unless `next` may belong to them.
@@ -317,7 +316,7 @@ impl Faults {
             let mut fresh = std::mem::take(&mut self.fresh);
             fresh.sort_unstable();
             let does = if fresh.len() == 1 { "boots with an empty disk" } else { "boot with empty disks" };
-            story.add('▲', Tone::Good, format!("{} {does}", node_range(&fresh))).outlined_as(Part::Recovery);
+            story.add('▲', Tone::Good, format!("{} {does}", node_range(&fresh))).outlined_as(OutlineRole::Recovery);
         }
         if let Some(&ClockChange { moment, node, .. }) = self.clocks.first() {
             story.add_at(moment, '·', Tone::Bad, clocks(&self.clocks)).about(node, Topic::Clock);

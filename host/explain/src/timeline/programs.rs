@@ -1,7 +1,13 @@
-//! Programs in the story: their starts and ends, their output and their connections.
+//! Writes the sentences about programs: their starts and ends, their output and their connections.
+//!
+//! A *program* is an ordinary server or client on the simulated Linux. The timeline passes each event to [`Programs`],
+//! which adds the important ones to the [`Story`] of the run. Most of the work is to leave out what is too frequent.
+//!
+//! A server can *report* its Raft state in two ways, and [`Logs`] reads both. It prints a line in a known format, or it
+//! has a *tap*: code that raftbox adds to its Raft library. A report becomes a sentence such as "S2 leads term 3".
+//! Other output is quoted.
 
-use super::outline::Part;
-use super::sentence::{Story, Topic};
+use super::sentence::{OutlineRole, Story, Topic};
 use crate::marks::Tone;
 use crate::phrases::{becomes, commits, votes_for};
 use crate::turning_point::TurningPoint;
@@ -16,7 +22,7 @@ use raftbox_observe::logs::{Logs, Meaning, Reported, Server};
 use raftbox_scenario::Scenario;
 
 /// A connection that changes in the same way within this time gets no second sentence.
-const AGAIN: Micros = 1_000_000;
+const REPEAT_WINDOW: Micros = 1_000_000;
 
 /// The changes of connections that count as the same.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -24,27 +30,31 @@ struct ConnectionChange {
     node: NodeId,
     peer: NodeId,
     port: u16,
-    /// The number of its [`Connection`].
+    /// The discriminant of its [`Connection`], which says what has happened.
     kind: u8,
 }
 
-/// The time of the last sentence about a change, and the number of such changes since then.
+/// The repetitions of one change since the last sentence about it.
 #[derive(Clone, Copy, Debug)]
 struct Repeats {
-    since: Micros,
-    count: u32,
+    last_sentence_at: Micros,
+    omitted: u32,
 }
 
+/// The observer that describes programs.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Programs {
+    /// Whether the run has programs. If not, this observer does nothing.
     pub(super) is_active: bool,
-    /// The operator's machine, whose connections are no news.
+    /// The machine from which raftbox changes the members of the cluster. Connections with it are left out.
     operator: Option<NodeId>,
+    /// The machines that have started at least once.
     started: Set<NodeId>,
     repeats: Map<ConnectionChange, Repeats>,
     logs: Logs,
     /// The last role that each server has reported.
     roles: Map<NodeId, Option<Role>>,
+    /// Recognizes the lines about applied entries, terms and snapshots.
     progress: Progress,
 }
 
@@ -59,40 +69,37 @@ impl Programs {
         }
     }
 
+    /// Adds the sentence about an event, if it gets one.
     pub(super) fn observe(&mut self, event: &Event<'_>, story: &mut Story) {
         if !self.is_active {
             return;
         }
         let Some(node) = event.node() else { return };
-        let name = Endpoint::of_node(node);
+
         if let Some(reported) = self.logs.observe(event) {
-            let Server { role, leader, .. } = reported.server;
-            let stays = self.roles.insert(node, role) == Some(role);
-            // A tap reports each commit, and each term of a follower.
-            let is_routine = matches!(event, Event::Effect(Effect::Note { .. }))
-                && (reported.meaning == Meaning::Commit
-                    || reported.meaning == Meaning::Role(Role::Follower) && stays && leader.is_none());
-            if reported.is_new && !is_routine {
+            let previous_role = self.roles.insert(node, reported.server.role);
+            let keeps_role = previous_role == Some(reported.server.role);
+            if reported.is_new && !is_routine_report(event, &reported, keeps_role) {
                 add_report(&reported, story);
             }
             return;
         }
+
+        let name = Endpoint::of_node(node);
         match event {
             // The sentence about a restart comes later, when the losses of its files are known.
-            Event::Cause(Cause::Boot { .. }) if self.started.insert(node) => {
-                story
-                    .add('▲', Tone::Good, TurningPoint::Boots { again: false }.clause(name))
-                    .about(node, Topic::Starts);
+            Event::Cause(Cause::Boot { .. }) => {
+                let is_first_start = self.started.insert(node);
+                if is_first_start {
+                    let text = TurningPoint::Boots { again: false }.clause(name);
+                    story.add('▲', Tone::Good, text).about(node, Topic::Starts);
+                }
             }
             Event::Effect(Effect::Printed { line, .. }) => {
                 let line = String::from_utf8_lossy(line);
-                if let Some(what) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
-                    story.add('✗', Tone::Bad, format!("{name} {what}")).about(node, Topic::State);
-                } else if !(entry_in(&line).is_some()
-                    || assertions::start(&line) == Some(0)
-                    || self.is_progress(event)
-                    || is_sending(node, &line))
-                {
+                if let Some(violation) = Assertion::of(&line).and_then(|assertion| assertion.violation()) {
+                    story.add('✗', Tone::Bad, format!("{name} {violation}")).about(node, Topic::State);
+                } else if !self.is_for_checkers(event, node, &line) {
                     story.add('·', Tone::Plain, format!("{name}: {}", printable(&line)));
                 }
             }
@@ -103,56 +110,88 @@ impl Programs {
                 story.add('✗', Tone::Bad, format!("{name} ends with exit code {code}")).about(node, Topic::Exits);
             }
             Event::Effect(Effect::Connection { peer, port, change, .. }) if self.operator != Some(*peer) => {
-                self.connection(
-                    ConnectionChange { node, peer: *peer, port: *port, kind: *change as u8 },
-                    *change,
-                    story,
-                );
+                self.add_connection_change(node, *peer, *port, *change, story);
             }
             _ => {}
         }
     }
 
-    /// Whether a line reports an applied entry or a term. These are too frequent for the story.
-    fn is_progress(&mut self, event: &Event<'_>) -> bool {
-        self.progress.observe(event).is_some_and(|(_, report)| report != Report::Snapshot)
+    /// Whether a printed line is only data for raftbox. Such lines are too frequent for the story.
+    fn is_for_checkers(&mut self, event: &Event<'_>, node: NodeId, line: &str) -> bool {
+        // An operation in a client's history, or an assertion with no other text before it.
+        if entry_in(line).is_some() || assertions::start(line) == Some(0) {
+            return true;
+        }
+
+        // An applied entry or a term of a server, or a client's notice that it sends a request.
+        let is_progress = self.progress.observe(event).is_some_and(|(_, report)| report != Report::Snapshot);
+        is_progress || is_sending(node, line)
     }
 
-    fn connection(&mut self, key: ConnectionChange, change: Connection, story: &mut Story) {
-        let ConnectionChange { node, peer, port, .. } = key;
-        if let Some(Repeats { since, count }) = self.repeats.get_mut(&key)
-            && story.at.saturating_sub(*since) < AGAIN
+    /// Adds a sentence about a connection, or only counts the change if it has just had one.
+    fn add_connection_change(&mut self, node: NodeId, peer: NodeId, port: u16, change: Connection, story: &mut Story) {
+        let key = ConnectionChange { node, peer, port, kind: change as u8 };
+        if let Some(repeats) = self.repeats.get_mut(&key)
+            && story.at.saturating_sub(repeats.last_sentence_at) < REPEAT_WINDOW
         {
-            *count += 1;
+            repeats.omitted += 1;
             return;
         }
-        let more = match self.repeats.insert(key, Repeats { since: story.at, count: 0 }) {
-            Some(Repeats { count: more @ 1.., .. }) => format!(" (and {more} like it, not shown)"),
-            _ => String::new(),
-        };
+
+        let mut text = format!("{} {}", Endpoint::of_node(node), change.words(peer, port));
+        let previous = self.repeats.insert(key, Repeats { last_sentence_at: story.at, omitted: 0 });
+        if let Some(Repeats { omitted, .. }) = previous
+            && omitted > 0
+        {
+            text += &format!(" (and {omitted} like it, not shown)");
+        }
+
         let (mark, tone) = if change == Connection::Made { ('·', Tone::Faint) } else { ('✗', Tone::Bad) };
-        story.add(mark, tone, format!("{} {}{more}", Endpoint::of_node(node), change.words(peer, port)));
+        story.add(mark, tone, text);
     }
 }
 
-/// Adds the new state that a line of a Raft server reports.
+/// Whether a report is too frequent for the story. A tap reports each commit, and each term of a follower.
+fn is_routine_report(event: &Event<'_>, reported: &Reported, keeps_role: bool) -> bool {
+    let is_from_tap = matches!(event, Event::Effect(Effect::Note { .. }));
+    match reported.meaning {
+        Meaning::Commit => is_from_tap,
+        Meaning::Role(Role::Follower) => is_from_tap && keeps_role && reported.server.leader.is_none(),
+        _ => false,
+    }
+}
+
+/// Adds the new state that a Raft server reports.
 fn add_report(reported: &Reported, story: &mut Story) {
-    let Reported { node, meaning, server: Server { role, term, leader, vote, commit }, .. } = *reported;
-    let name = Endpoint::of_node(node);
-    let in_term = if term == 0 { String::new() } else { format!(" in term {term}") };
-    let text = match (meaning, role, leader, vote) {
-        (Meaning::Commit, ..) | (_, None, ..) => commits(commit),
-        (Meaning::Vote, Some(Role::Follower), _, Some(vote)) => votes_for(vote, term),
-        (_, Some(Role::Leader), ..) => {
-            let topic = Topic::Leadership { term: (term > 0).then_some(term) };
-            story
-                .add('◆', Tone::Term(term.max(1)), TurningPoint::Leads { term }.clause(name))
-                .about(node, topic)
-                .outlined_as(Part::Reaction);
-            return;
+    // `meaning` says what this report is about. `server` has all that is known so far, with 0 for an unknown term.
+    let Reported { node, meaning, server, .. } = *reported;
+    let Server { role, term, leader, vote, commit } = server;
+
+    let text = match role {
+        None => commits(commit),
+        Some(_) if meaning == Meaning::Commit => commits(commit),
+        Some(Role::Leader) => return add_new_leader(node, term, story),
+        Some(Role::Follower)
+            if meaning == Meaning::Vote
+                && let Some(candidate) = vote =>
+        {
+            votes_for(candidate, term)
         }
-        (_, _, Some(leader), _) => format!("follows S{leader}{in_term}"),
-        (_, Some(role), ..) => becomes(role, term),
+        Some(role) => match leader {
+            Some(leader) if term == 0 => format!("follows S{leader}"),
+            Some(leader) => format!("follows S{leader} in term {term}"),
+            None => becomes(role, term),
+        },
     };
-    story.add('·', Tone::Plain, format!("{name} {text}")).about(node, Topic::State);
+    story.add('·', Tone::Plain, format!("{} {text}", Endpoint::of_node(node))).about(node, Topic::State);
+}
+
+/// Adds that a server leads. The sentence has the colour of its term, or that of term 1 if the term is unknown.
+fn add_new_leader(node: NodeId, term: u64, story: &mut Story) {
+    let known_term = if term == 0 { None } else { Some(term) };
+    let text = TurningPoint::Leads { term }.clause(Endpoint::of_node(node));
+    story
+        .add('◆', Tone::Term(known_term.unwrap_or(1)), text)
+        .about(node, Topic::Leadership { term: known_term })
+        .outlined_as(OutlineRole::Reaction);
 }

@@ -1,6 +1,21 @@
-//! A sentence of the story with its data. Accounts of failures and the film read the data, and never the words.
+//! The sentences of the *story*, which describes the important events of a run.
+//!
+//! Users get an [`Entry`]: the words with their time. Inside this crate, a [`Sentence`] also has the data behind the
+//! words. The accounts of failures and the captions of the page read that data, and never parse the words.
+//!
+//! The observers of the timeline add a main clause to the [`Story`], and then complete the sentence:
+//!
+//! ```text
+//! story.add('‖', tone, "S2 pauses").about(2, Topic::Pauses).add_clause("it leads")
+//!
+//! text      S2 pauses; it leads
+//! headline  S2 pauses
+//! details   it leads
+//! ```
+//!
+//! The *outline* is a short story: only the faults, their ends, and the changes of leaders and members. A *program* is
+//! an ordinary server on the simulated Linux, and the *operator* is the simulated person who changes its cluster.
 
-use super::outline::Part;
 use crate::marks::Tone;
 use crate::turning_point::Stop;
 use raftbox_event::{Endpoint, EventNumber, Micros, NodeId, Signal};
@@ -41,7 +56,9 @@ pub(crate) enum Topic {
     Restarts {
         has_loss: bool,
     },
+    /// A node goes down, for example in a crash.
     Stops(Stop),
+    /// A program gets a signal.
     Signal(Signal),
     /// A program ends by itself.
     Exits,
@@ -53,6 +70,7 @@ pub(crate) enum Topic {
     Network {
         is_whole: bool,
     },
+    /// A clock jumps, or changes its speed.
     Clock,
     /// A node campaigns, leads, steps down or changes the members, in this term if the sentence names one.
     Leadership {
@@ -77,9 +95,23 @@ pub(crate) enum Topic {
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Details {
     None,
+    /// Further clauses, with semicolons between them.
     Clauses(String),
     /// The sides of a partition.
     Sides(Vec<BTreeSet<Endpoint>>),
+}
+
+/// The role of a sentence in the outline, which decides its mark there.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum OutlineRole {
+    /// raftbox injects a fault.
+    Fault,
+    /// A node starts, or a fault ends.
+    Recovery,
+    /// The cluster reacts, for example with an election.
+    Reaction,
+    /// A node fails by itself.
+    Failure,
 }
 
 /// An [`Entry`] with the data behind its words.
@@ -92,8 +124,8 @@ pub(crate) struct Sentence {
     /// The main clause, if that is not the whole text.
     pub(super) headline: Option<String>,
     pub(crate) details: Details,
-    /// Its part and its words in the outline, if they do not follow from its topic.
-    pub(super) outline: Option<(Part, String)>,
+    /// Its role and its words in the outline, if they do not follow from its topic.
+    pub(super) outline: Option<(OutlineRole, String)>,
 }
 
 impl From<Entry> for Sentence {
@@ -108,30 +140,44 @@ impl Sentence {
         self.headline.as_ref().unwrap_or(&self.entry.text)
     }
 
+    /// Sets its machine and its topic.
     pub(super) fn about(&mut self, node: NodeId, topic: Topic) -> &mut Self {
-        (self.node, self.topic) = (Some(node), topic);
+        self.node = Some(node);
+        self.topic = topic;
         self
+    }
+
+    /// Puts it into the outline with these words, whatever its topic is.
+    pub(super) fn outlined(&mut self, role: OutlineRole, words: impl Into<String>) -> &mut Self {
+        self.outline = Some((role, words.into()));
+        self
+    }
+
+    /// Puts it into the outline with its main clause, whatever its topic is.
+    pub(super) fn outlined_as(&mut self, role: OutlineRole) -> &mut Self {
+        let words = self.headline().to_owned();
+        self.outlined(role, words)
     }
 
     /// Adds a clause after all others.
     pub(super) fn add_clause(&mut self, clause: &str) -> &mut Self {
         if let Details::Clauses(clauses) = &mut self.details {
-            for text in [clauses, &mut self.entry.text] {
-                text.extend(["; ", clause]);
-            }
+            clauses.extend(["; ", clause]);
+            self.entry.text.extend(["; ", clause]);
         } else {
-            self.add_details("; ", clause);
+            self.begin_details("; ", clause);
         }
         self
     }
 
     /// Adds a clause that explains the main one, after a colon.
     pub(super) fn explain(&mut self, clause: &str) -> &mut Self {
-        self.add_details(": ", clause);
+        self.begin_details(": ", clause);
         self
     }
 
-    fn add_details(&mut self, separator: &str, clause: &str) {
+    /// Makes the text so far the headline, and appends the first clause of the details.
+    fn begin_details(&mut self, separator: &str, clause: &str) {
         self.headline = Some(self.entry.text.clone());
         self.details = Details::Clauses(clause.into());
         self.entry.text.extend([separator, clause]);
@@ -141,14 +187,18 @@ impl Sentence {
 /// The sentences so far, and the current event.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Story {
-    pub(super) event: u64,
+    /// The event that the timeline is processing.
+    pub(super) event: EventNumber,
+    /// The time of that event.
     pub(super) at: Micros,
+    /// The sentences that the caller of the timeline has not taken yet.
     pub(super) sentences: Vec<Sentence>,
 }
 
 impl Story {
+    /// Returns the current event with its time.
     pub(super) fn now(&self) -> EventRef {
-        EventRef { event: self.event, at: self.at }
+        EventRef::new(self.event, self.at)
     }
 
     /// Adds a sentence about the current event, and returns it so that the caller can add a topic and details.
@@ -156,7 +206,7 @@ impl Story {
         self.add_at(self.now(), mark, tone, text)
     }
 
-    /// The same for an earlier event.
+    /// Like [`add`](Self::add), but for an earlier event. The sentence still goes to the end of the list.
     pub(super) fn add_at(
         &mut self,
         moment: EventRef,
@@ -164,6 +214,7 @@ impl Story {
         tone: Tone,
         text: impl Into<String>,
     ) -> &mut Sentence {
-        self.sentences.push_mut(Entry { event: moment.event, at: moment.at, mark, tone, text: text.into() }.into())
+        let entry = Entry { event: moment.event, at: moment.at, mark, tone, text: text.into() };
+        self.sentences.push_mut(entry.into())
     }
 }
