@@ -73,7 +73,7 @@ impl Line {
     }
 
     /// Adds clauses to the sentence, but not to its label.
-    pub(crate) fn with(mut self, clauses: impl IntoIterator<Item = String>) -> Self {
+    pub(crate) fn with_clauses(mut self, clauses: impl IntoIterator<Item = String>) -> Self {
         for clause in clauses {
             self.label.get_or_insert_with(|| self.text.clone());
             self.text += &format!("; {}", printable(&clause));
@@ -81,9 +81,15 @@ impl Line {
         self
     }
 
+    /// Marks it as the harm: it shows the violation, but breaks no rule by itself.
+    pub(crate) fn marked_as_harm(self) -> Self {
+        self.showing(false)
+    }
+
     /// Marks it as the line that shows the violation: `!` for the wrong step, and `✗` for the harm that followed.
     #[doc(hidden)]
     #[must_use]
+    // RENAME: marked_as_violation
     pub fn showing(self, is_wrong_step: bool) -> Self {
         Self { mark: if is_wrong_step { WRONG } else { '✗' }, is_harm: !is_wrong_step, ..self }
     }
@@ -117,7 +123,7 @@ impl Line {
     }
 
     /// Asks for the stack of its own event, which is this kind of action.
-    pub(crate) fn by(mut self, action: ActionKind) -> Self {
+    pub(crate) fn with_action(mut self, action: ActionKind) -> Self {
         self.actions.push((action, self.event_number()));
         self
     }

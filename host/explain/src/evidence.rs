@@ -1,20 +1,40 @@
-//! Collects the facts of a run that explain a failure: its faults, its operations, its messages and its output.
+//! Collects the data of a run that can explain a failure: its faults, its operations, its messages and its output.
+//!
+//! [`Evidence`] reads all events once, after the run. The rules in [`failure`](crate::failure) then search it for the
+//! few lines of an *account*, the short explanation of a failure. The page's inspector and the Perfetto trace use it to
+//! describe operations.
+//!
+//! The nodes of a run are of one of two kinds, which leave different evidence:
+//!
+//! - A *guest* is a Raft module for raftbox's own interface. It reports each step in a *note*, so a violation can be
+//!   followed back to the turns that caused it. A *turn* is one run of a node after one input.
+//! - A *program* is an ordinary server or client on the simulated Linux. The events show its packets, its writes and
+//!   its output. It can also report *facts*: steps of Raft in a fixed text form.
+//!
+//! A [`Breach`] is a violation of a property. Its *clues* name the entries, votes or events that the checker compared.
 //!
 //! | file | concept |
 //! |---|---|
-//! | `traffic` | the messages and turns of programs, and those of one operation |
+//! | `message` | one packet between programs |
+//! | `traffic` | the messages and turns of programs |
+//! | `exchange` | the messages of one operation |
+//! | `disk_writes` | the writes of programs, and their syncs |
 //! | `faults` | the faults that are in force at an event |
 //! | `timed` | an operation with its events |
 //! | `operations` | sentences about operations: who answered, and after what |
 
+mod disk_writes;
+mod exchange;
 mod faults;
+mod message;
 mod operations;
 mod timed;
 mod traffic;
 
 pub use crate::phrases::Describe;
+pub(crate) use disk_writes::{DiskWrites, Write};
 pub(crate) use timed::TimedOperation;
-pub(crate) use traffic::{Traffic, Write, within};
+pub(crate) use traffic::{Traffic, within};
 
 use crate::account_line::Line;
 use crate::causal_turns::{CausalTurns, Turns};
@@ -62,64 +82,96 @@ pub struct Details {
     pub missed: Vec<Line>,
 }
 
-/// The facts of a run.
+/// The end of a program.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Exit {
+    pub(crate) moment: EventRef,
+    pub(crate) node: NodeId,
+    pub(crate) code: u32,
+}
+
+/// A jump of a machine's clock.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct ClockJump {
+    pub(crate) moment: EventRef,
+    pub(crate) node: NodeId,
+    /// The distance, which is negative for a jump back.
+    pub(crate) micros: i64,
+    /// The drift of the clock afterwards, in parts per million.
+    pub(crate) drift_ppm: i32,
+}
+
+/// The faults, operations, messages and output of a run.
 #[derive(Debug, Default)]
 pub struct Evidence {
+    /// The number of servers. Their IDs start at 1.
     pub(crate) servers: NodeId,
+    /// Whether the nodes are programs, and not guests.
     pub(crate) has_programs: bool,
     /// Whether the servers can run different versions.
     pub(crate) has_versions: bool,
     /// The key `stale_reads` of the built-in client, if the scenario has that client.
     pub(crate) stale_reads: Option<bool>,
+
     /// The faults and the changes of state, in order.
     pub(crate) incidents: Vec<Incident>,
     pub(crate) faults: LastingFaults,
     pub(crate) output: Vec<Output>,
     /// The events that the clues of the failure name. The text is the fact that the program reported there, or empty.
-    pub(crate) facts: Vec<Output>,
+    pub(crate) clue_facts: Vec<Output>,
     /// The facts up to the failure in which a node starts, takes a snapshot or installs one.
     pub(crate) state_facts: Vec<Output>,
     /// The reads of files, if the caller has [added](Self::add_reads) them.
     pub(crate) reads: Vec<(EventNumber, NodeId, FileRead)>,
-    /// The machine of each node ID in the facts up to the failure.
-    pub(crate) machines: BTreeMap<String, NodeId>,
+    /// The machine behind each ID by which the facts up to the failure name a Raft node.
+    pub(crate) machines_by_raft_id: BTreeMap<String, NodeId>,
     pub(crate) restarts: Vec<Restart>,
     pub(crate) traffic: Traffic,
+    pub(crate) disk_writes: DiskWrites,
+
     /// The operations, in the order of their requests.
     pub(crate) operations: Vec<TimedOperation>,
+    /// The reason why the operations are not linearizable, if they are not.
     pub(crate) contradiction: Option<Contradiction>,
     /// The wrong answer, as the violation shows it.
     wrong_answer_text: Option<String>,
-    /// The turns of guests to which the failure leads.
+
+    /// The turns of guests that have caused the failure.
     pub(crate) causal_turns: CausalTurns,
-    /// The ends of programs, with their exit codes.
-    pub(crate) exits: Vec<(EventRef, NodeId, u32)>,
-    /// The jumps of clocks, with their distance and the new drift.
-    pub(crate) jumps: Vec<(EventRef, NodeId, i64, i32)>,
+    pub(crate) exits: Vec<Exit>,
+    pub(crate) clock_jumps: Vec<ClockJump>,
     /// The servers whose disks have reported syncs without saving anything.
     pub(crate) lying_disks: Vec<NodeId>,
-    /// The event of the failure, and its node.
+    /// The event of the failure.
     pub(crate) end: EventRef,
+    /// The machine to which the event of the failure belongs.
     pub(crate) last_machine: Option<NodeId>,
-    /// See [`GuestReplies::received`].
-    answerers: BTreeMap<EventNumber, (NodeId, EventNumber)>,
+    /// See [`GuestReplyTracker::received`].
+    guest_replies: BTreeMap<EventNumber, GuestReply>,
 }
 
-/// Follows the replies of guests to their clients. Each is its sender and the event in which that sent it.
+/// The origin of a guest's reply to a client.
+#[derive(Clone, Copy, Debug)]
+struct GuestReply {
+    server: NodeId,
+    sent: EventNumber,
+}
+
+/// Follows the replies of guests to their clients, because the event in which a client gets an answer names no server.
 #[derive(Default)]
-struct GuestReplies {
-    sent: BTreeMap<MessageName, (NodeId, EventNumber)>,
+struct GuestReplyTracker {
+    sent: BTreeMap<MessageName, GuestReply>,
     /// The reply that the last delivery has brought.
-    delivered: Option<(NodeId, EventNumber)>,
+    delivered: Option<GuestReply>,
     /// The reply behind each event in which a client gets an answer.
-    received: BTreeMap<EventNumber, (NodeId, EventNumber)>,
+    received: BTreeMap<EventNumber, GuestReply>,
 }
 
-impl GuestReplies {
+impl GuestReplyTracker {
     fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
             Event::Effect(Effect::Sent { message, .. }) if matches!(message.to, Endpoint::Client(_)) => {
-                self.sent.insert(*message, (message.from.program(), observed.number()));
+                self.sent.insert(*message, GuestReply { server: message.from.program(), sent: observed.number() });
             }
             Event::Cause(Cause::Deliver { message, .. }) => self.delivered = self.sent.get(message).copied(),
             Event::Effect(Effect::Received { .. }) if let Some(reply) = self.delivered => {
@@ -141,7 +193,7 @@ impl Evidence {
         describe: Describe<'_>,
     ) -> Self {
         let scenario = &plan.scenario;
-        let mut all = Self {
+        let mut evidence = Self {
             servers: scenario.nodes,
             faults: LastingFaults::new(scenario.nodes),
             has_programs: scenario.has_programs(),
@@ -151,70 +203,168 @@ impl Evidence {
         };
         let mut timeline = Timeline::of(scenario);
         let mut files = Files::new(scenario.disk.stale_cache);
-        // Programs print their history. For guests, a recorder collects it, but only to explain a wrong answer.
-        let (mut programs, mut turns, mut recorder) = (None, None, None);
-        if all.has_programs {
-            programs = Some(plan.program_checks());
+
+        // Programs print the history of their operations. For guests, a recorder collects it, but only to explain a
+        // wrong answer.
+        let mut program_checks = None;
+        let mut guest_turns = None;
+        let mut guest_history = None;
+        let mut guest_replies = GuestReplyTracker::default();
+        if evidence.has_programs {
+            program_checks = Some(plan.program_checks());
         } else if let Some(breach) = breach {
-            turns = Some(Turns::new(all.servers, breach));
-            recorder = (breach.property == LINEARIZABILITY).then(Recorder::default);
+            guest_turns = Some(Turns::new(evidence.servers, breach));
+            if breach.property == LINEARIZABILITY {
+                guest_history = Some(Recorder::default());
+            }
         }
-        let mut replies = GuestReplies::default();
+
         for (index, (at, event)) in (0..).zip(events) {
             let note = view::note(&event);
             let observed = Observed { index, at, event: &event, note: note.as_ref() };
-            timeline.observe(&observed);
-            all.faults.observe(&observed, &timeline);
-            timeline
-                .take_sentences()
-                .into_iter()
-                .filter_map(Incident::of)
-                .for_each(|incident| all.add_incident(incident));
-            all.observe(&observed, breach);
-            if let Some(programs) = &mut programs {
-                programs.observe(&observed);
-                all.restarts.extend(files.observe(&observed));
-                all.traffic.observe(&observed, &files);
+            evidence.record_incidents(&observed, &mut timeline);
+            evidence.observe(&observed, breach);
+
+            if let Some(checks) = &mut program_checks {
+                checks.observe(&observed);
+                evidence.restarts.extend(files.observe(&observed));
+                evidence.traffic.observe(&observed);
+                evidence.disk_writes.observe(&observed, &files);
             }
-            if let Some(turns) = &mut turns {
+            if let Some(turns) = &mut guest_turns {
                 turns.observe(&observed, &event);
             }
-            if let Some(recorder) = &mut recorder {
+            if let Some(recorder) = &mut guest_history {
                 recorder.observe(index, at, &event);
-                replies.observe(&observed);
+                guest_replies.observe(&observed);
             }
         }
+
         if let Some(Breach { kind: BreachKind::WrongAnswer { answer, .. }, .. }) = breach {
-            all.wrong_answer_text.clone_from(answer);
+            evidence.wrong_answer_text.clone_from(answer);
         }
-        all.answerers = replies.received;
-        all.incidents.sort_by_key(Incident::event_number);
-        all.add_history(programs.as_ref().and_then(Programs::judge_history), recorder.as_ref());
-        if let (Some(turns), Some(breach)) = (turns, breach) {
-            all.causal_turns = match all.wrong_answer().and_then(|op| all.reply_of_guest(op)) {
-                Some((_, sent)) => CausalTurns::of_answer(&turns, breach, sent, describe),
-                None => CausalTurns::follow(&turns, breach, &all.incidents, describe),
+        evidence.guest_replies = guest_replies.received;
+        // The timeline writes some sentences late, for example that about a restart.
+        evidence.incidents.sort_by_key(Incident::event_number);
+
+        if let Some(history) = program_checks.as_ref().and_then(Programs::judge_history) {
+            evidence.add_program_history(history);
+        } else if let Some(recorder) = &guest_history {
+            evidence.add_guest_history(recorder);
+        }
+        evidence.operations.sort_by_key(|op| op.began.number());
+
+        if let (Some(turns), Some(breach)) = (guest_turns, breach) {
+            evidence.causal_turns = match evidence.wrong_answer().and_then(|op| evidence.guest_reply(op)) {
+                Some(reply) => CausalTurns::from_wrong_answer(&turns, breach, reply.sent, describe),
+                None => CausalTurns::from_clues(&turns, breach, &evidence.incidents, describe),
             };
         }
-        all
+        evidence
     }
 
-    fn add_incident(&mut self, incident: Incident) {
-        // A killed program has an exit code too, but it has not ended by itself.
-        if incident.topic == Topic::Exits && self.faults.is_killed(incident.node) {
+    /// Passes an event to the timeline, and keeps the *incidents*: its sentences about faults and changes of state.
+    fn record_incidents(&mut self, observed: &Observed<'_>, timeline: &mut Timeline) {
+        timeline.observe(observed);
+        self.faults.observe(observed, timeline);
+
+        for incident in timeline.take_sentences().into_iter().filter_map(Incident::of) {
+            // A killed program has an exit code too, but it has not ended by itself.
+            if incident.topic == Topic::Exits && self.faults.is_killed(incident.node) {
+                continue;
+            }
+            self.faults.observe_incident(&incident);
+            self.incidents.push(incident);
+        }
+    }
+
+    /// Keeps the event of the failure, the output, the exits, and the details of faults that incidents do not have.
+    fn observe(&mut self, observed: &Observed<'_>, breach: Option<&Breach>) {
+        let moment = observed.moment();
+        if let Some(breach) = breach {
+            if moment.number() <= breach.event {
+                self.end = moment;
+                self.last_machine = observed.event.node();
+            }
+            if self.has_programs {
+                self.record_fact(observed, breach);
+            }
+        }
+
+        match *observed.event {
+            Event::Effect(Effect::Printed { node, line }) => {
+                self.output.push(Output { moment, node, text: String::from_utf8_lossy(line).into_owned() });
+            }
+            Event::Effect(Effect::Exited { node, code }) => self.exits.push(Exit { moment, node, code }),
+            Event::Cause(Cause::Disk { node, fault: DiskFault::Lies { lies: true } }) => self.lying_disks.push(node),
+            // At time 0, a clock only gets its first state.
+            Event::Cause(Cause::Clock { node, jump, ppm }) if jump != 0 && moment.at > 0 => {
+                self.clock_jumps.push(ClockJump { moment, node, micros: jump, drift_ppm: ppm });
+            }
+            _ => {}
+        }
+    }
+
+    /// Keeps a program's fact if a clue names its event, or if it shows the origin of a node's state or ID.
+    fn record_fact(&mut self, observed: &Observed<'_>, breach: &Breach) {
+        let moment = observed.moment();
+        let is_clue = breach.clues.iter().any(|clue| match *clue {
+            Clue::Fact(_, event) | Clue::LateSync(_, event) => event == moment.number(),
+            _ => false,
+        });
+        if is_clue {
+            let (node, text) = facts::text(observed.event).unwrap_or_default();
+            self.clue_facts.push(Output { moment, node, text: text.into() });
+        }
+
+        if moment.number() > breach.event {
             return;
         }
-        self.faults.observe_incident(&incident);
-        self.incidents.push(incident);
+        let Some((machine, fact)) = RaftFact::of(observed.event) else { return };
+        if matches!(fact.change, Change::Start(_) | Change::Snapshot { .. } | Change::Install { .. })
+            && let Some((node, text)) = facts::text(observed.event)
+        {
+            self.state_facts.push(Output { moment, node, text: text.into() });
+        }
+
+        let raft_id = match fact.change {
+            Change::Start(_) => fact.node,
+            Change::Role { alias: Some(alias), .. } => alias,
+            _ => return,
+        };
+        self.machines_by_raft_id.insert(raft_id.into(), machine);
     }
 
-    /// Describes the faults that were in force at a violation. A wrong answer is noticed only when it reaches its client, so there
-    /// the time counts in which the server worked on it.
+    fn add_program_history(&mut self, history: JudgedHistory) {
+        for (operations, has_failed) in [(history.operations, false), (history.failed, true)] {
+            for operation in operations {
+                let Some(invocation) = self.traffic.invocation(EventNumber::new(operation.asked)) else { continue };
+                let traffic::Invocation { began, ended, .. } = invocation;
+                self.operations.push(TimedOperation { operation, has_failed, began, ended });
+            }
+        }
+        self.contradiction = history.contradiction;
+    }
+
+    fn add_guest_history(&mut self, recorder: &Recorder) {
+        let moment = |event| EventRef { event, at: recorder.time(event) };
+        for operation in recorder.history().operations {
+            let began = moment(operation.asked);
+            let ended = operation.answered.as_ref().map(|(event, _)| moment(*event));
+            self.operations.push(TimedOperation { operation, has_failed: false, began, ended });
+        }
+        self.contradiction = recorder.contradiction();
+    }
+
+    /// Describes the faults that were in force at a violation.
     pub(crate) fn faults_at(&self, breach: &Breach) -> Vec<String> {
-        let events = match self.wrong_answer().filter(|_| breach.property == LINEARIZABILITY) {
-            Some(op) if let Some((_, sent)) = self.reply_of_guest(op) => sent..=sent,
+        // A wrong answer is noticed only when it reaches its client. The faults that matter are those of the time in
+        // which the server worked on it.
+        let wrong_answer = if breach.property == LINEARIZABILITY { self.wrong_answer() } else { None };
+        let events = match wrong_answer {
+            Some(op) if let Some(reply) = self.guest_reply(op) => reply.sent..=reply.sent,
             Some(op) => {
-                let work = self.at_server(op);
+                let work = self.events_at_server(op);
                 work.start..=work.end
             }
             None => breach.event..=breach.event,
@@ -222,59 +372,10 @@ impl Evidence {
         self.faults.during(&events)
     }
 
-    /// Keeps the event of the failure, the output, the exits, and the faults whose numbers the story does not have.
-    fn observe(&mut self, observed: &Observed<'_>, breach: Option<&Breach>) {
-        let moment = observed.moment();
-        if let Some(breach) = breach {
-            if moment.number() <= breach.event {
-                (self.end, self.last_machine) = (moment, observed.event.node());
-            }
-            if self.has_programs {
-                self.follow_facts(observed, breach);
-            }
-        }
-        match *observed.event {
-            Event::Effect(Effect::Printed { node, line }) => {
-                self.output.push(Output { moment, node, text: String::from_utf8_lossy(line).into_owned() });
-            }
-            Event::Effect(Effect::Exited { node, code }) => self.exits.push((moment, node, code)),
-            Event::Cause(Cause::Disk { node, fault: DiskFault::Lies { lies: true } }) => self.lying_disks.push(node),
-            Event::Cause(Cause::Clock { node, jump, ppm }) if jump != 0 && moment.at > 0 => {
-                self.jumps.push((moment, node, jump, ppm));
-            }
-            _ => {}
-        }
-    }
-
-    fn follow_facts(&mut self, observed: &Observed<'_>, breach: &Breach) {
-        let is_it = |clue: &Clue| matches!(*clue, Clue::Fact(_, event) | Clue::LateSync(_, event) if event == observed.number());
-        if breach.clues.iter().any(is_it) {
-            let (node, text) = facts::text(observed.event).unwrap_or_default();
-            self.facts.push(Output { moment: observed.moment(), node, text: text.into() });
-        }
-        if observed.number() > breach.event {
-            return;
-        }
-
-        let fact = RaftFact::of(observed.event);
-        if let Some((_, RaftFact { change: Change::Start(_) | Change::Snapshot { .. } | Change::Install { .. }, .. })) =
-            fact
-            && let Some((node, text)) = facts::text(observed.event)
-        {
-            self.state_facts.push(Output { moment: observed.moment(), node, text: text.into() });
-        }
-        match fact {
-            Some((machine, RaftFact { node: name, change: Change::Start(_), .. }))
-            | Some((machine, RaftFact { change: Change::Role { alias: Some(name), .. }, .. })) => {
-                self.machines.insert(name.into(), machine);
-            }
-            _ => {}
-        }
-    }
-
     /// Returns the operation that begins in an event.
     pub(crate) fn operation(&self, began: EventNumber) -> Option<&TimedOperation> {
-        self.operations.get(self.operations.binary_search_by_key(&began, |op| op.began.number()).ok()?)
+        let index = self.operations.binary_search_by_key(&began, |op| op.began.number()).ok()?;
+        self.operations.get(index)
     }
 
     /// Returns the operation whose answer no order of the operations explains.
@@ -282,35 +383,9 @@ impl Evidence {
         self.operation(self.contradiction.as_ref()?.culprit_request())
     }
 
-    /// Returns the guest that has answered an operation, and the event in which it sent the answer.
-    fn reply_of_guest(&self, op: &TimedOperation) -> Option<(NodeId, EventNumber)> {
-        self.answerers.get(&op.ended?.number()).copied()
-    }
-
-    fn add_history(&mut self, judged: Option<JudgedHistory>, recorder: Option<&Recorder>) {
-        if let Some(JudgedHistory { operations, failed, contradiction, .. }) = judged {
-            for (list, has_failed) in [(operations, false), (failed, true)] {
-                for operation in list {
-                    if let Some((began, ended)) = self.traffic.span(EventNumber::new(operation.asked)) {
-                        self.operations.push(TimedOperation { operation, has_failed, began, ended });
-                    }
-                }
-            }
-            self.contradiction = contradiction;
-        } else if let Some(recorder) = recorder {
-            let moment = |event| EventRef { event, at: recorder.time(event) };
-            for operation in recorder.history().operations {
-                let ended = operation.answered.as_ref().map(|(event, _)| moment(*event));
-                self.operations.push(TimedOperation {
-                    began: moment(operation.asked),
-                    ended,
-                    operation,
-                    has_failed: false,
-                });
-            }
-            self.contradiction = recorder.contradiction();
-        }
-        self.operations.sort_by_key(|op| op.began.number());
+    /// Returns the reply that has ended an operation, if a guest sent it.
+    fn guest_reply(&self, op: &TimedOperation) -> Option<GuestReply> {
+        self.guest_replies.get(&op.ended?.number()).copied()
     }
 
     /// Adds a line that a guest has logged right after an event. The lines must come in order.
@@ -318,22 +393,28 @@ impl Evidence {
         self.output.push(Output { moment, node, text });
     }
 
-    /// Whether the account depends on the files that were read: after a loss, a server has ended, or its start is the failure.
+    /// Whether the account depends on the files that were read. Reads are no events, so the caller must repeat the run.
+    ///
+    /// They matter if a server has lost data in a crash, and afterwards has ended or has started with a wrong state.
     #[doc(hidden)]
     #[must_use]
     pub fn wants_reads(&self, breach: &Breach) -> bool {
-        let can_be_exit = matches!(breach.kind, BreachKind::Exit { .. } | BreachKind::Standstill);
-        let exits = self.incidents.iter().filter(|incident| can_be_exit && incident.topic == Topic::Exits);
-        let is_start = |fact: RaftFact<'_>| matches!(fact.change, Change::Start(_));
-        let own = self.state_facts.last().filter(|fact| fact.moment.number() == breach.event);
-        let start = own.filter(|fact| RaftFact::read(&fact.text).is_ok_and(is_start));
-        let mut failures =
-            exits.map(|exit| (exit.node, exit.event_number())).chain(start.map(|fact| (fact.node, breach.event)));
-        failures.any(|(node, event)| {
-            self.restarts
-                .iter()
-                .any(|restart| restart.node == node && restart.event_number() < event && !restart.losses.is_empty())
-        })
+        if matches!(breach.kind, BreachKind::Exit { .. } | BreachKind::Standstill) {
+            let mut exits = self.incidents.iter().filter(|incident| incident.topic == Topic::Exits);
+            if exits.any(|exit| self.has_lost_data_before(exit.node, exit.event_number())) {
+                return true;
+            }
+        }
+
+        let Some(last_fact) = self.state_facts.last() else { return false };
+        let is_wrong_start = last_fact.moment.number() == breach.event
+            && RaftFact::read(&last_fact.text).is_ok_and(|fact| matches!(fact.change, Change::Start(_)));
+        is_wrong_start && self.has_lost_data_before(last_fact.node, breach.event)
+    }
+
+    fn has_lost_data_before(&self, node: NodeId, event: EventNumber) -> bool {
+        let mut restarts = self.restarts.iter().filter(|restart| restart.node == node);
+        restarts.any(|restart| restart.event_number() < event && !restart.losses.is_empty())
     }
 
     /// Adds the reads that a repetition of the run has recorded.

@@ -168,8 +168,8 @@ pub fn write<'a>(
     for op in &evidence.operations {
         let Some(details) = evidence.details(op.began.event) else { continue };
         let args = json!({ "result": details.line.text, "server": details.server, "reply": details.reply });
-        let client = evidence.traffic.client(op.began.number()).unwrap_or(1);
-        let (name, until) = (&evidence.name(op), op.ended.map_or(end, |ended| ended.at));
+        let client = evidence.traffic.client_machine(op.began.number()).unwrap_or(1);
+        let (name, until) = (&evidence.operation_name(op), op.ended.map_or(end, |ended| ended.at));
         trace.span(&Span { node: client, category: "operation", name, from: op.began, until, args });
     }
     for pid in machines {

@@ -14,7 +14,7 @@ pub(crate) struct TimedOperation {
 
 impl TimedOperation {
     /// Returns the value that it writes if it takes effect.
-    pub(crate) fn writes(&self) -> Option<&[u8]> {
+    pub(crate) fn written_value(&self) -> Option<&[u8]> {
         match (&self.operation.call, &self.operation.answered) {
             (_, Some((_, Answer::Swapped(false)))) => None,
             (Call::Put(value) | Call::CompareAndSet(_, value) | Call::Append(value), _) => Some(value),
@@ -29,19 +29,19 @@ impl TimedOperation {
 
     /// Whether it writes or deletes its key.
     pub(crate) fn changes_key(&self) -> bool {
-        self.writes().is_some() || self.deletes()
+        self.written_value().is_some() || self.deletes()
     }
 
     /// Whether it leaves its key as another operation has found it: with that value, or absent.
     pub(crate) fn explains(&self, read: &Self) -> bool {
-        match read.finds() {
-            Some(value) => self.writes() == Some(value),
+        match read.found_value() {
+            Some(value) => self.written_value() == Some(value),
             None => self.deletes() && matches!(read.operation.answered, Some((_, Answer::Value(None)))),
         }
     }
 
     /// Returns the value that it has found.
-    pub(crate) fn finds(&self) -> Option<&[u8]> {
+    pub(crate) fn found_value(&self) -> Option<&[u8]> {
         match (&self.operation.call, &self.operation.answered) {
             (_, Some((_, Answer::Value(value))))
             | (Call::CompareAndSet(value, _), Some((_, Answer::Swapped(true)))) => value.as_deref(),
@@ -55,7 +55,7 @@ impl TimedOperation {
     }
 
     /// Returns its end, or its start if it has not ended.
-    pub(crate) fn last(&self) -> EventRef {
+    pub(crate) fn last_event(&self) -> EventRef {
         self.ended.unwrap_or(self.began)
     }
 }
