@@ -1,7 +1,13 @@
 //! Explains a violation by guests: follows its [clues](Clue) back to the turns that caused them.
 //!
-//! A checker leaves clues such as "entry 7 of S2" or "the vote of S3". For each kind of clue, a rule finds the actions that made it so:
-//! the append, the sync, the crash that lost it. Each turn with such an action becomes one line of the account.
+//! A *guest* is a Raft module for raftbox's own interface, and reports each of its steps. A *turn* is one run of a
+//! guest after one input, such as a message or an alarm. Its *actions* are what the guest does then.
+//!
+//! A checker reports a violation as a [`Breach`], with clues such as "entry 7 of S2" or "the vote of S3". For each kind
+//! of clue, a rule finds the actions that made it so: the append, the sync, the crash that lost it. Each turn with such
+//! an action becomes one line of the *account*, the short explanation of the failure.
+//!
+//! [`Evidence`](crate::evidence::Evidence) records the [`Turns`] of the run, and then calls this file once.
 //!
 //! | file | concept |
 //! |---|---|
@@ -30,17 +36,21 @@ use clue_tracer::ClueTracer;
 use raftbox_check::{Breach, Clue};
 use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;
-use turns::{Act, Input, Turn};
+use turns::{Act, Input};
+
+/// The most faults of a disk that are shown before one start of its node.
+const DISK_FAULTS_MAX: usize = 2;
 
 /// The turns that have caused a violation, as lines of its account.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct CausalTurns {
-    /// The turn that shows the violation. A standstill usually has none.
-    pub(crate) last: Option<ViolatingTurn>,
+    /// A cluster that only fails to make progress usually has none.
+    pub(crate) violating_turn: Option<ViolatingTurn>,
     /// The other lines, the most important one first.
     pub(crate) lines: Vec<Line>,
 }
 
+/// The turn that shows the violation.
 #[derive(Clone, Debug)]
 pub(crate) struct ViolatingTurn {
     pub(crate) node: NodeId,
@@ -51,84 +61,116 @@ pub(crate) struct ViolatingTurn {
 
 impl CausalTurns {
     /// Follows the clues of a violation. The incidents have the sentences about faults and restarts.
-    pub(crate) fn follow(turns: &Turns<'_>, breach: &Breach, incidents: &[Incident], describe: Describe<'_>) -> Self {
-        let mut tracer = ClueTracer { turns, breach, steps: Vec::new(), last: None };
-        let clues = &turns.clues;
-        // A time limit ends in an arbitrary event.
-        let is_standstill = clues.iter().any(|clue| matches!(clue, Clue::Progress(..)));
+    pub(crate) fn from_clues(
+        turns: &Turns<'_>,
+        breach: &Breach,
+        incidents: &[Incident],
+        describe: Describe<'_>,
+    ) -> Self {
+        let mut tracer = ClueTracer::new(turns, breach);
+
+        // The turns end at the violation, so their last action usually shows it. But a lack of progress is found by a
+        // time limit, which ends in an arbitrary event.
+        let is_standstill = turns.clues.iter().any(|clue| matches!(clue, Clue::Progress(..)));
         if !is_standstill
-            && let Some(last) = turns.actions.last()
-            && last.moment.number() == breach.event
+            && let Some(last_action) = turns.actions.last()
+            && last_action.moment.number() == breach.event
         {
-            let step = tracer.add_violation(last);
-            if last.act == Act::Trap && last.before.role.is_some() {
-                step.remark(last.before.to_string());
+            let traced = tracer.add_violation(last_action);
+
+            // A trap, such as a panic, says little by itself. So add the node's state, if it has reported one.
+            let state = last_action.before;
+            if last_action.act == Act::Trap && state.role.is_some() {
+                traced.remark(state.to_string());
             }
         }
-        clues.iter().for_each(|clue| tracer.follow(*clue));
-        tracer.finish(incidents, describe)
+
+        for &clue in &turns.clues {
+            tracer.trace(clue);
+        }
+        tracer.into_lines(incidents, describe)
     }
 
-    /// Returns the turn that has sent a wrong answer in an event.
-    pub(crate) fn of_answer(turns: &Turns<'_>, breach: &Breach, sent: EventNumber, describe: Describe<'_>) -> Self {
-        let mut tracer = ClueTracer { turns, breach, steps: Vec::new(), last: None };
+    /// Returns only the turn that has sent a wrong answer in the event `sent`, with the state of its node.
+    pub(crate) fn from_wrong_answer(
+        turns: &Turns<'_>,
+        breach: &Breach,
+        sent: EventNumber,
+        describe: Describe<'_>,
+    ) -> Self {
+        let mut tracer = ClueTracer::new(turns, breach);
         if let Some(answer) = turns.actions.iter().rfind(|action| action.moment.number() == sent) {
             tracer.add(answer).remark(answer.before.to_string());
         }
-        tracer.finish(&[], describe)
+        tracer.into_lines(&[], describe)
     }
 }
 
 impl ClueTracer<'_> {
-    fn follow(&mut self, clue: Clue) {
+    /// Adds the turns behind one clue, by the rule for its kind.
+    fn trace(&mut self, clue: Clue) {
         match clue {
-            Clue::Entry(node, index) => self.entry(node, index),
-            Clue::Copies(index, term) => self.copies(index, term),
-            Clue::Origin(index, term) => self.origin(index, term),
-            Clue::Commit(node, index) => self.commit(node, index),
-            Clue::Applied(node, index) => self.applied(node, index),
-            Clue::State(node, index) => self.state(node, index),
-            Clue::Sync(node) => self.sync(node),
-            Clue::Vote(node) => self.vote(node),
-            Clue::Election(node, term) => self.election(node, term),
-            Clue::Campaign(node, term) => self.campaign(node, term),
-            Clue::MissingVotes(node, term) => self.missing_votes(node, term),
-            Clue::Members(node) => self.members(node),
-            Clue::Lease(node) => self.lease(node),
-            Clue::Request(node, client) => self.request(node, client),
-            Clue::Progress(node, peer) => self.progress(node, peer),
+            Clue::Entry(node, index) => self.trace_entry(node, index),
+            Clue::Copies(index, term) => self.trace_copies(index, term),
+            Clue::Origin(index, term) => self.trace_origin(index, term),
+            Clue::Commit(node, index) => self.trace_commit(node, index),
+            Clue::Applied(node, index) => self.trace_applied(node, index),
+            Clue::State(node, index) => self.trace_state(node, index),
+            Clue::Sync(node) => self.trace_sync(node),
+            Clue::Vote(node) => self.trace_vote(node),
+            Clue::Election(node, term) => self.trace_election(node, term),
+            Clue::Campaign(node, term) => self.trace_campaign(node, term),
+            Clue::MissingVotes(node, term) => self.trace_missing_votes(node, term),
+            Clue::Members(node) => self.trace_members(node),
+            Clue::Lease(node) => self.trace_lease(node),
+            Clue::Request(node, client) => self.trace_request(node, client),
+            Clue::Progress(node, peer) => self.trace_progress(node, peer),
+            // Guests leave none of these. They come from ordinary servers on the simulated Linux.
             Clue::Printed(..) | Clue::Confirmed(..) | Clue::Fact(..) | Clue::LateSync(..) | Clue::ReturnedEntries => {}
         }
     }
 
-    fn finish(self, incidents: &[Incident], describe: Describe<'_>) -> CausalTurns {
-        let (turns, mut causal_turns) = (self.turns, CausalTurns::default());
-        for step in &self.steps {
-            let is_last = self.last == Some(step.turn);
-            let Turn { node, began, input, .. } = turns.all[step.turn];
-            let line = words::line(turns, step, is_last, incidents, describe);
-            if is_last {
-                let events =
-                    began.number()..turns.all.get(step.turn + 1).map_or(EventNumber::MAX, |next| next.began.number());
-                causal_turns.last = Some(ViolatingTurn { node, events, line });
+    /// Describes each turn that the rules have found.
+    fn into_lines(self, incidents: &[Incident], describe: Describe<'_>) -> CausalTurns {
+        let turns = self.turns;
+        let mut result = CausalTurns::default();
+        for traced in &self.traced_turns {
+            let turn = turns.all[traced.turn];
+            let shows_violation = self.violating_turn == Some(traced.turn);
+            let line = words::turn_line(turns, traced, shows_violation, incidents, describe);
+
+            if shows_violation {
+                let end = turns.all.get(traced.turn + 1).map_or(EventNumber::MAX, |next| next.began.number());
+                result.violating_turn = Some(ViolatingTurn { node: turn.node, events: turn.began.number()..end, line });
             } else {
-                causal_turns.lines.push(line);
+                result.lines.push(line);
             }
-            if matches!(input, Input::Boot) {
-                causal_turns.lines.extend(faults_before(turns, step.turn, incidents));
+
+            // The state with which a node starts depends on faults, and those are no turns.
+            if matches!(turn.input, Input::Boot) {
+                result.lines.extend(faults_before_boot(turns, traced.turn, incidents));
             }
         }
-        causal_turns
+        result
     }
 }
 
-/// Returns the stop before a start of a node, and the last two faults of its disk since its previous start.
-fn faults_before(turns: &Turns<'_>, boot: usize, incidents: &[Incident]) -> impl Iterator<Item = Line> {
-    let node = turns.all[boot].node;
-    let event = |turn: usize| turns.all[turn].began.number();
-    let life = turns.boot(node, boot).map_or(EventNumber::FIRST, event)..event(boot);
-    let own =
-        incidents.iter().rev().filter(move |incident| incident.node == node && life.contains(&incident.event_number()));
-    let stop = own.clone().find(|incident| incident.category == Category::Stop);
-    own.filter(|incident| incident.category == Category::Disk).take(2).chain(stop).map(Incident::line)
+/// Returns the last faults of a node's disk since its previous start, and its stop. `boot_index` is the index of a
+/// turn.
+fn faults_before_boot(turns: &Turns<'_>, boot_index: usize, incidents: &[Incident]) -> impl Iterator<Item = Line> {
+    let boot = turns.all[boot_index];
+    let node = boot.node;
+    let previous_start = match turns.last_boot(node, boot_index) {
+        Some(index) => turns.all[index].began.number(),
+        None => EventNumber::FIRST,
+    };
+    let events = previous_start..boot.began.number();
+
+    let latest_first = incidents
+        .iter()
+        .rev()
+        .filter(move |incident| incident.node == node && events.contains(&incident.event_number()));
+    let stop = latest_first.clone().find(|incident| incident.category == Category::Stop);
+    let disk_faults = latest_first.filter(|incident| incident.category == Category::Disk).take(DISK_FAULTS_MAX);
+    disk_faults.chain(stop).map(Incident::line)
 }

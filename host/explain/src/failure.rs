@@ -1,7 +1,15 @@
 //! Explains a failure in at most nine lines: the promise, the server that broke it, and the events that led there.
 //!
-//! Each kind of violation has its own rules. These choose lines from the [`Evidence`], the most important
-//! one first. A line is marked as the wrong step only if it breaks a rule by itself, or if a crash after it lost acknowledged data.
+//! That explanation is a [`FailureAccount`], and its lines are the *chain*. It starts from a [`Breach`], the violation
+//! of a property as a checker reports it. Each kind of violation has its own rules. These choose lines from the
+//! [`Evidence`], the most important one first. This file picks the rules, and assembles the result.
+//!
+//! A line is marked as the *wrong step* only if it breaks a rule by itself, or if a crash after it lost acknowledged
+//! data. Otherwise the line that shows the violation is the *harm*.
+//!
+//! Most rules are for *programs*, ordinary servers on the simulated Linux. *Guests*, the Raft modules for raftbox's own
+//! interface, report each step. So their evidence already has the *turns* that caused the violation, each one input of
+//! a node with the node's reaction.
 //!
 //! The caller adds the parts that need more runs: the places in the source, the faults that the failure
 //! [needs](FailureAccount::needed), and [when it became certain](FailureAccount::certain).
@@ -13,7 +21,7 @@
 //! | `answers` | the rules for an answer that no order explains |
 //! | `losses` | those for an acknowledged write that a crash has lost |
 //! | `reads` | the damaged files that a server has read |
-//! | `snapshots` | the way of a snapshot from the server that took it |
+//! | `snapshots` | the origin of a server's state: its restart, or a snapshot and the server that took it |
 //! | `exits` | those for a server that ends |
 //! | `facts` | those for a rule of Raft that the facts of a program show |
 //! | `server_output` | those for servers that report a wrong state |
@@ -24,7 +32,7 @@
 //! | `source` | the places in the source |
 //! | `lanes` | the spans and the messages around the lines |
 //! | `brief` | its rows for one screen |
-//! | `text`, `picture` | an account as text, and as SVG |
+//! | `text`, `markdown`, `picture` | an account for the terminal, as a report, and as SVG |
 
 mod account;
 mod answers;
@@ -34,6 +42,7 @@ mod exits;
 mod facts;
 mod lanes;
 mod losses;
+mod markdown;
 mod members;
 mod picture;
 mod quotation;
@@ -51,16 +60,16 @@ pub use account::{FailureAccount, LabHints};
 pub use {
     crate::account_line::{Lane, Source, WRONG},
     brief::{BriefRow, RowKind},
+    markdown::REPORT_MARK,
     picture::{PICTURE_MARK, PICTURE_WIDTH},
     source::WantedStacks,
-    text::REPORT_MARK,
 };
 
-use crate::evidence::{Evidence, Output};
-use chain::{Chain, quoted};
+use crate::evidence::Evidence;
+use chain::{Chain, quote_output};
 use raftbox_check::programs::{ELECTION_SAFETY, LIVENESS, MEMBER_CATCHES_UP, MEMBERS_AGREE};
 use raftbox_check::{Breach, BreachKind, Caveat, LINEARIZABILITY, claim};
-use raftbox_event::{Endpoint, NodeId, SERVERS_MAX, printable};
+use raftbox_event::{Endpoint, NodeId, is_server, printable};
 
 impl FailureAccount {
     /// Returns the account of a violation, from the evidence for it.
@@ -68,38 +77,48 @@ impl FailureAccount {
     #[must_use]
     pub fn new(evidence: &Evidence, breach: &Breach) -> Self {
         let property = &*breach.property;
+        let machines: Vec<NodeId> = breach.machines().map(Endpoint::program).collect();
+
         // A node is not to blame for a step if the run has broken one of its assumptions.
         let is_excused = breach.caveats.iter().any(|caveat| matches!(caveat, Caveat::Assumption(_)));
         let mut chain = Chain::new(evidence, breach.is_wrong_step && !is_excused);
-        let machines = Vec::from_iter(breach.machines().map(Endpoint::program));
+
         // Of several machines, the one that acted last has shown the violation.
         let mut server = match evidence.last_machine {
             Some(last) if machines.contains(&last) => Some(last),
             _ => machines.first().copied(),
         };
 
-        // The rule for file names gets a row of its own, because a trial can show that it does not matter.
-        let mut plain = breach.clone();
-        plain.caveats.retain(|caveat| *caveat != Caveat::PosixNames);
-        let is_posix = breach.caveats.contains(&Caveat::PosixNames);
-        let mut broken = plain.to_string();
+        // `PosixNames` says that a crash can have lost file names that ext4 keeps. That caveat gets a row of its own,
+        // because a later run with ext4 can show that it does not matter.
+        let mut disk = None;
+        let mut without_names_caveat = breach.clone();
+        if breach.caveats.contains(&Caveat::PosixNames) {
+            disk = Some("this run has disk.names = \"posix\"; \"ext4\" was not tried".into());
+            without_names_caveat.caveats.retain(|caveat| *caveat != Caveat::PosixNames);
+        }
+        let mut broken = without_names_caveat.to_string();
         let mut headline = breach.sentence.clone();
 
-        members::add(&mut chain, &machines);
+        members::add_last_changes(&mut chain, &machines);
         if property == LINEARIZABILITY
-            && let Some(wrong) = answers::add(&mut chain)
+            && let Some(wrong_answer) = answers::explain(&mut chain)
         {
-            server = wrong.server;
-            headline.clone_from(&wrong.sentence);
-            broken = wrong.sentence;
+            // The checker sees only the clients' history. This sentence also names the server.
+            server = wrong_answer.server;
+            headline.clone_from(&wrong_answer.sentence);
+            broken = wrong_answer.sentence;
         } else {
-            add_lines(&mut chain, breach, server);
+            explain_by_kind(&mut chain, breach, server);
         }
+
         // A cluster recovers as a whole, unless it is one node that never led again.
         if property == LIVENESS && (machines.len() != 1 || breach.term.is_some()) {
             server = None;
         }
         chain.blame(server);
+
+        // The lines were chosen by their importance, but are read in the order of time.
         let Chain { mut lines, suspect, spans, samples, hint, .. } = chain;
         lines.sort_by_key(|line| line.event);
         Self {
@@ -107,7 +126,7 @@ impl FailureAccount {
             broken: printable(&broken).into_owned(),
             headline: printable(&headline).into_owned(),
             faults: evidence.faults_at(breach),
-            disk: is_posix.then(|| "this run has disk.names = \"posix\"; \"ext4\" was not tried".into()),
+            disk,
             spans,
             samples,
             hint: hint.map(str::to_owned),
@@ -118,36 +137,44 @@ impl FailureAccount {
     }
 }
 
-/// Adds the lines by the rules for this kind of violation. `server` has shown it.
-fn add_lines(chain: &mut Chain<'_>, breach: &Breach, server: Option<NodeId>) {
-    if let (BreachKind::Exit { .. }, Some(node @ ..=SERVERS_MAX)) = (&breach.kind, server) {
-        return exits::add(chain, node);
+/// Adds the lines by the rules for this kind of violation. `machine` has shown it.
+fn explain_by_kind(chain: &mut Chain<'_>, breach: &Breach, machine: Option<NodeId>) {
+    if let (BreachKind::Exit { .. }, Some(node)) = (&breach.kind, machine) {
+        if is_server(node) {
+            return exits::explain_server_exit(chain, node);
+        }
+        // The rules below add the state of the servers to the exit of a client.
+        exits::explain_client_exit(chain, node);
     }
-    if let (BreachKind::Exit { .. }, Some(client)) = (&breach.kind, server) {
-        exits::add_client(chain, client);
-    }
+
     if !chain.evidence.has_programs {
-        return add_trail(chain);
+        return add_guest_turns(chain);
     }
     if breach.is_of_facts() {
-        return facts::add(chain, breach);
+        return facts::explain(chain, breach);
     }
-    match (&*breach.property, server) {
-        (MEMBER_CATCHES_UP, Some(node)) => standstill::add(chain, breach, Some(node)),
-        (MEMBERS_AGREE, Some(node)) => members::add_list(chain, node),
-        (ELECTION_SAFETY, _) if let Some(term) = breach.term => server_output::add_elections(chain, term),
-        (_, Some(node)) if breach.kind == BreachKind::Rule => server_output::add(chain, breach, node),
-        _ => standstill::add(chain, breach, None),
+    match (&*breach.property, machine) {
+        (MEMBER_CATCHES_UP, Some(node)) => standstill::explain(chain, breach, Some(node)),
+        (MEMBERS_AGREE, Some(node)) => members::explain_wrong_list(chain, node),
+        (ELECTION_SAFETY, _) if let Some(term) = breach.term => server_output::explain_two_leaders(chain, term),
+        (_, Some(node)) if breach.kind == BreachKind::Rule => server_output::explain(chain, breach, node),
+        _ => standstill::explain(chain, breach, None),
     }
 }
 
 /// Adds the turns of guests, and the last line that the turn of the violation has logged.
-fn add_trail(chain: &mut Chain<'_>) {
+fn add_guest_turns(chain: &mut Chain<'_>) {
     let causal_turns = &chain.evidence.causal_turns;
-    let Some(turn) = &causal_turns.last else { return chain.add(causal_turns.lines.clone()) };
-    chain.show(turn.node, turn.line.clone());
+    let Some(turn) = &causal_turns.violating_turn else {
+        chain.add(causal_turns.lines.clone());
+        return;
+    };
+    chain.add_violating_step(turn.node, turn.line.clone());
     chain.add(causal_turns.lines.clone());
-    // The lines at the event of a trap have its reason, which the violation has too.
-    let is_beside = |Output { moment, .. }: &&Output| moment.at == turn.line.at && moment.event != turn.line.event;
-    chain.add(chain.output(turn.node, &turn.events).rfind(is_beside).map(quoted));
+
+    // The lines at the event of a trap are skipped: they have its reason, which the violation has too.
+    let last_logged = chain
+        .output(turn.node, &turn.events)
+        .rfind(|logged| logged.moment.at == turn.line.at && logged.moment.event != turn.line.event);
+    chain.add(last_logged.map(quote_output));
 }

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 /// A turn that a clue has led to.
 #[derive(Debug, Default)]
 pub(super) struct TracedTurn<'t> {
-    /// The place of the turn.
+    /// The index of the turn in [`Turns::all`].
     pub(super) turn: usize,
     /// Its actions, by their events. They can have waited for a sync, in a later turn.
     pub(super) actions: BTreeMap<EventNumber, &'t Action<'t>>,
@@ -30,24 +30,28 @@ pub(super) struct ClueTracer<'t> {
     pub(super) turns: &'t Turns<'t>,
     pub(super) breach: &'t Breach,
     /// In the order of the clues, which have the most important one first.
-    pub(super) steps: Vec<TracedTurn<'t>>,
+    pub(super) traced_turns: Vec<TracedTurn<'t>>,
     /// The turn that shows the violation.
-    pub(super) last: Option<usize>,
+    pub(super) violating_turn: Option<usize>,
 }
 
 impl<'t> ClueTracer<'t> {
+    pub(super) fn new(turns: &'t Turns<'t>, breach: &'t Breach) -> Self {
+        Self { turns, breach, traced_turns: Vec::new(), violating_turn: None }
+    }
+
     /// Adds a turn, unless an earlier clue has led to it.
     pub(super) fn add_turn(&mut self, turn: usize) -> &mut TracedTurn<'t> {
-        match self.steps.iter().position(|step| step.turn == turn) {
-            Some(place) => &mut self.steps[place],
-            None => self.steps.push_mut(TracedTurn { turn, ..TracedTurn::default() }),
+        match self.traced_turns.iter().position(|step| step.turn == turn) {
+            Some(index) => &mut self.traced_turns[index],
+            None => self.traced_turns.push_mut(TracedTurn { turn, ..TracedTurn::default() }),
         }
     }
 
     /// Adds the action that shows the violation.
     pub(super) fn add_violation(&mut self, action: &'t Action<'t>) -> &mut TracedTurn<'t> {
         let turn = self.add(action).turn;
-        self.last.get_or_insert(turn);
+        self.violating_turn.get_or_insert(turn);
         // If a node starts with a wrong state, its last rewrite of a file can be the cause. Its first write replaces nothing.
         let is_rewrite =
             |one: &&Action<'_>| one.node == action.node && one.turn < turn && matches!(one.act, Act::Rewrite(_));

@@ -77,7 +77,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the changes of a node's last entry at an index, from its append on.
-    pub(super) fn entry(&mut self, node: NodeId, index: u64) {
+    pub(super) fn trace_entry(&mut self, node: NodeId, index: u64) {
         let all = history(self.turns, node, index);
         let first = all.iter().rposition(|one| matches!(one.change, Change::Appended | Change::Covered));
         for last in first.unwrap_or(0)..all.len() {
@@ -89,7 +89,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the first append of an entry on any node.
-    pub(super) fn origin(&mut self, index: u64, term: u64) {
+    pub(super) fn trace_origin(&mut self, index: u64, term: u64) {
         let is_it =
             |body: &Body| matches!(*body, Body::Append { index: at, term: of, .. } if (at, of) == (index, term));
         let Some(first) = self.turns.actions.iter().find(|action| action.note().is_some_and(is_it)) else { return };
@@ -100,8 +100,8 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the origin of an entry, and its last change on each node.
-    pub(super) fn copies(&mut self, index: u64, term: u64) {
-        self.origin(index, term);
+    pub(super) fn trace_copies(&mut self, index: u64, term: u64) {
+        self.trace_origin(index, term);
         let (mut never, mut unsynced) = (Vec::new(), Vec::new());
         for (node, _) in self.turns.nodes.iter() {
             let mut all = history(self.turns, node, index);
@@ -147,7 +147,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the step in which the commit index of a node first reached an index.
-    pub(super) fn commit(&mut self, node: NodeId, index: u64) {
+    pub(super) fn trace_commit(&mut self, node: NodeId, index: u64) {
         let reaches = |body: &Body| matches!(body, Body::Commit { index: last } if *last >= index);
         let first = self.turns.notes(node).find(|(action, body)| reaches(body) && action.before.commit < index);
         let Some((action, &Body::Commit { index: last })) = first else { return };

@@ -9,7 +9,7 @@ use raftbox_observe::nodes::{Node, State};
 
 impl<'t> ClueTracer<'t> {
     /// Adds the last message of a node to `peer`, or to any node if that is 0. Without one, adds its last turn.
-    pub(super) fn progress(&mut self, node: NodeId, peer: NodeId) {
+    pub(super) fn trace_progress(&mut self, node: NodeId, peer: NodeId) {
         let turns = self.turns;
         let Some(state) = turns.nodes.get(node) else { return };
         if matches!(state.state, State::Halted | State::Trapped) {
@@ -48,7 +48,7 @@ impl<'t> ClueTracer<'t> {
         let Some(mut first) = halts.next() else { return };
         let mut later = 0;
         for earlier in halts {
-            let life_before = turns.boot(node, first.turn + 1).and_then(|boot| turns.boot(node, boot));
+            let life_before = turns.last_boot(node, first.turn + 1).and_then(|boot| turns.last_boot(node, boot));
             if earlier.act != first.act || life_before.is_none_or(|boot| earlier.turn < boot) {
                 break;
             }

@@ -24,14 +24,14 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the step in which the state machine of a node reached an index.
-    pub(super) fn applied(&mut self, node: NodeId, index: u64) {
+    pub(super) fn trace_applied(&mut self, node: NodeId, index: u64) {
         if let Some(action) = self.at_index(node, index) {
             self.add(action);
         }
     }
 
     /// Adds the restart or the install from which that state comes, and the step that took its snapshot.
-    pub(super) fn state(&mut self, node: NodeId, index: u64) {
+    pub(super) fn trace_state(&mut self, node: NodeId, index: u64) {
         let until = self.at_index(node, index).map_or(usize::MAX, |action| action.turn);
         let mut earlier = self.turns.notes(node).rev().filter(|(action, _)| action.turn <= until);
         let Some((action, index)) = earlier.find_map(|(action, body)| Some((action, new_state(body)?))) else { return };
@@ -48,7 +48,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the start of the last sync that a node has finished.
-    pub(super) fn sync(&mut self, node: NodeId) {
+    pub(super) fn trace_sync(&mut self, node: NodeId) {
         let ended = self.turns.all.iter().rev().filter(|turn| turn.node == node).find_map(|turn| match turn.input {
             Input::Synced(sync) => sync,
             _ => None,
@@ -59,7 +59,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the last turn in which a node got a request of a client.
-    pub(super) fn request(&mut self, node: NodeId, client: ClientId) {
+    pub(super) fn trace_request(&mut self, node: NodeId, client: ClientId) {
         let is_it =
             |turn: &Turn<'_>| turn.node == node && matches!(turn.input, Input::Request(from, _) if from == client);
         if let Some(turn) = self.turns.all.iter().rposition(is_it) {

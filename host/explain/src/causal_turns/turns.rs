@@ -277,7 +277,7 @@ impl<'a> Turns<'a> {
     }
 
     /// Returns the turn in which a node last started before a turn.
-    pub(super) fn boot(&self, node: NodeId, before: usize) -> Option<usize> {
+    pub(super) fn last_boot(&self, node: NodeId, before: usize) -> Option<usize> {
         self.all[..before].iter().rposition(|turn| turn.node == node && matches!(turn.input, Input::Boot))
     }
 }

@@ -28,7 +28,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the last change of a node's term or vote. If the node has forgotten one, also adds the steps that saved and lost it.
-    pub(super) fn vote(&mut self, node: NodeId) {
+    pub(super) fn trace_vote(&mut self, node: NodeId) {
         let mut all = Vec::from_iter(self.turns.notes(node).filter_map(|(action, body)| match *body {
             Body::HardState { term, vote } | Body::Recovered { term, vote, .. } => Some((action, term, vote)),
             _ => None,
@@ -50,7 +50,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the step in which a node became a candidate.
-    pub(super) fn campaign(&mut self, node: NodeId, term: u64) {
+    pub(super) fn trace_campaign(&mut self, node: NodeId, term: u64) {
         if let Some(began) = self.role(node, Role::Candidate, term) {
             let (index, term) = began.before.last;
             self.add(began).remark(format!("its log ends with {index}@{term}"));
@@ -58,7 +58,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the step in which a node was elected, and each vote that came from a newer log than its own.
-    pub(super) fn election(&mut self, node: NodeId, term: u64) {
+    pub(super) fn trace_election(&mut self, node: NodeId, term: u64) {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let (votes, (last, of)) = (self.votes(node, term), elected.before.last);
         let step = self.add(elected);
@@ -76,7 +76,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// The count of votes is inside the candidate. So this adds the messages that it got from the nodes without a vote.
-    pub(super) fn missing_votes(&mut self, node: NodeId, term: u64) {
+    pub(super) fn trace_missing_votes(&mut self, node: NodeId, term: u64) {
         let Some(elected) = self.role(node, Role::Leader, term) else { return };
         let Some(began) = self.role(node, Role::Candidate, term) else { return };
         self.add(began);
@@ -94,7 +94,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the last two changes of the members that a node knows, as their leaders have made them.
-    pub(super) fn members(&mut self, node: NodeId) {
+    pub(super) fn trace_members(&mut self, node: NodeId) {
         let turns = self.turns;
         let mut known =
             Vec::from_iter(turns.notes(node).filter(|(_, body)| matches!(body, Body::Config { index: 1.., .. })));
@@ -111,7 +111,7 @@ impl<'t> ClueTracer<'t> {
     }
 
     /// Adds the last lease of a node, and the election of the leader that came while the lease was valid.
-    pub(super) fn lease(&mut self, node: NodeId) {
+    pub(super) fn trace_lease(&mut self, node: NodeId) {
         let turns = self.turns;
         let Some((lease, _)) = turns.notes(node).rfind(|(_, body)| matches!(body, Body::Lease { until: 1.. })) else {
             return;
@@ -130,7 +130,9 @@ impl<'t> ClueTracer<'t> {
         // A voter that restarts can forget whom it has confirmed.
         for vote in self.votes(leader, term) {
             self.add(vote);
-            if let Some(boot) = turns.boot(vote.node, vote.turn).filter(|boot| turns.boot(vote.node, *boot).is_some()) {
+            if let Some(boot) =
+                turns.last_boot(vote.node, vote.turn).filter(|boot| turns.last_boot(vote.node, *boot).is_some())
+            {
                 self.add_turn(boot);
             }
         }

@@ -1,14 +1,28 @@
 //! Chooses the lines for a wrong answer, such as a stale read.
 //!
-//! In the order of importance: the answer, the operations that contradict it, the crash that lost a write, the write whose value the
-//! answer has, and the state of the server that answered.
+//! The checker of linearizability names the *culprit*, the operation whose answer no order explains, and the
+//! *conflicts*, the operations that contradict it. This file adds the *source*, the write whose value the answer has.
+//! The *missed* operations are those that the server should have known:
+//!
+//! ```text
+//! 1.0 s  put "1" is acknowledged    the source
+//! 2.0 s  put "2" gets no answer     missed, because the conflict has seen it
+//! 3.0 s  get returns "2"            a conflict, and so missed
+//! 4.0 s  get returns "1"            the culprit
+//! ```
+//!
+//! The [`Chain`] collects the lines of the failure's account, and has room for only a few. So they are added in the
+//! order of importance: the culprit, the missed operations, a crash that lost a write, the source, and the server's
+//! state.
 
 use super::chain::Chain;
 use super::{losses, snapshots};
 use crate::evidence::{Evidence, TimedOperation};
 use crate::incident::Category;
+use raftbox_check::Contradiction;
 use raftbox_check::history::{Call, shown};
 use raftbox_event::{EventNumber, NodeId};
+use std::ops::Range;
 
 /// The most operations that contradict the answer in an account.
 const CONFLICTS_MAX: usize = 3;
@@ -17,71 +31,109 @@ const CONFLICTS_MAX: usize = 3;
 pub(super) struct WrongAnswer {
     /// The server that gave the answer.
     pub(super) server: Option<NodeId>,
+    /// The violation in words, for the headline.
     pub(super) sentence: String,
 }
 
-/// Adds the lines, if the history has a wrong answer.
-pub(super) fn add(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
+/// The operations that take part in a wrong answer. The header of this file defines their names.
+struct InvolvedOperations<'a> {
+    culprit: &'a TimedOperation,
+    source: Option<&'a TimedOperation>,
+    conflicts: Vec<&'a TimedOperation>,
+    missed: Vec<&'a TimedOperation>,
+    /// Whether the answer has no source, and the checker has named no conflict.
+    is_unrelated_value: bool,
+}
+
+impl<'a> InvolvedOperations<'a> {
+    fn find(evidence: &'a Evidence, contradiction: &Contradiction) -> Option<Self> {
+        let culprit = evidence.operation(contradiction.culprit_request())?;
+        let answered = culprit.last_event().number();
+        let mut earlier_writes = operations_on_key(evidence, culprit)
+            .filter(|op| op.began.number() < answered && op.began != culprit.began && op.written_value().is_some());
+        let source = earlier_writes.clone().rfind(|write| write.written_value() == culprit.found_value());
+
+        // Only the latest conflicts fit into the account.
+        let mut conflicts: Vec<_> =
+            contradiction.conflicting_requests().filter_map(|began| evidence.operation(began)).collect();
+        conflicts.sort_by_key(|op| op.last_event());
+        conflicts.drain(..conflicts.len().saturating_sub(CONFLICTS_MAX));
+
+        // A value that nobody wrote is compared with the last acknowledged write.
+        let is_unrelated_value = conflicts.is_empty() && source.is_none();
+        if is_unrelated_value {
+            conflicts.extend(earlier_writes.rfind(|write| write.operation.answered.is_some()));
+        }
+
+        // A read contradicts the answer by the write that it has seen.
+        let mut missed = conflicts.clone();
+        let seen_writes = conflicts.iter().filter_map(|read| evidence.write_seen_by(read));
+        missed.extend(seen_writes.filter(|write| source.is_none_or(|source| source.began != write.began)));
+
+        // If a deleted value has returned, the delete belongs to the account, even if there are other conflicts.
+        if let Some(source) = source {
+            let delete = operations_on_key(evidence, culprit)
+                .filter(|op| source.last_event() < op.began && op.last_event() < culprit.began)
+                .rfind(|op| op.deletes() && op.is_acknowledged_write());
+            missed.extend(delete);
+        }
+        Some(Self { culprit, source, conflicts, missed, is_unrelated_value })
+    }
+}
+
+/// Returns all operations on the key of `culprit`, in the order of their requests.
+fn operations_on_key<'a>(
+    evidence: &'a Evidence,
+    culprit: &'a TimedOperation,
+) -> impl DoubleEndedIterator<Item = &'a TimedOperation> + Clone {
+    evidence.operations.iter().filter(|op| op.operation.key == culprit.operation.key)
+}
+
+/// Adds the lines for the wrong answer in the history. Returns `None`, and adds nothing, if there is none.
+pub(super) fn explain(chain: &mut Chain<'_>) -> Option<WrongAnswer> {
     let evidence = chain.evidence;
-    let found = evidence.contradiction.as_ref()?;
-    let culprit = evidence.operation(found.culprit_request())?;
-    let server = evidence.answerers(culprit).last().copied();
-    let end = culprit.last().number();
-    let of_key = evidence.operations.iter().filter(|one| one.operation.key == culprit.operation.key);
-    let writes =
-        of_key.clone().filter(|one| one.began.number() < end && one.began != culprit.began && one.writes().is_some());
-    // The last write of the value that the answer has.
-    let source = writes.clone().rfind(|one| one.writes() == culprit.finds());
+    let InvolvedOperations { culprit, source, conflicts, missed, is_unrelated_value } =
+        InvolvedOperations::find(evidence, evidence.contradiction.as_ref()?)?;
+    let server = evidence.deciding_server(culprit);
+    let answered = culprit.last_event().number();
 
-    let mut conflicts = Vec::from_iter(found.conflicting_requests().filter_map(|began| evidence.operation(began)));
-    conflicts.sort_by_key(|one| one.last());
-    conflicts.drain(..conflicts.len().saturating_sub(CONFLICTS_MAX));
-    // A value that nobody wrote is compared with the last acknowledged write.
-    let is_unwritten = conflicts.is_empty() && source.is_none();
-    if is_unwritten {
-        conflicts.extend(writes.clone().rfind(|one| one.operation.answered.is_some()));
-    }
-    // A read contradicts the answer by the write that it has seen.
-    let seen = conflicts.iter().filter_map(|read| evidence.source(read));
-    let mut missed = conflicts.clone();
-    missed.extend(seen.filter(|write| source.is_none_or(|source| source.began != write.began)));
-    // If a deleted value has returned, the delete belongs to the account, even if other operations contradict the answer too.
-    if let Some(source) = source {
-        let is_between = |one: &&TimedOperation| source.last() < one.began && one.last() < culprit.began;
-        missed.extend(of_key.clone().filter(is_between).rfind(|one| one.deletes() && one.is_acknowledged_write()));
-    }
-
-    chain.add([evidence.sentence(culprit, None).showing(false)]);
+    // Show the contradiction itself.
+    chain.add([evidence.operation_line(culprit, None).marked_as_harm()]);
     chain.add_span(culprit);
     for op in &missed {
         chain.add_operation(op, server);
     }
+
     // A request that a server sends again can overwrite a newer value.
-    let repeats = Vec::from_iter(missed.iter().copied().chain(source).flat_map(|one| evidence.repeats(one, end)));
-    chain.suspect = repeats.last().map(|(sender, _)| *sender);
-    let is_lost = add_loss(chain, &missed, end);
+    let repeats: Vec<_> =
+        missed.iter().copied().chain(source).flat_map(|op| evidence.repeated_requests(op, answered)).collect();
+    chain.suspect = repeats.last().map(|repeat| repeat.sender);
+
+    // A lost write explains the answer. Without one, offer the other possible causes.
+    let has_lost_write = add_lost_write(chain, &missed, answered);
     chain.add(evidence.causal_turns.lines.clone());
-    if !is_lost {
-        let is_old_value = culprit.operation.call == Call::Get && (source.is_some() || culprit.finds().is_none());
+    if !has_lost_write {
+        let is_old_value = culprit.operation.call == Call::Get && (source.is_some() || culprit.found_value().is_none());
         if is_old_value && evidence.servers > 1 {
             chain.hint = evidence.stale_reads.map(stale_reads_hint);
         }
-        chain.add(evidence.trigger(culprit));
-        chain.add(repeats.into_iter().map(|(_, line)| line));
+        chain.add(evidence.peer_trigger_line(culprit));
+        chain.add(repeats.into_iter().map(|repeat| repeat.line));
     }
+
+    // Show where the value came from.
     if let Some(source) = source {
         chain.add_operation(source, None);
     }
-    if is_unwritten {
-        chain.add(conflicts.iter().copied().chain([culprit]).filter_map(|one| evidence.wire(one)));
+    if is_unrelated_value {
+        chain.add(conflicts.iter().copied().chain([culprit]).filter_map(|op| evidence.wire_line(op)));
     }
     if let Some(server) = server {
-        add_server(chain, server, source.map_or(EventNumber::FIRST, |source| source.began.number()), &missed, end);
+        let since = source.map_or(EventNumber::FIRST, |source| source.began.number());
+        add_server_state(chain, server, &(since..answered), &missed);
     }
-    // Appends and increments make values that no single operation wrote.
-    let is_register =
-        of_key.clone().all(|one| matches!(one.operation.call, Call::Get | Call::Put(_) | Call::CompareAndSet(..)));
-    Some(WrongAnswer { server, sentence: violation(evidence, culprit, server, is_register && source.is_none()) })
+
+    Some(WrongAnswer { server, sentence: describe_violation(evidence, culprit, source, server) })
 }
 
 fn stale_reads_hint(are_allowed: bool) -> &'static str {
@@ -93,7 +145,8 @@ fn stale_reads_hint(are_allowed: bool) -> &'static str {
 }
 
 /// Adds the loss of the last missed write that a crash has taken before the event `end`. Returns whether there is one.
-fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventNumber) -> bool {
+fn add_lost_write(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventNumber) -> bool {
+    let evidence = chain.evidence;
     for write in missed.iter().rev().filter(|op| op.changes_key()) {
         // A write must be durable once it is acknowledged, or once a read has seen it.
         let promise = match write.operation.answered {
@@ -103,48 +156,69 @@ fn add_loss(chain: &mut Chain<'_>, missed: &[&TimedOperation], end: EventNumber)
             None => missed.iter().find(|read| write.explains(read)),
         };
         let Some(promise) = promise else { continue };
-        let evidence = chain.evidence;
-        let events = evidence.at_server(write).start..evidence.at_server(promise).end;
-        if losses::add_if_lost(chain, &events, evidence.answerers(promise).last().copied(), end) {
+
+        let events = evidence.events_at_server(write).start..evidence.events_at_server(promise).end;
+        if losses::add_if_lost(chain, &events, evidence.deciding_server(promise), end) {
             return true;
         }
     }
     false
 }
 
-/// Adds the role of the server that has answered, the source of its state since an event, and the reasons why it can have missed operations.
-fn add_server(chain: &mut Chain<'_>, server: NodeId, since: EventNumber, missed: &[&TimedOperation], end: EventNumber) {
-    snapshots::add(chain, server, &(since..end));
-    chain.add_incident(chain.role(server, end));
-    chain.add_incident(chain.election(end));
-    chain.add_state(server, &(since..end));
+/// Adds the role of the server that has answered, the origin of its state, and why it can have missed operations.
+///
+/// `events` reach from the source to the wrong answer.
+fn add_server_state(chain: &mut Chain<'_>, server: NodeId, events: &Range<EventNumber>, missed: &[&TimedOperation]) {
+    snapshots::add_reported_origin(chain, server, events);
+    chain.add_incident(chain.last_role(server, events.end));
+    chain.add_incident(chain.last_election(events.end));
+    snapshots::add_state_origin(chain, server, events);
+
+    // The server can have been down, paused or cut off when an operation ended.
     for op in missed {
-        let last = chain.last(server, &[Category::Stop, Category::Restart, Category::Pause], op.last().number());
-        chain.add_incident(last.filter(|incident| incident.stops_server()));
-        chain.add(chain.cut(op.last().number()));
+        let ended = op.last_event().number();
+        let last_change = chain.last_incident(server, &[Category::Stop, Category::Restart, Category::Pause], ended);
+        chain.add_incident(last_change.filter(|incident| incident.stops_server()));
+        chain.add(chain.cut_in_force(ended));
     }
-    chain.add(chain.damage(server, end).filter(|line| line.event_number() >= since));
+    chain.add(chain.last_disk_damage(server, events.end).filter(|line| line.event_number() >= events.start));
 }
 
-/// Returns the violation as a sentence. With `is_unwritten`, no client wrote the value in the answer.
-fn violation(evidence: &Evidence, culprit: &TimedOperation, server: Option<NodeId>, is_unwritten: bool) -> String {
-    let name = evidence.name(culprit);
+/// Returns the violation as a sentence, such as `S2 answered P1's get with "1", but it had to be "2"`.
+fn describe_violation(
+    evidence: &Evidence,
+    culprit: &TimedOperation,
+    source: Option<&TimedOperation>,
+    server: Option<NodeId>,
+) -> String {
+    let name = evidence.operation_name(culprit);
+
+    // An operation on a set, a queue or a lock brings its own reason.
     if let Some((_, reason)) = culprit.operation.on_collection() {
-        let place = server.map(|server| format!(" at S{server}")).unwrap_or_default();
-        return format!("{name} succeeded{place}, but {reason}");
+        let at_server = server.map(|server| format!(" at S{server}")).unwrap_or_default();
+        return format!("{name} succeeded{at_server}, but {reason}");
     }
-    let answer = evidence.answer(culprit).unwrap_or_default();
-    let instead = evidence.contradiction.as_ref().map(|found| found.instead.join(" or ")).unwrap_or_default();
-    let why = match culprit.finds() {
-        Some(_) if is_unwritten && culprit.writes().is_none() && !instead.is_empty() => {
-            format!("which no client wrote; it had to be {instead}")
+
+    // Appends and increments make values that no single operation wrote. So only a register's value needs a source.
+    let is_register = operations_on_key(evidence, culprit)
+        .all(|op| matches!(op.operation.call, Call::Get | Call::Put(_) | Call::CompareAndSet(..)));
+    let is_unwritten = is_register && source.is_none();
+    let possible_answers = match &evidence.contradiction {
+        Some(contradiction) => contradiction.instead.join(" or "),
+        None => String::new(),
+    };
+    let reason = match culprit.found_value() {
+        Some(_) if is_unwritten && culprit.written_value().is_none() && !possible_answers.is_empty() => {
+            format!("which no client wrote; it had to be {possible_answers}")
         }
         Some(value) if is_unwritten => format!("but no client wrote {}", shown(value)),
-        _ if instead.is_empty() => "which no order of the operations explains".into(),
-        _ => format!("but it had to be {instead}"),
+        _ if possible_answers.is_empty() => "which no order of the operations explains".into(),
+        _ => format!("but it had to be {possible_answers}"),
     };
+
+    let answer = evidence.answer_text(culprit).unwrap_or_default();
     match server {
-        Some(server) => format!("S{server} answered {name} with {answer}, {why}"),
-        None => format!("{name} ended with {answer}, {why}"),
+        Some(server) => format!("S{server} answered {name} with {answer}, {reason}"),
+        None => format!("{name} ended with {answer}, {reason}"),
     }
 }

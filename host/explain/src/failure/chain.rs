@@ -1,11 +1,15 @@
-//! Collects the lines of an account, and has the searches that several rules share.
+//! Collects the lines of an *account*, the short explanation of a failure, and has the searches that its rules share.
 //!
-//! A chain ignores new lines once it is full, so each rule adds its most important lines first.
+//! Each kind of violation has rules in a file next to this one. They search the [`Evidence`] of the run through a
+//! [`Chain`], and add what they find. A chain ignores new lines once it is full, so each rule adds its most important
+//! lines first. It also ignores `None` and a second line for one event, so a rule can add any result without a check.
+//!
+//! Most searches look for an [`Incident`]: a fault, or a change of a server's state, such as "S2 crashes". A *life* of
+//! a server lasts from one start to the next stop.
 
 use super::account::{Phase, Samples, Span};
 use super::quotation::gist;
-use super::snapshots;
-use crate::account_line::{ActionKind, Lane, Line};
+use crate::account_line::{Lane, Line};
 use crate::evidence::{Evidence, Output, TimedOperation, within};
 use crate::incident::{Category, Incident};
 use crate::phrases::shortened;
@@ -13,44 +17,57 @@ use crate::timeline::Topic;
 use raftbox_check::programs::entry_in;
 use raftbox_event::{Endpoint, EventNumber, NodeId};
 use raftbox_observe::EventRef;
-use raftbox_observe::facts::{Change, RaftFact};
 use std::ops::Range;
 
 /// The most lines of a chain.
 const LINES_MAX: usize = 9;
+/// The most characters of a call in the label of its span.
+const SPAN_CALL_MAX: usize = 15;
 /// The words of lines that report a problem, in lower case.
-const PROBLEMS: [&str; 9] = ["warn", "[wrn]", "error", "[err]", "fatal", "panic", "corrupt", "torn", "repair"];
-/// A line with `snapshot` and one of these words says that a server takes its state from a snapshot.
-const INSTALLS: [&str; 5] = ["install", "restor", "load", "recover", "appl"];
+const PROBLEM_WORDS: [&str; 9] = ["warn", "[wrn]", "error", "[err]", "fatal", "panic", "corrupt", "torn", "repair"];
 
+/// An account while its rules choose the lines.
 pub(super) struct Chain<'a> {
     pub(super) evidence: &'a Evidence,
-    /// The event of the failure.
+    /// The event of the failure. No search finds a later incident. A rule can move it back to an earlier exit.
     pub(super) end: EventRef,
-    /// Whether that event is the wrong step.
+    /// Whether the event of the failure breaks a rule by itself. If not, it only shows the harm of an earlier step.
     is_wrong_step: bool,
-    /// The server whose faults are worth a trial.
+    /// The server whose faults are worth a trial: a further run that tests whether the failure needs them.
     pub(super) suspect: Option<NodeId>,
+    /// Advice for the user, such as a key to set.
     pub(super) hint: Option<&'static str>,
+    /// The lines so far, the most important one first.
     pub(super) lines: Vec<Line>,
+    /// The periods that the picture of the account shows, such as the duration of an operation.
     pub(super) spans: Vec<Span>,
+    /// If the cluster makes no progress: the events at which the stacks of its waiting threads are wanted.
     pub(super) samples: Samples,
 }
 
-fn has_word(line: &Output, words: &[&str]) -> bool {
+/// Whether a line contains one of these lower-case texts, in any case.
+pub(super) fn contains_any(line: &Output, words: &[&str]) -> bool {
     let text = line.text.to_ascii_lowercase();
     words.iter().any(|word| text.contains(word))
 }
 
-/// Returns a line of a program or a guest as a line of an account.
-pub(super) fn quoted(Output { moment, node, text }: &Output) -> Line {
-    Line::new(*moment, '·', &format!("{}: {}", Endpoint::of_node(*node), gist(text)))
+/// Turns a line that a machine has printed or logged into a line of an account.
+pub(super) fn quote_output(output: &Output) -> Line {
+    Line::new(output.moment, '·', &format!("{}: {}", Endpoint::of_node(output.node), gist(&output.text)))
 }
 
 impl<'a> Chain<'a> {
     pub(super) fn new(evidence: &'a Evidence, is_wrong_step: bool) -> Self {
-        let (lines, spans, samples) = Default::default();
-        Self { evidence, end: evidence.end, is_wrong_step, suspect: None, hint: None, lines, spans, samples }
+        Self {
+            evidence,
+            end: evidence.end,
+            is_wrong_step,
+            suspect: None,
+            hint: None,
+            lines: Vec::new(),
+            spans: Vec::new(),
+            samples: Samples::default(),
+        }
     }
 
     /// Adds lines while there is room. It skips a line whose event already has one.
@@ -74,39 +91,52 @@ impl<'a> Chain<'a> {
         }
     }
 
-    /// Adds a line even to a full chain, which then drops its least important line.
-    pub(super) fn insert(&mut self, line: Line) {
+    /// Adds a line as the most important one. A full chain drops its least important line for it.
+    pub(super) fn add_first(&mut self, line: Line) {
         self.lines.retain(|known| known.event != line.event);
         self.lines.insert(0, line);
         self.lines.truncate(LINES_MAX);
     }
 
     /// Adds the step of a server that shows the violation.
-    pub(super) fn show(&mut self, node: NodeId, line: Line) {
+    pub(super) fn add_violating_step(&mut self, node: NodeId, line: Line) {
         self.blame(Some(node));
-        self.insert(line.showing(self.is_wrong_step));
+        self.add_first(line.showing(self.is_wrong_step));
     }
 
-    /// Adds the end of an operation, and its span. `other` is a server that may have missed it.
-    pub(super) fn add_operation(&mut self, op: &TimedOperation, other: Option<NodeId>) {
-        let before = self.lines.len();
-        self.add([self.evidence.sentence(op, other)]);
-        if self.lines.len() > before {
+    /// Adds the end of an operation, and its span. `missed_by` is a server that may have missed it.
+    pub(super) fn add_operation(&mut self, op: &TimedOperation, missed_by: Option<NodeId>) {
+        let count_before = self.lines.len();
+        self.add([self.evidence.operation_line(op, missed_by)]);
+        let was_added = self.lines.len() > count_before;
+        if was_added {
             self.add_span(op);
         }
     }
 
     /// Adds the time in which an operation ran to the picture.
     pub(super) fn add_span(&mut self, op: &TimedOperation) {
-        let text = format!("{}: {}", self.evidence.client(op), shortened(&op.operation.words().0, 15));
-        let (from, to) = (op.began.number(), op.ended.map(EventRef::number));
-        self.spans.push(Span { lane: Lane::Clients, phase: Phase::Operation(text), from, to });
+        let (call, _answer) = op.operation.words();
+        let label = format!("{}: {}", self.evidence.client_name(op), shortened(&call, SPAN_CALL_MAX));
+        self.spans.push(Span {
+            lane: Lane::Clients,
+            phase: Phase::Operation(label),
+            from: op.began.number(),
+            to: op.ended.map(EventRef::number),
+        });
     }
 
-    /// Adds the input of its turn to the line of a program.
-    pub(super) fn with_input(&self, line: Line) -> Line {
-        let input = self.evidence.traffic.input_words(line.event_number());
-        line.with(input)
+    /// Adds a restart, if there is one, and the stop before it.
+    pub(super) fn add_restart(&mut self, restart: Option<&Incident>) {
+        let Some(restart) = restart else { return };
+        self.add([restart.line()]);
+        self.add(self.stop_lines_before(restart.node, restart.event_number()));
+    }
+
+    /// Extends the line about a program's action by the input that it reacted to, such as a message or a timer.
+    pub(super) fn with_turn_input(&self, line: Line) -> Line {
+        let input = self.evidence.traffic.describe_input(line.event_number());
+        line.with_clauses(input)
     }
 
     /// Returns the incidents in some events, up to the failure.
@@ -119,29 +149,34 @@ impl<'a> Chain<'a> {
     }
 
     /// Returns the last incident of a server before an event, among those of some categories.
-    pub(super) fn last(&self, node: NodeId, categories: &[Category], before: EventNumber) -> Option<&'a Incident> {
+    pub(super) fn last_incident(
+        &self,
+        node: NodeId,
+        categories: &[Category],
+        before: EventNumber,
+    ) -> Option<&'a Incident> {
         self.incidents(EventNumber::FIRST..before)
             .rfind(|incident| incident.node == node && categories.contains(&incident.category))
     }
 
     /// Returns the last role that a server has reported before an event, unless it has restarted since.
-    pub(super) fn role(&self, node: NodeId, before: EventNumber) -> Option<&'a Incident> {
-        let last = self.last(node, &[Category::Leads, Category::State, Category::Restart], before);
+    pub(super) fn last_role(&self, node: NodeId, before: EventNumber) -> Option<&'a Incident> {
+        let last = self.last_incident(node, &[Category::Leads, Category::State, Category::Restart], before);
         last.filter(|incident| incident.category != Category::Restart)
     }
 
-    /// Returns the event in which a server has last restarted before an event, or 0.
+    /// Returns the event in which a server has last restarted before an event, or else the first event of the run.
     pub(super) fn life_start(&self, node: NodeId, before: EventNumber) -> EventNumber {
-        self.last(node, &[Category::Restart], before).map_or(EventNumber::FIRST, Incident::event_number)
+        self.last_incident(node, &[Category::Restart], before).map_or(EventNumber::FIRST, Incident::event_number)
     }
 
-    /// Returns the last restart of a server in some events. Its first start is none.
-    pub(super) fn restart(&self, node: NodeId, events: &Range<EventNumber>) -> Option<&'a Incident> {
+    /// Returns the last restart of a server in some events. Its first start does not count.
+    pub(super) fn last_restart(&self, node: NodeId, events: &Range<EventNumber>) -> Option<&'a Incident> {
         self.incidents(events.clone())
             .rfind(|incident| incident.node == node && matches!(incident.topic, Topic::Restarts { .. }))
     }
 
-    /// Returns the lines of a machine in some events, without those of a history.
+    /// Returns the output of a machine in some events, without blank lines and the entries of a client's history.
     pub(super) fn output(
         &self,
         node: NodeId,
@@ -153,95 +188,64 @@ impl<'a> Chain<'a> {
     }
 
     /// Returns the line that a machine has printed in an event.
-    pub(super) fn printed(&self, node: NodeId, event: EventNumber) -> Option<&'a Output> {
+    pub(super) fn line_printed_in(&self, node: NodeId, event: EventNumber) -> Option<&'a Output> {
         self.output(node, &(event..event.next())).next()
     }
 
     /// Returns the last line of a machine in some events that reports a problem.
-    pub(super) fn problem(&self, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
-        self.output(node, events).rfind(|line| has_word(line, &PROBLEMS)).map(quoted)
+    pub(super) fn last_problem_line(&self, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
+        self.output(node, events).rfind(|line| contains_any(line, &PROBLEM_WORDS)).map(quote_output)
     }
 
-    /// Returns the stop before a restart, a signal that led to it, and the last line of a program that has ended by itself.
-    pub(super) fn stop_before(&self, node: NodeId, restart: EventNumber) -> Vec<Line> {
-        let Some(stop) = self.last(node, &[Category::Stop], restart) else { return Vec::new() };
+    /// Returns the stop before a restart, a signal that led to it, and the last output of a program that exited.
+    pub(super) fn stop_lines_before(&self, node: NodeId, restart: EventNumber) -> Vec<Line> {
+        let Some(stop) = self.last_incident(node, &[Category::Stop], restart) else { return Vec::new() };
         let life = self.life_start(node, stop.event_number())..stop.event_number();
-        let words = if stop.topic == Topic::Exits { self.output(node, &life).next_back() } else { None };
-        let signal = self.incidents(life).rfind(|one| one.node == node && matches!(one.topic, Topic::Signal(_)));
-        [stop.line()].into_iter().chain(signal.map(Incident::line)).chain(words.map(quoted)).collect()
-    }
+        let mut lines = vec![stop.line()];
 
-    /// Returns the last step in some events that has given a server a new state: a restart, or a later snapshot that it logs.
-    pub(super) fn new_state(&self, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
-        let restart = self.restart(node, events);
-        let life = restart.map_or(events.start, Incident::event_number)..events.end;
-        let install = self.output(node, &life).rfind(|line| has_word(line, &["snapshot"]) && has_word(line, &INSTALLS));
-        match install {
-            Some(line) => Some(self.with_input(quoted(line).by(ActionKind::Log))),
-            None => restart.map(Incident::line),
+        let signal = self
+            .incidents(life.clone())
+            .rfind(|incident| incident.node == node && matches!(incident.topic, Topic::Signal(_)));
+        lines.extend(signal.map(Incident::line));
+
+        // A program that ends by itself usually prints its reason last.
+        if stop.topic == Topic::Exits {
+            lines.extend(self.output(node, &life).next_back().map(quote_output));
         }
-    }
-
-    /// Returns the last line of a server about any snapshot in some events.
-    pub(super) fn snapshot(&self, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
-        self.output(node, events)
-            .rfind(|line| has_word(line, &["snapshot"]))
-            .map(|line| quoted(line).by(ActionKind::Log))
-    }
-
-    /// Adds the step of [`new_state`](Self::new_state), the origin of its snapshot, and the server's last restart in these events with its stop.
-    pub(super) fn add_state(&mut self, node: NodeId, events: &Range<EventNumber>) {
-        snapshots::add(self, node, events);
-
-        // A library with a tap also logs its snapshot, in the same instant as its fact.
-        let is_reported = |line: &Line| {
-            self.evidence.state_facts.iter().any(|fact| {
-                let is_install =
-                    RaftFact::read(&fact.text).is_ok_and(|fact| matches!(fact.change, Change::Install { .. }));
-                is_install && fact.node == node && fact.moment.at == line.at
-            })
-        };
-        let state = self.new_state(node, events).filter(|line| !is_reported(line));
-        let logged = state.as_ref().and_then(|line| self.printed(node, line.event_number()));
-        self.add(state);
-        self.add_restart(self.restart(node, events));
-        self.add(logged.and_then(|line| snapshots::logged_origin(self, node, line.moment.number())));
-    }
-
-    /// Adds a restart with its stop.
-    pub(super) fn add_restart(&mut self, restart: Option<&Incident>) {
-        if let Some(restart) = restart {
-            self.add([restart.line()].into_iter().chain(self.stop_before(restart.node, restart.event_number())));
-        }
+        lines
     }
 
     /// Returns the last election before an event.
-    pub(super) fn election(&self, before: EventNumber) -> Option<&'a Incident> {
+    pub(super) fn last_election(&self, before: EventNumber) -> Option<&'a Incident> {
         self.incidents(EventNumber::FIRST..before).rfind(|incident| incident.category == Category::Leads)
     }
 
     /// Returns the cut of the network that is in force at an event.
-    pub(super) fn cut(&self, at: EventNumber) -> Option<Line> {
-        let last = self.incidents(EventNumber::FIRST..at).rfind(|incident| incident.category == Category::Network);
-        last.filter(|incident| incident.topic == Topic::Network { is_whole: false }).map(Incident::line)
+    pub(super) fn cut_in_force(&self, event: EventNumber) -> Option<Line> {
+        let last_change =
+            self.incidents(EventNumber::FIRST..event).rfind(|incident| incident.category == Category::Network)?;
+        match last_change.topic {
+            Topic::Network { is_whole: false } => Some(last_change.line()),
+            _ => None,
+        }
     }
 
-    /// Returns the last fault of a server's disk before an event, or its last restart with a loss.
-    pub(super) fn damage(&self, node: NodeId, before: EventNumber) -> Option<Line> {
-        let has_loss = |incident: &Incident| {
-            let restart =
-                self.evidence.restarts.iter().find(|restart| restart.event_number() == incident.event_number());
-            match restart {
-                Some(of_program) => !of_program.losses.is_empty(),
-                None => incident.topic == Topic::Restarts { has_loss: true },
-            }
-        };
-        let is_damage = |incident: &&Incident| {
-            incident.category == Category::Disk || incident.category == Category::Restart && has_loss(incident)
-        };
-        self.incidents(EventNumber::FIRST..before)
-            .filter(|incident| incident.node == node)
-            .rfind(is_damage)
-            .map(Incident::line)
+    /// Returns the last fault of a server's disk before an event, or its last restart with a loss if that is later.
+    pub(super) fn last_disk_damage(&self, node: NodeId, before: EventNumber) -> Option<Line> {
+        let mut incidents = self.incidents(EventNumber::FIRST..before).filter(|incident| incident.node == node);
+        let damage = incidents.rfind(|incident| match incident.category {
+            Category::Disk => true,
+            Category::Restart => self.has_lost_data(incident),
+            _ => false,
+        });
+        damage.map(Incident::line)
+    }
+
+    /// Whether a server lacks data after this restart. Only for programs does the evidence list the losses by file.
+    fn has_lost_data(&self, restart: &Incident) -> bool {
+        match self.evidence.restarts.iter().find(|listed| listed.event_number() == restart.event_number()) {
+            Some(program_restart) => !program_restart.losses.is_empty(),
+            None => restart.topic == Topic::Restarts { has_loss: true },
+        }
     }
 }

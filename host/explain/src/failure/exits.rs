@@ -1,9 +1,16 @@
-//! Chooses the lines for a server that exits or panics: its last output, the damaged file that it names or has read, and its earlier faults.
+//! Chooses the lines for a program that exits or panics.
+//!
+//! The [`Chain`] collects the lines of the failure's account, and has room for only a few. So they are added in the
+//! order of importance: the exit, a damaged file, the last output, the origin of the server's state, and earlier
+//! faults.
+//!
+//! A *life* of a server lasts from one start to the next stop. A [`Loss`] is data of a file that a crash has undone.
 
-use super::chain::{Chain, quoted};
+use super::chain::{Chain, quote_output};
 use super::losses::{self, Loss};
 use super::{reads, snapshots};
 use crate::account_line::{ActionKind, Line};
+use crate::evidence::Exit;
 use crate::incident::Category;
 use crate::phrases::{clock, ordinal};
 use raftbox_check::reasons::begins_crash;
@@ -11,100 +18,145 @@ use raftbox_event::{EventNumber, NodeId};
 use raftbox_observe::EventRef;
 use std::ops::Range;
 
-/// The number of a program's lines before its end.
+/// The number of a program's last lines that are quoted, and searched for the name of a file.
 const LAST_LINES: usize = 3;
-/// The number of jumps of its clock.
+/// The most jumps of its clock in an account.
 const JUMPS_MAX: usize = 2;
 
-/// Adds the lines.
-pub(super) fn add(chain: &mut Chain<'_>, node: NodeId) {
-    let (evidence, last) = (chain.evidence, chain.end);
-    // If the server fails again at each start, the cause lies before the first of these ends.
-    let equal = equal_ends(chain, node);
-    if let [_, .., first] = equal[..] {
-        let count = ordinal(u32::try_from(equal.len()).unwrap_or(u32::MAX));
-        chain.add([Line::new(last, '✗', &format!("S{node} ends in this way for the {count} time"))]);
-        chain.end = first;
-    }
-    let (end, from) = (chain.end.number(), chain.life_start(node, EventNumber::MAX));
-    let panic = chain.output(node, &evidence.traffic.turn(end).0).find(|line| begins_crash(&line.text));
-    let before = from..panic.map_or(end, |line| line.moment.number().next());
-    if let Some(stop) = chain.last(node, &[Category::Stop], EventNumber::MAX)
-        && stop.event_number() == end
+/// Adds the lines for a server that has ended in the event `chain.end`.
+pub(super) fn explain_server_exit(chain: &mut Chain<'_>, node: NodeId) {
+    rewind_crash_loop(chain, node);
+    let exit = chain.end.number();
+    let life = chain.life_start(node, EventNumber::MAX)..exit;
+
+    // The first line of a panic has its message. The stack trace after it does not count as the last output.
+    let last_turn = chain.evidence.traffic.turn_containing(exit);
+    let panic_line = chain.output(node, &last_turn.events).find(|line| begins_crash(&line.text));
+    let panic = panic_line.map(|line| line.moment.number());
+    let output_events = life.start..panic.map_or(exit, EventNumber::next);
+
+    if let Some(stop) = chain.last_incident(node, &[Category::Stop], EventNumber::MAX)
+        && stop.event_number() == exit
     {
-        // A Rust program has left the function of its panic when it ends.
-        let line = stop.line().with_actions(panic.map(|line| (ActionKind::Panic, line.moment.number())));
-        chain.show(node, chain.with_input(line.by(ActionKind::Exit)));
+        // A Rust program has left the function of its panic when it ends, so the stack of the panic is wanted too.
+        let line =
+            stop.line().with_actions(panic.map(|event| (ActionKind::Panic, event))).with_action(ActionKind::Exit);
+        chain.add_violating_step(node, chain.with_turn_input(line));
     }
-    let loss = named_loss(chain, node, &before);
-    if let Some(loss) = &loss {
-        // The server may have to survive that loss, so it is no wrong step.
-        losses::add(chain, loss, &[], false);
+
+    // Prefer a damaged file that the server complains about to those that it has only read.
+    let named_loss = loss_named_in_output(chain, node, &output_events);
+    if let Some(loss) = &named_loss {
+        // The server may have to survive that loss.
+        let is_wrong_step = false;
+        losses::add(chain, loss, &[], is_wrong_step);
     } else {
         reads::add(chain, &reads::losses_read(chain, node));
     }
-    let mut lines = chain.output(node, &before).rev().take(LAST_LINES).map(quoted);
-    chain.add(lines.next());
-    chain.add_incident(chain.restart(node, &(EventNumber::FIRST..end)));
-    snapshots::add(chain, node, &(from..end));
-    chain.add(chain.new_state(node, &(from.next()..end)));
-    chain.add(chain.snapshot(node, &(from..end)));
-    let jumps = evidence.jumps.iter().rev().filter(|(moment, of, ..)| *of == node && moment.number() < end);
-    for (moment, _, jump, ppm) in jumps.take(JUMPS_MAX) {
-        chain.add([Line::new(*moment, '✗', &format!("S{node}'s clock {}", clock(*jump, *ppm)))]);
+
+    // Only the very last line comes here. The others get the room that is left in the end.
+    let mut last_output = chain.output(node, &output_events).rev().take(LAST_LINES).map(quote_output);
+    chain.add(last_output.next());
+
+    // Show where its state came from.
+    chain.add_incident(chain.last_restart(node, &(EventNumber::FIRST..exit)));
+    snapshots::add_reported_origin(chain, node, &life);
+    chain.add(snapshots::last_state_reset(chain, node, &(life.start.next()..exit)));
+    chain.add(snapshots::last_mention(chain, node, &life));
+
+    // Show its earlier faults.
+    add_clock_jumps(chain, node, exit);
+    if named_loss.is_none() {
+        chain.add(chain.last_disk_damage(node, exit));
     }
-    if loss.is_none() {
-        chain.add(chain.damage(node, end));
-    }
-    chain.add(chain.stop_before(node, from));
-    chain.add(lines);
+    chain.add(chain.stop_lines_before(node, life.start));
+
+    chain.add(last_output);
 }
 
 /// Adds the end of a client that has failed by itself, and the last restart of a server before it.
-pub(super) fn add_client(chain: &mut Chain<'_>, client: NodeId) {
-    let Some(exit) = chain.last(client, &[Category::Stop], EventNumber::MAX) else { return };
+pub(super) fn explain_client_exit(chain: &mut Chain<'_>, client: NodeId) {
+    let Some(exit) = chain.last_incident(client, &[Category::Stop], EventNumber::MAX) else { return };
     if exit.event_number() != chain.end.number() {
         return;
     }
+    chain.add([chain.with_turn_input(exit.line().with_action(ActionKind::Exit)).marked_as_harm()]);
 
-    chain.add([chain.with_input(exit.line().by(ActionKind::Exit)).showing(false)]);
-    let restarts =
-        (1..=chain.evidence.servers).filter_map(|node| chain.restart(node, &(EventNumber::FIRST..exit.event_number())));
+    let before_exit = EventNumber::FIRST..exit.event_number();
+    let restarts = (1..=chain.evidence.servers).filter_map(|node| chain.last_restart(node, &before_exit));
     chain.add_restart(restarts.max_by_key(|restart| restart.event_number()));
 }
 
-/// Returns the last ends of a server that have the code and the last line of its failure, the latest first. Numbers can differ.
-fn equal_ends(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
-    let reason = |moment: EventRef, code: u32| {
-        let from = chain.life_start(node, moment.number());
-        let line = chain.output(node, &(from..moment.number())).next_back();
-        (code, line.map(|line| line.text.replace(|letter: char| letter.is_ascii_digit(), "")))
-    };
-    let own = chain.evidence.exits.iter().rev().filter(|(moment, of, _)| *of == node && *moment <= chain.end);
-    let all = own.map(|(moment, _, code)| (*moment, reason(*moment, *code)));
-    let Some((_, wanted)) = all.clone().next().filter(|(moment, _)| *moment == chain.end) else { return Vec::new() };
-    all.take_while(|(_, reason)| *reason == wanted).map(|(moment, _)| moment).collect()
+/// If a server fails again at each start, moves `chain.end` back to the first of these exits. The cause lies before it.
+fn rewind_crash_loop(chain: &mut Chain<'_>, node: NodeId) {
+    let exits = exits_with_same_reason(chain, node);
+    if let [latest, .., earliest] = exits[..] {
+        let count = ordinal(u32::try_from(exits.len()).unwrap_or(u32::MAX));
+        chain.add([Line::new(latest, '✗', &format!("S{node} ends in this way for the {count} time"))]);
+        chain.end = earliest;
+    }
 }
 
-/// Returns the last restart at which a file lost something, if the last lines in some events name that file.
-fn named_loss<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<EventNumber>) -> Option<Loss<'a>> {
-    let lines = Vec::from_iter(chain.output(node, events).rev().take(LAST_LINES));
-    let is_named = |path: &str| lines.iter().any(|line| names_file(&line.text, path));
-    let mut restarts =
-        chain.evidence.restarts.iter().rev().filter(|one| one.node == node && one.event_number() < events.end);
-    restarts.find_map(|restart| {
-        let (path, words) = restart.losses.iter().find(|(path, _)| is_named(path))?;
-        Some(Loss { restart, path, words, change: restart.undone(path).cloned() })
-    })
+/// Returns the exit at `chain.end`, and those right before it that have the same reason. The latest comes first.
+fn exits_with_same_reason(chain: &Chain<'_>, node: NodeId) -> Vec<EventRef> {
+    let exits = chain.evidence.exits.iter().rev().filter(|exit| exit.node == node && exit.moment <= chain.end);
+    let reason = match exits.clone().next() {
+        Some(latest) if latest.moment == chain.end => ExitReason::new(chain, latest),
+        _ => return Vec::new(),
+    };
+    exits.take_while(|exit| ExitReason::new(chain, exit) == reason).map(|exit| exit.moment).collect()
+}
+
+/// The parts of two exits that must be equal for them to count as the same failure.
+#[derive(PartialEq, Eq)]
+struct ExitReason {
+    code: u32,
+    /// The last line of the program without its digits, because numbers such as times can differ.
+    last_line: Option<String>,
+}
+
+impl ExitReason {
+    fn new(chain: &Chain<'_>, exit: &Exit) -> Self {
+        let life = chain.life_start(exit.node, exit.moment.number())..exit.moment.number();
+        let last_output = chain.output(exit.node, &life).next_back();
+        let last_line = last_output.map(|line| line.text.replace(|letter: char| letter.is_ascii_digit(), ""));
+        Self { code: exit.code, last_line }
+    }
+}
+
+fn add_clock_jumps(chain: &mut Chain<'_>, node: NodeId, before: EventNumber) {
+    let jumps = chain.evidence.clock_jumps.iter().filter(|jump| jump.node == node && jump.moment.number() < before);
+    for jump in jumps.rev().take(JUMPS_MAX) {
+        let text = format!("S{node}'s clock {}", clock(jump.micros, jump.drift_ppm));
+        chain.add([Line::new(jump.moment, '✗', &text)]);
+    }
+}
+
+/// Returns the latest loss of a file that a server names in its last lines in some events.
+fn loss_named_in_output<'a>(chain: &Chain<'a>, node: NodeId, events: &Range<EventNumber>) -> Option<Loss<'a>> {
+    let last_lines: Vec<_> = chain.output(node, events).rev().take(LAST_LINES).collect();
+    let restarts =
+        chain.evidence.restarts.iter().filter(|restart| restart.node == node && restart.event_number() < events.end);
+
+    for restart in restarts.rev() {
+        for (path, words) in &restart.losses {
+            if last_lines.iter().any(|line| names_file(&line.text, path)) {
+                return Some(Loss { restart, path, words, change: restart.undone(path).cloned() });
+            }
+        }
+    }
+    None
 }
 
 /// Whether a line has the path of a file, or its name. A name such as `log` is also a word, and needs its folder.
 fn names_file(line: &str, path: &str) -> bool {
-    let name = path.rsplit('/').next().unwrap_or(path);
-    let is_word = name.chars().all(|letter| letter.is_ascii_lowercase());
-    let is_part = |letter: char| letter.is_alphanumeric() || "-_./".contains(letter);
-    let is_it = |word: &str| word.rsplit('/').next() == Some(name) && (!is_word || word.contains('/'));
-    line.split(|letter| !is_part(letter)).any(|word| is_it(word.trim_end_matches('.')))
+    let file_name = path.rsplit('/').next().unwrap_or(path);
+    let needs_folder = file_name.chars().all(|letter| letter.is_ascii_lowercase());
+
+    // A dot at the end of a path belongs to the sentence.
+    let is_path_char = |letter: char| letter.is_alphanumeric() || "-_./".contains(letter);
+    let mut tokens = line.split(|letter| !is_path_char(letter)).map(|token| token.trim_end_matches('.'));
+    tokens.any(|token| token.rsplit('/').next() == Some(file_name) && (!needs_folder || token.contains('/')))
 }
 
 #[cfg(test)]

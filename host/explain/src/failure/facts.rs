@@ -1,12 +1,18 @@
-//! Chooses the lines for a rule of Raft that a program with a tap has broken.
+//! Chooses the lines for a rule of Raft that a program has broken according to its own facts.
 //!
-//! The violation has a clue for each fact that the checker compared, such as a vote or an append. Each clue becomes one line.
+//! A *fact* is a step of Raft, such as a vote or an append, that a program reports in a fixed text form. It usually
+//! comes from a *tap*, code that raftbox adds to a Raft library. The violation, a [`Breach`], has a *clue* for each
+//! fact that the checker compared. Each clue becomes one line.
+//!
+//! The [`Chain`] collects the lines of the failure's account, and has room for only a few. The clues come first. The
+//! possible causes follow: a damaged file, a missing sync, a restart, a snapshot and an election.
 
 use super::account::{Phase, Span};
 use super::chain::Chain;
-use super::{losses, reads, snapshots};
+use super::losses::{self, Loss};
+use super::{reads, snapshots};
 use crate::account_line::{ActionKind, Lane, Line};
-use crate::evidence::Output;
+use crate::evidence::{Evidence, Output};
 use crate::incident::Category;
 use crate::phrases::{appends, becomes, commits, installs, removes, takes_snapshot};
 use raftbox_abi::note::EntryKind;
@@ -15,9 +21,85 @@ use raftbox_event::{EventNumber, NodeId, names};
 use raftbox_observe::facts::{Change, RaftFact, ids};
 use std::ops::Range;
 
-/// Describes a fact, to follow the name of its machine. `name` names a node by its ID.
-fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
-    let list = |list| if ids(list).next().is_some() { names(ids(list).map(name)) } else { "(none)".into() };
+/// The line of a clue, and the server that it is about.
+struct ClueLine {
+    node: NodeId,
+    line: Line,
+}
+
+/// Adds the lines for a violation among facts. Its first clue is the step that shows it.
+pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach) {
+    let clues: Vec<ClueLine> = breach.clues.iter().filter_map(|clue| clue_line(chain.evidence, clue)).collect();
+    let Some((violating, others)) = clues.split_first() else { return };
+    let node = violating.node;
+    let violating_event = violating.line.event_number();
+    let earliest_clue = clues.iter().map(|clue| clue.line.event_number()).min().unwrap_or(breach.event);
+
+    chain.add_violating_step(node, violating.line.clone());
+    chain.add(others.iter().map(|clue| clue.line.clone()));
+
+    // The picture shows how long data was unsaved. For an entry that follows from the events, but not for a vote.
+    let lacks_sync = breach.caveats.contains(&Caveat::NoSync);
+    if lacks_sync
+        && breach.entry.is_none()
+        && let Some(vote) = chain.evidence.clue_facts.iter().rfind(|fact| saves_vote(fact, breach.term))
+    {
+        chain.spans.push(Span {
+            lane: Lane::Server(node),
+            phase: Phase::Unsaved("vote".into()),
+            from: vote.moment.number(),
+            to: Some(violating_event),
+        });
+    }
+    add_lost_file(chain, breach, node);
+
+    // A late sync has the line of its clue. A missing sync has no event, so its write stands for it.
+    let has_late_sync = breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..)));
+    if lacks_sync && !has_late_sync {
+        add_unsynced_write(chain, node, &(earliest_clue..violating_event));
+    }
+
+    // Show what can have changed the server's state between the compared facts.
+    chain.add_restart(chain.last_restart(node, &(earliest_clue..breach.event)));
+    chain.add(chain.last_disk_damage(node, breach.event).filter(|line| line.event_number() > earliest_clue));
+    snapshots::add_reported_origin(chain, node, &(breach.event..breach.event.next()));
+    chain.add_incident(chain.last_election(breach.event));
+}
+
+fn clue_line(evidence: &Evidence, clue: &Clue) -> Option<ClueLine> {
+    let (Clue::Fact(node, event) | Clue::LateSync(node, event)) = *clue else { return None };
+    let reported = evidence.clue_facts.iter().find(|fact| fact.moment.number() == event)?;
+
+    let (text, action) = match (clue, RaftFact::read(&reported.text)) {
+        (Clue::LateSync(..), _) => ("begins its next sync, which the reply does not wait for".into(), ActionKind::Sync),
+        (_, Ok(fact)) => (describe_fact(evidence, fact.change), ActionKind::Step),
+        // An event without a fact is the last moment at which a queued reply can have left.
+        (_, Err(_)) => ("has sent that reply by now".into(), ActionKind::Send),
+    };
+    let line = Line::new(reported.moment, '·', &format!("S{node} {text}")).with_action(action);
+    Some(ClueLine { node, line })
+}
+
+/// Returns the name of the machine, such as `S2`, to which the programs have given this ID.
+fn server_name(evidence: &Evidence, raft_id: &str) -> String {
+    match evidence.machines_by_raft_id.get(raft_id) {
+        Some(machine) => format!("S{machine}"),
+        None => format!("node {raft_id}"),
+    }
+}
+
+/// Returns the names of the machines in a fact's list of IDs.
+fn server_names(evidence: &Evidence, raft_ids: &str) -> String {
+    if ids(raft_ids).next().is_none() {
+        return "(none)".into();
+    }
+    names(ids(raft_ids).map(|raft_id| server_name(evidence, raft_id)))
+}
+
+/// Describes a fact, to follow the name of its machine.
+fn describe_fact(evidence: &Evidence, change: Change<'_>) -> String {
+    let name = |raft_id| server_name(evidence, raft_id);
+    let list = |raft_ids| server_names(evidence, raft_ids);
     match change {
         Change::Start(start) => {
             let (index, term) = start.last;
@@ -51,88 +133,49 @@ fn words(change: Change<'_>, name: &dyn Fn(&str) -> String) -> String {
     }
 }
 
-/// Returns the line of a clue. An event without a fact is the last moment at which a queued reply can have left.
-fn line(chain: &Chain<'_>, clue: &Clue) -> Option<(NodeId, Line)> {
-    let evidence = chain.evidence;
-    let (Clue::Fact(node, event) | Clue::LateSync(node, event)) = *clue else { return None };
-    let Output { moment, text, .. } = evidence.facts.iter().find(|fact| fact.moment.number() == event)?;
-    let name =
-        |id: &str| evidence.machines.get(id).map_or_else(|| format!("node {id}"), |machine| format!("S{machine}"));
-    let (text, action) = match (clue, RaftFact::read(text)) {
-        (Clue::LateSync(..), _) => ("begins its next sync, which the reply does not wait for".into(), ActionKind::Sync),
-        (_, Ok(fact)) => (words(fact.change, &name), ActionKind::Step),
-        (_, Err(_)) => ("has sent that reply by now".into(), ActionKind::Send),
-    };
-    Some((node, Line::new(*moment, '·', &format!("S{node} {text}")).by(action)))
-}
-
-/// Adds the facts of a violation, its own first, and the last restart of its server since the others.
-pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach) {
-    let lines = Vec::from_iter(breach.clues.iter().filter_map(|clue| line(chain, clue)));
-    let Some(((node, own), others)) = lines.split_first() else { return };
-    chain.show(*node, own.clone());
-    chain.add(others.iter().map(|(_, line)| line.clone()));
-    // The span of an entry follows from the events, but they do not say when a vote is on disk.
-    let is_vote = |fact: RaftFact<'_>| match fact.change {
-        Change::Term { term, vote } => Some(term) == breach.term && vote.is_some_and(|vote| !vote.is_empty()),
+/// Whether a fact says that its server begins to save a vote in this term.
+fn saves_vote(fact: &Output, wanted_term: Option<u64>) -> bool {
+    match RaftFact::read(&fact.text).map(|fact| fact.change) {
+        Ok(Change::Term { term, vote: Some(vote) }) => Some(term) == wanted_term && !vote.is_empty(),
         _ => false,
-    };
-    let saved = chain.evidence.facts.iter().rfind(|fact| RaftFact::read(&fact.text).is_ok_and(is_vote));
-    if breach.caveats.contains(&Caveat::NoSync)
-        && breach.entry.is_none()
-        && let Some(saved) = saved
-    {
-        let phase = Phase::Unsaved("vote".into());
-        chain.spans.push(Span {
-            lane: Lane::Server(*node),
-            phase,
-            from: saved.moment.number(),
-            to: Some(own.event_number()),
-        });
     }
-    add_lost_file(chain, breach, *node);
-    let since = lines.iter().map(|(_, line)| line.event_number()).min().unwrap_or(breach.event);
-    if breach.caveats.contains(&Caveat::NoSync) && !breach.clues.iter().any(|clue| matches!(clue, Clue::LateSync(..))) {
-        add_unsynced_write(chain, *node, &(since..own.event_number()));
-    }
-    chain.add_restart(chain.restart(*node, &(since..breach.event)));
-    chain.add(chain.damage(*node, breach.event).filter(|line| line.event_number() > since));
-    snapshots::add(chain, *node, &(breach.event..breach.event.next()));
-    chain.add_incident(chain.election(breach.event));
 }
 
-/// Adds the last write in the events before an early reply that was not on disk at their end. A missing sync has no line of its own.
+/// Whether a fact is about data that must reach the disk.
+fn saves_data(fact: &Output) -> bool {
+    let change = RaftFact::read(&fact.text).map(|fact| fact.change);
+    matches!(change, Ok(Change::Term { .. } | Change::Append { .. } | Change::Install { .. }))
+}
+
+/// Adds the last write in `events` that was not on disk at their end, when the server replied.
 fn add_unsynced_write(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
-    let writes = chain.evidence.traffic.writes(node, events);
+    let writes = chain.evidence.disk_writes.by_node(node, events);
     let unsynced = writes.filter(|write| write.synced.is_none_or(|synced| synced > events.end));
-    let line = unsynced.max_by_key(|write| write.moment.number()).map(|write| {
-        let text = format!("S{node} writes to {}, but no sync saves that before the reply", write.path);
-        Line::new(write.moment, '·', &text).by(ActionKind::Write)
-    });
-    chain.add(line);
+    let Some(write) = unsynced.max_by_key(|write| write.moment.number()) else { return };
+
+    let text = format!("S{node} writes to {}, but no sync saves that before the reply", write.path);
+    chain.add([Line::new(write.moment, '·', &text).with_action(ActionKind::Write)]);
 }
 
 /// If the violation is the state that a server starts with, adds the damaged file that it has read.
-///
-/// The change that the crash has undone is the wrong step if no other file comes into question, and the server had synced the missing
-/// data to this one.
 fn add_lost_file(chain: &mut Chain<'_>, breach: &Breach, node: NodeId) {
-    let evidence = chain.evidence;
-    let read = reads::losses_read(chain, node);
-    let saves = |fact: RaftFact<'_>| {
-        matches!(fact.change, Change::Term { .. } | Change::Append { .. } | Change::Install { .. })
-    };
-    let saved = evidence.facts.iter().rfind(|fact| fact.node == node && RaftFact::read(&fact.text).is_ok_and(saves));
-
+    let damaged_files = reads::losses_read(chain, node);
     if !breach.is_wrong_step
-        && let Some(saved) = saved
-        && let Some(loss) = read.iter().find_map(|one| {
-            losses::of_fact(evidence, saved.moment.number(), one.restart).filter(|loss| loss.path == one.path)
-        })
+        && let Some(loss) = loss_of_saved_data(chain.evidence, node, &damaged_files)
     {
-        let has_other_cause = read.len() > 1 || chain.last(node, &[Category::Disk], breach.event).is_some();
-        losses::add(chain, &loss, &[], !has_other_cause);
+        // The change that the crash has undone is the wrong step, unless another file or the disk can be to blame.
+        let has_disk_fault = chain.last_incident(node, &[Category::Disk], breach.event).is_some();
+        let is_wrong_step = damaged_files.len() == 1 && !has_disk_fault;
+        losses::add(chain, &loss, &[], is_wrong_step);
     } else {
-        reads::add(chain, &read);
+        reads::add(chain, &damaged_files);
     }
+}
+
+/// Returns the loss of the damaged file to which a server had synced the data that it lacks.
+fn loss_of_saved_data<'a>(evidence: &Evidence, node: NodeId, damaged_files: &[Loss<'a>]) -> Option<Loss<'a>> {
+    let saved = evidence.clue_facts.iter().rfind(|fact| fact.node == node && saves_data(fact))?;
+    damaged_files.iter().find_map(|damaged| {
+        losses::find_for_fact(evidence, saved.moment.number(), damaged.restart).filter(|loss| loss.path == damaged.path)
+    })
 }

@@ -21,7 +21,7 @@ pub(super) struct Loss<'a> {
 
 /// Returns the loss of a write at a restart, if that has taken it away.
 fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Option<Loss<'a>> {
-    let naming = |file| evidence.traffic.naming(restart.node, file, restart.event_number());
+    let naming = |file| evidence.disk_writes.last_naming(restart.node, file, restart.event_number());
     // A rename can have given the file another path since the write.
     let own = naming(write.file);
     let (path, words) = restart.losses.iter().find(|(path, _)| path == own.map_or(&write.path, |own| &own.path))?;
@@ -35,7 +35,11 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
         Some(found) if found.file == write.file => {
             // The server has cut the data off, to write the file again. A file that is longer than before has lost that cut instead.
             let is_cut = undone.moment > write.moment
-                && evidence.traffic.truncates.get(&undone.moment.number()).is_some_and(|size| *size < write.bytes.end)
+                && evidence
+                    .disk_writes
+                    .truncates
+                    .get(&undone.moment.number())
+                    .is_some_and(|size| *size < write.bytes.end)
                 && restart.before.iter().any(|before| before.file == found.file && before.size >= found.size);
             if undone.moment <= write.moment && restart.lost.iter().any(is_lost) {
                 Change { moment: write.moment, path: write.path.clone(), kind: ChangeKind::Write }
@@ -62,13 +66,13 @@ fn undoing<'a>(evidence: &Evidence, write: &Write, restart: &'a Restart) -> Opti
 }
 
 /// Follows a fact to the file that held its data. Returns the loss if a restart has undone all that the next sync saved.
-pub(super) fn of_fact<'a>(evidence: &Evidence, fact: EventNumber, restart: &'a Restart) -> Option<Loss<'a>> {
+pub(super) fn find_for_fact<'a>(evidence: &Evidence, fact: EventNumber, restart: &'a Restart) -> Option<Loss<'a>> {
     if evidence.lying_disks.contains(&restart.node) {
         return None;
     }
 
     let events = fact..restart.event_number();
-    let writes = evidence.traffic.writes(restart.node, &events);
+    let writes = evidence.disk_writes.by_node(restart.node, &events);
     let synced = writes.clone().filter_map(|write| write.synced).min()?;
     let saved = writes.filter(|write| write.synced == Some(synced));
     let lost: Vec<_> = saved.map(|write| undoing(evidence, write, restart)).collect::<Option<_>>()?;
@@ -87,7 +91,7 @@ pub(super) fn add_if_lost(
     let (mut copies, mut losses) = (0, Vec::new());
     for node in 1..=evidence.servers {
         // If the server has synced a file, its other files do not hold the data.
-        let mut writes = Vec::from_iter(evidence.traffic.writes(node, events));
+        let mut writes = Vec::from_iter(evidence.disk_writes.by_node(node, events));
         let synced = Vec::from_iter(writes.iter().filter(|write| write.synced.is_some()).map(|write| write.file));
         writes.retain(|write| synced.is_empty() || synced.contains(&write.file));
         let Some(last) = writes.last() else { continue };
@@ -122,7 +126,9 @@ pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], 
     let Restart { node, event: (event, at), .. } = *loss.restart;
     chain.suspect = Some(node);
     let restart = Line::new(EventRef { event, at }, '▲', &format!("S{node} restarts; {} {}", loss.path, loss.words));
-    chain.insert(restart.with(others.iter().map(|other| format!("S{} loses its copy too", other.restart.node))));
+    chain.add_first(
+        restart.with_clauses(others.iter().map(|other| format!("S{} loses its copy too", other.restart.node))),
+    );
     for Loss { restart, change, .. } in others.iter().chain([&loss]) {
         let Some(change) = change else { continue };
         let (action, verb, data, unsaved) = match change.kind {
@@ -132,15 +138,15 @@ pub(super) fn add(chain: &mut Chain<'_>, loss: &Loss<'_>, others: &[&Loss<'_>], 
             ChangeKind::Create => (ActionKind::Create, "creates", "name", "of the folder saves that"),
             ChangeKind::Rename => (ActionKind::Rename, "renames a file to", "rename", "of the folder saves that"),
         };
-        let stop = chain.stop_before(restart.node, restart.event_number());
+        let stop = chain.stop_lines_before(restart.node, restart.event_number());
         let (from, to) =
             (change.moment.number(), Some(stop.first().map_or(restart.event_number(), Line::event_number)));
         chain.spans.push(Span { lane: Lane::Server(restart.node), phase: Phase::Unsaved(data.into()), from, to });
         if restart.node == node {
             let text = format!("S{node} {verb} {}, but no sync {unsaved}", change.path);
-            let line = Line::new(change.moment, '·', &text).by(action);
-            chain.insert(if is_wrong { line.showing(true) } else { line });
+            let line = Line::new(change.moment, '·', &text).with_action(action);
+            chain.add_first(if is_wrong { line.showing(true) } else { line });
         }
     }
-    chain.add(chain.stop_before(node, loss.restart.event_number()));
+    chain.add(chain.stop_lines_before(node, loss.restart.event_number()));
 }

@@ -1,6 +1,7 @@
 //! Chooses the lines for a cluster of programs whose members, addresses or versions change.
 
 use super::chain::Chain;
+use super::snapshots;
 use crate::account_line::Line;
 use crate::incident::Category;
 use crate::phrases::node_names;
@@ -9,7 +10,7 @@ use raftbox_event::{EventNumber, NodeId};
 
 /// Adds the last members, the last action of the operator, and that on each of the machines in the violation. With several versions,
 /// adds their last starts.
-pub(super) fn add(chain: &mut Chain<'_>, machines: &[NodeId]) {
+pub(super) fn add_last_changes(chain: &mut Chain<'_>, machines: &[NodeId]) {
     chain.add(Vec::from_iter((1..=chain.evidence.servers).filter_map(|node| unnoticed_move(chain, node))));
     chain.add_incident(
         chain
@@ -20,9 +21,9 @@ pub(super) fn add(chain: &mut Chain<'_>, machines: &[NodeId]) {
         chain.incidents(EventNumber::FIRST..EventNumber::MAX).rfind(|incident| incident.category == Category::Members),
     );
     for node in machines.iter().copied().take(2) {
-        chain.add_incident(chain.last(node, &[Category::Members], EventNumber::MAX));
+        chain.add_incident(chain.last_incident(node, &[Category::Members], EventNumber::MAX));
         if chain.evidence.has_versions {
-            chain.add_incident(chain.last(node, &[Category::Restart], EventNumber::MAX));
+            chain.add_incident(chain.last_incident(node, &[Category::Restart], EventNumber::MAX));
         }
     }
 }
@@ -36,7 +37,7 @@ fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
     let (traffic, moved) = (&chain.evidence.traffic, incident.event_number());
     let is_unaware = |peer: &NodeId| {
         let life = chain.life_start(*peer, EventNumber::MAX);
-        chain.last(*peer, &[Category::Stop], EventNumber::MAX).is_none_or(|stop| stop.event_number() < life)
+        chain.last_incident(*peer, &[Category::Stop], EventNumber::MAX).is_none_or(|stop| stop.event_number() < life)
             && traffic.connects(*peer, node, &(life..moved))
             && !traffic.connects(*peer, node, &(moved..chain.end.number()))
     };
@@ -44,17 +45,21 @@ fn unnoticed_move(chain: &Chain<'_>, node: NodeId) -> Option<Line> {
     if peers.is_empty() {
         return None;
     }
-    Some(incident.line().with([format!("no connection to it comes from {}, only to the old one", node_names(&peers))]))
+    Some(
+        incident
+            .line()
+            .with_clauses([format!("no connection to it comes from {}, only to the old one", node_names(&peers))]),
+    )
 }
 
 /// Adds the steps that can have given a server a wrong list of members: its last snapshot and its last restart, and a cut and
 /// an election during the last change.
-pub(super) fn add_list(chain: &mut Chain<'_>, node: NodeId) {
+pub(super) fn explain_wrong_list(chain: &mut Chain<'_>, node: NodeId) {
     let run = EventNumber::FIRST..chain.end.number();
-    chain.add_state(node, &run);
-    chain.add(chain.snapshot(node, &run));
+    snapshots::add_state_origin(chain, node, &run);
+    chain.add(snapshots::last_mention(chain, node, &run));
     if let Some(incident) = chain.incidents(run).rfind(|incident| incident.category == Category::Members) {
-        let cut = chain.cut(incident.event_number());
+        let cut = chain.cut_in_force(incident.event_number());
         let since = incident.event_number().min(cut.as_ref().map_or(EventNumber::MAX, Line::event_number));
         chain.add(cut);
         chain.add_incident(

@@ -42,8 +42,8 @@ pub(super) fn losses_read<'a>(chain: &Chain<'a>, node: NodeId) -> Vec<Loss<'a>> 
             });
             let is_changed = later.any(|later| identity(later, path) != identity(restart, path))
                 || evidence
-                    .traffic
-                    .writes(node, &(restart.event_number()..life.start))
+                    .disk_writes
+                    .by_node(node, &(restart.event_number()..life.start))
                     .any(|write| write.path == *path);
             if !is_changed && let Some(rank) = reads.iter().position(|read| meets(read, restart, path)) {
                 found.push((rank, Loss { restart, path, words, change: restart.undone(path).cloned() }));
@@ -71,6 +71,6 @@ pub(super) fn add(chain: &mut Chain<'_>, read: &[Loss<'_>]) {
         clauses.push(format!("it also meets a loss in {paths}"));
     }
     if let Some(line) = chain.lines.iter_mut().find(|line| line.event_number() == loss.restart.event_number()) {
-        *line = line.clone().with(clauses);
+        *line = line.clone().with_clauses(clauses);
     }
 }

@@ -1,6 +1,13 @@
-//! Chooses the lines for a violation in the output of servers: two leaders, two states, a term that falls, or a false assertion.
+//! Chooses the lines for a violation in the output of servers: two leaders, two states, a falling term, or an
+//! assertion.
+//!
+//! A checker has compared printed lines, and the violation, a [`Breach`], has a *clue* for each. The output does not
+//! say why they disagree. So the account quotes them, and adds the usual causes: snapshots, restarts, elections and
+//! damaged disks. Most of these are [`Incident`]s, the sentences about faults and changes of state.
+//!
+//! The [`Chain`] collects the lines of the account, and has room for only a few. So the most important ones come first.
 
-use super::chain::{Chain, quoted};
+use super::chain::{Chain, quote_output};
 use super::snapshots;
 use crate::account_line::{ActionKind, Line};
 use crate::incident::{Category, Incident};
@@ -9,34 +16,115 @@ use raftbox_check::{Breach, Clue, assertions};
 use raftbox_event::{EventNumber, NodeId};
 use std::ops::Range;
 
-/// Returns a line that a checker has read, with the input of its turn.
-fn report(chain: &Chain<'_>, node: NodeId, event: EventNumber) -> Option<Line> {
-    let printed = chain.printed(node, event)?;
-    let mut line = match chain.incidents(event..event.next()).next() {
-        // The story has an assertion in words.
-        Some(incident) if assertions::start(&printed.text).is_some() => incident.line(),
-        _ => quoted(printed),
-    };
-    if chain.role(node, event).is_some_and(|role| role.category == Category::Leads) {
-        line = line.with(["it leads".into()]);
+/// A printed line that a checker has read.
+#[derive(Clone, Copy)]
+struct ComparedLine {
+    node: NodeId,
+    event: EventNumber,
+}
+
+/// Adds the lines that the checker has compared, and the origin of each server's state.
+pub(super) fn explain(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
+    let compared = compared_lines(breach, culprit);
+    let violating = compared[compared.len() - 1];
+    let between = compared[0].event..violating.event;
+
+    if let Some(line) = quote_compared_line(chain, violating) {
+        chain.add_violating_step(violating.node, line);
     }
-    Some(chain.with_input(line.by(ActionKind::Log)))
+    for &line in &compared {
+        chain.add(quote_compared_line(chain, line));
+    }
+
+    // If the line breaks a rule by itself, the other servers do not matter.
+    if breach.is_wrong_step {
+        chain.add_restart(chain.last_restart(violating.node, &between));
+        return;
+    }
+
+    // A line that another server has confirmed is right. Any other can come from the server's last snapshot or restart.
+    let doubtful: Vec<_> = compared.into_iter().rev().filter(|line| !is_confirmed(breach, *line)).collect();
+    for line in &doubtful {
+        snapshots::add_reported_origin(chain, line.node, &(EventNumber::FIRST..line.event));
+    }
+    for line in &doubtful {
+        snapshots::add_state_origin(chain, line.node, &(EventNumber::FIRST..line.event));
+    }
+
+    // A leader that was elected between the compared lines can have replaced an entry.
+    let last_election = chain.last_election(between.end);
+    chain.add_incident(last_election);
+    chain.add_incident(chain.last_election(between.start));
+    add_any_restart(chain, between.clone());
+    if let Some(election) = last_election
+        && election.event_number() > between.start
+    {
+        add_probable_votes(chain, election);
+    }
+
+    for ComparedLine { node, event } in doubtful {
+        chain.add(chain.last_disk_damage(node, event));
+        let since_start = chain.life_start(node, event)..event;
+        chain.add(chain.last_problem_line(node, &since_start));
+    }
+}
+
+/// Returns at least one line. The culprit's is the last.
+fn compared_lines(breach: &Breach, culprit: NodeId) -> Vec<ComparedLine> {
+    let mut lines = Vec::new();
+    for clue in &breach.clues {
+        if let Clue::Printed(node, event) = *clue {
+            lines.push(ComparedLine { node, event });
+        }
+    }
+
+    if lines.is_empty() {
+        lines.push(ComparedLine { node: culprit, event: breach.event });
+    }
+    lines
+}
+
+/// Whether another server has printed the same state hash as this line, or as a later line of its server.
+fn is_confirmed(breach: &Breach, line: ComparedLine) -> bool {
+    breach.clues.iter().any(|clue| match *clue {
+        Clue::Confirmed(node, until) => node == line.node && until >= line.event,
+        _ => false,
+    })
+}
+
+/// Quotes a line, and says whether its server led and which input it reacted to.
+fn quote_compared_line(chain: &Chain<'_>, ComparedLine { node, event }: ComparedLine) -> Option<Line> {
+    let printed = chain.line_printed_in(node, event)?;
+    let mut line = match chain.incidents(event..event.next()).next() {
+        // The incident has an assertion in plain words.
+        Some(incident) if assertions::start(&printed.text).is_some() => incident.line(),
+        _ => quote_output(printed),
+    };
+
+    if chain.last_role(node, event).is_some_and(|role| role.category == Category::Leads) {
+        line = line.with_clauses(["it leads".into()]);
+    }
+    Some(chain.with_turn_input(line.with_action(ActionKind::Log)))
 }
 
 /// Adds the elections of a term that two servers have led.
-pub(super) fn add_elections(chain: &mut Chain<'_>, term: u64) {
-    let all = chain
+pub(super) fn explain_two_leaders(chain: &mut Chain<'_>, term: u64) {
+    let mut elections = chain
         .incidents(EventNumber::FIRST..EventNumber::MAX)
         .filter(|incident| incident.topic == Topic::Leadership { term: Some(term) });
-    let (Some(first), Some(last)) = (all.clone().next(), all.clone().next_back()) else { return };
+    let Some(first) = elections.next() else { return };
+    let last = elections.next_back().unwrap_or(first);
+
+    // The restart comes first, so that its server becomes the suspect, and not the second leader.
     add_any_restart(chain, first.event_number()..last.event_number());
-    chain.show(last.node, chain.with_input(last.line().by(ActionKind::Log)));
-    chain.add([chain.with_input(first.line())]);
-    add_votes(chain, last);
-    for Incident { node, entry, .. } in [first, last] {
-        chain.add_incident(chain.last(*node, &[Category::State, Category::Restart], entry.event_number()));
+    chain.add_violating_step(last.node, chain.with_turn_input(last.line().with_action(ActionKind::Log)));
+    chain.add([chain.with_turn_input(first.line())]);
+
+    add_probable_votes(chain, last);
+    for election in [first, last] {
+        chain.add_incident(state_before_election(chain, election));
     }
-    chain.add(chain.cut(last.event_number()));
+    chain.add(chain.cut_in_force(last.event_number()));
 }
 
 /// Adds the last restart of any server in some events. That server can have forgotten a vote or an entry.
@@ -46,57 +134,23 @@ fn add_any_restart(chain: &mut Chain<'_>, events: Range<EventNumber>) {
     chain.add_restart(restart);
 }
 
-/// Adds the last message of each server to a new leader, since that has last reported another state.
-fn add_votes(chain: &mut Chain<'_>, Incident { node, entry, .. }: &Incident) {
-    let evidence = chain.evidence;
-    let began = chain.last(*node, &[Category::State, Category::Restart], entry.event_number());
-    let events = began.map_or(EventNumber::FIRST, Incident::event_number)..entry.event_number();
-    chain.add((1..=evidence.servers).filter_map(|voter| {
-        let message =
-            evidence.traffic.arrived(&events).rfind(|one| one.has_data && (one.from, one.to) == (voter, *node))?;
-        Some(message.line().with(["it is its last one before that election".into()]))
-    }));
+/// Returns the last restart or other state of a new leader, usually the start of its campaign.
+fn state_before_election<'a>(chain: &Chain<'a>, election: &Incident) -> Option<&'a Incident> {
+    chain.last_incident(election.node, &[Category::State, Category::Restart], election.event_number())
 }
 
-/// Adds the lines that the checker has compared, and the source of each server's state. The culprit's line is the last clue.
-pub(super) fn add(chain: &mut Chain<'_>, breach: &Breach, culprit: NodeId) {
-    let printed = |clue: &Clue| if let Clue::Printed(node, event) = *clue { Some((node, event)) } else { None };
-    let mut all = Vec::from_iter(breach.clues.iter().filter_map(printed));
-    if all.is_empty() {
-        all.push((culprit, breach.event));
-    }
-    let (_, first) = all[0];
-    let (node, event) = all[all.len() - 1];
-    if let Some(line) = report(chain, node, event) {
-        chain.show(node, line);
-    }
-    chain.add(Vec::from_iter(all.iter().filter_map(|(node, event)| report(chain, *node, *event))));
-    if breach.is_wrong_step {
-        return chain.add_restart(chain.restart(node, &(first..event)));
-    }
-    // A line that another server has confirmed is right. Any other can come from the server's last snapshot or restart.
-    let is_confirmed = |&(node, event): &(NodeId, EventNumber)| {
-        breach.clues.iter().any(|clue| matches!(*clue, Clue::Confirmed(of, until) if of == node && until >= event))
-    };
-    all.retain(|line| !is_confirmed(line));
-    for &(node, event) in all.iter().rev() {
-        snapshots::add(chain, node, &(EventNumber::FIRST..event));
-    }
-    for &(node, event) in all.iter().rev() {
-        chain.add_state(node, &(EventNumber::FIRST..event));
-    }
-    let election = chain.election(event);
-    chain.add_incident(election);
-    chain.add_incident(chain.election(first));
-    add_any_restart(chain, first..event);
-    // A leader that was elected between the compared lines can have replaced an entry.
-    if let Some(election) = election
-        && election.event_number() > first
-    {
-        add_votes(chain, election);
-    }
-    for (node, event) in all.into_iter().rev() {
-        chain.add(chain.damage(node, event));
-        chain.add(chain.problem(node, &(chain.life_start(node, event)..event)));
+/// Adds the last message of each server to a new leader during its campaign. raftbox cannot tell whether it is a vote.
+fn add_probable_votes(chain: &mut Chain<'_>, election: &Incident) {
+    let evidence = chain.evidence;
+    let campaign_start = state_before_election(chain, election).map_or(EventNumber::FIRST, Incident::event_number);
+    let campaign = campaign_start..election.event_number();
+
+    for voter in 1..=evidence.servers {
+        let mut arrivals = evidence.traffic.arrived_in(&campaign);
+        let last_message =
+            arrivals.rfind(|message| message.has_data && message.from == voter && message.to == election.node);
+        if let Some(message) = last_message {
+            chain.add([message.line().with_clauses(["it is its last one before that election".into()])]);
+        }
     }
 }

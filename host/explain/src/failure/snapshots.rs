@@ -1,15 +1,21 @@
 //! Follows the state of a program back through its snapshot: who restored it, who installed it, and who took it.
+//!
+//! Some programs report *facts*, steps of Raft in a fixed text form, which have the index of each snapshot. For the
+//! others, this file searches the output for words such as "snapshot" and "install".
 
-use super::chain::Chain;
+use super::chain::{Chain, contains_any, quote_output};
 use crate::account_line::{ActionKind, Line};
 use crate::evidence::Output;
+use crate::incident::Incident;
 use crate::phrases::{installs, takes_snapshot};
-use raftbox_event::{EventNumber, NodeId, is_server};
+use raftbox_event::{EventNumber, Micros, NodeId, is_server};
 use raftbox_observe::facts::{Change, RaftFact};
 use std::ops::Range;
 
 /// The most lines about one snapshot.
 const STEPS_MAX: usize = 3;
+/// A line with `snapshot` and one of these words says that a server takes its state from a snapshot.
+const INSTALL_WORDS: [&str; 5] = ["install", "restor", "load", "recover", "appl"];
 
 /// A fact, with its machine and its event.
 type Reported<'a> = (&'a Output, RaftFact<'a>);
@@ -37,7 +43,7 @@ fn origin<'a>(chain: &Chain<'a>, &(output, fact): &Reported<'a>) -> Option<Repor
 
     // Several servers can have a snapshot up to one index, but only a leader sends it.
     let mut of_peers = copies.filter(|(other, _)| other.node != output.node);
-    let leader = chain.election(output.moment.number()).map(|election| election.node);
+    let leader = chain.last_election(output.moment.number()).map(|election| election.node);
     of_peers.clone().find(|(other, _)| Some(other.node) == leader).or_else(|| of_peers.next())
 }
 
@@ -48,11 +54,11 @@ fn line((output, fact): Reported<'_>) -> Option<Line> {
         Change::Snapshot { index, term } => takes_snapshot(index, term),
         _ => return None,
     };
-    Some(Line::new(output.moment, '·', &format!("S{} {words}", output.node)).by(ActionKind::Step))
+    Some(Line::new(output.moment, '·', &format!("S{} {words}", output.node)).with_action(ActionKind::Step))
 }
 
-/// Adds the way of the snapshot from which a server has its state, if its facts say that it got that state in some events.
-pub(super) fn add(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
+/// Adds the way of a server's snapshot, if its facts say that it took its state from one in some events.
+pub(super) fn add_reported_origin(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
     let last = facts_before(chain, events.end)
         .take_while(|(output, _)| events.contains(&output.moment.number()))
         .find(|(output, fact)| output.node == node && !matches!(fact.change, Change::Snapshot { .. }));
@@ -65,8 +71,48 @@ pub(super) fn add(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumbe
     chain.add(lines);
 }
 
-/// For servers without facts: returns the last line about a snapshot from the server whose snapshot `node` has logged in an event.
-pub(super) fn logged_origin(chain: &Chain<'_>, node: NodeId, event: EventNumber) -> Option<Line> {
+/// Adds all that has given a server its state in some events: a snapshot with its origin, and a restart with its stop.
+pub(super) fn add_state_origin(chain: &mut Chain<'_>, node: NodeId, events: &Range<EventNumber>) {
+    add_reported_origin(chain, node, events);
+
+    // A library that reports facts also logs its snapshot, in the same instant. One line about it is enough.
+    let reset = last_state_reset(chain, node, events).filter(|line| !reports_install_at(chain, node, line.at));
+    let logged_install = reset.as_ref().and_then(|line| chain.line_printed_in(node, line.event_number()));
+    chain.add(reset);
+    chain.add_restart(chain.last_restart(node, events));
+    if let Some(install) = logged_install {
+        chain.add(logged_origin(chain, node, install.moment.number()));
+    }
+}
+
+fn reports_install_at(chain: &Chain<'_>, node: NodeId, at: Micros) -> bool {
+    facts_before(chain, EventNumber::MAX).any(|(output, fact)| {
+        output.node == node && output.moment.at == at && matches!(fact.change, Change::Install { .. })
+    })
+}
+
+/// Returns the last step in some events that has replaced a server's state: a restart, or a later snapshot in its log.
+pub(super) fn last_state_reset(chain: &Chain<'_>, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
+    let restart = chain.last_restart(node, events);
+    let life = restart.map_or(events.start, Incident::event_number)..events.end;
+    let install =
+        chain.output(node, &life).rfind(|line| contains_any(line, &["snapshot"]) && contains_any(line, &INSTALL_WORDS));
+    match install {
+        Some(line) => Some(chain.with_turn_input(quote_output(line).with_action(ActionKind::Log))),
+        None => restart.map(Incident::line),
+    }
+}
+
+/// Returns the last line of a server about any snapshot in some events.
+pub(super) fn last_mention(chain: &Chain<'_>, node: NodeId, events: &Range<EventNumber>) -> Option<Line> {
+    let line = chain.output(node, events).rfind(|line| contains_any(line, &["snapshot"]))?;
+    Some(quote_output(line).with_action(ActionKind::Log))
+}
+
+/// Returns the last line about a snapshot from the server whose snapshot `node` has logged in an event.
+///
+/// That is a guess, so it is only for servers without facts.
+fn logged_origin(chain: &Chain<'_>, node: NodeId, event: EventNumber) -> Option<Line> {
     if !chain.evidence.state_facts.is_empty() {
         return None;
     }
@@ -74,10 +120,10 @@ pub(super) fn logged_origin(chain: &Chain<'_>, node: NodeId, event: EventNumber)
     // A server that has heard from no other one can only have restored its own snapshot.
     let life = chain.life_start(node, event)..event;
     let has_heard =
-        chain.evidence.traffic.arrived(&life).any(|one| one.to == node && is_server(one.from) && one.has_data);
+        chain.evidence.traffic.arrived_in(&life).any(|one| one.to == node && is_server(one.from) && one.has_data);
     if has_heard {
-        chain.snapshot(chain.election(event)?.node, &(EventNumber::FIRST..event))
+        last_mention(chain, chain.last_election(event)?.node, &(EventNumber::FIRST..event))
     } else {
-        chain.snapshot(node, &(EventNumber::FIRST..life.start))
+        last_mention(chain, node, &(EventNumber::FIRST..life.start))
     }
 }

@@ -1,9 +1,18 @@
-//! Adds places in the user's source to an account: the stack of each action, the code around it, and the stacks of a standstill.
+//! Adds the user's source to the account of a failure: call stacks, and the code around each call.
 //!
-//! The caller runs the seed again, records the stacks of the events in [`FailureAccount::wanted_stacks`], and passes them back.
+//! A line of an account names *actions*, such as a write or a reply, by their events. Events have no stacks. So the
+//! caller runs the seed again, records the stacks of [`FailureAccount::wanted_stacks`], and passes them back.
 //!
-//! The innermost call of a stack often only prints, or writes to a socket. So each stack has one *deciding* call, which the picture names.
-//! `wanted` chooses other stacks of the run, and `compare` finds that call with them.
+//! The innermost call of a stack often only prints, or writes to a socket. So each stack has one *deciding* call, which
+//! the picture names. `wanted` chooses other stacks of the run, and `compare` finds that call with them. For example, a
+//! server has sent its vote before it saved it:
+//!
+//! ```text
+//! the reply   write:124 ← send:66 ← vote:81 ← run:9
+//! the write               save:60 ← vote:82 ← run:9
+//! ```
+//!
+//! The stacks part in `vote`, so that function has put the two actions in their order. The deciding call is `vote:81`.
 
 mod compare;
 mod wanted;
@@ -17,72 +26,101 @@ use raftbox_event::{EventNumber, printable};
 use raftbox_observe::source::{Frame, Sources, Stack};
 use std::collections::BTreeMap;
 
-/// The lines of an excerpt before and after its own one, and the most characters of each.
-const AROUND: u32 = 4;
-const CODE_MAX: usize = 200;
+/// The number of lines in an excerpt before the call, and after it.
+const CONTEXT_LINES: u32 = 4;
+/// The most characters in a line of an excerpt.
+const CODE_WIDTH_MAX: usize = 200;
 /// The most calls that a stack shows, unless its deciding call is further out.
 pub(super) const FRAMES_MAX: usize = 4;
 
-/// Returns the place of an action, if its stack says anything about the decision.
-fn source_of(action: ActionKind, event: EventNumber, wanted: &WantedStacks, sources: &Sources) -> Option<Source> {
-    let Stack { frames, is_earlier } = sources.stacks.get(&event)?;
-    let stacks_in = |compared: &BTreeMap<EventNumber, Vec<EventNumber>>| {
-        let stacks = compared.get(&event).into_iter().flatten().filter_map(|other| sources.stacks.get(other));
-        Vec::from_iter(stacks.map(|stack| &stack.frames[..])).into_iter()
-    };
+/// Returns the stack of an action with its deciding call, unless the stack says nothing about the decision.
+fn locate_action(action: ActionKind, event: EventNumber, wanted: &WantedStacks, sources: &Sources) -> Option<Source> {
+    let stack = sources.stacks.get(&event)?;
 
-    // The user's print function is left out. The calls of a library with a tap stay, because they also change its state.
-    let reporting = compare::reporting_calls(frames, stacks_in(&wanted.other_kinds));
-    let omitted = frames[..reporting].iter().take_while(|frame| !frame.in_dependency).count();
-    let frames = &frames[omitted..];
+    // The innermost calls that reports of other kinds share only pass a report on. Of these, the user's print function
+    // is left out. The calls of a library stay, because they also change its state.
+    let reporting_count =
+        compare::reporting_calls(&stack.frames, stacks_to_compare(&wanted.other_kinds, event, sources));
+    let omitted_count = stack.frames[..reporting_count].iter().take_while(|frame| !frame.in_dependency).count();
+    let frames = &stack.frames[omitted_count..];
 
-    let parting = stacks_in(&wanted.ordered_with).filter_map(|other| compare::parting_call(frames, other)).min();
-    let differing = stacks_in(&wanted.earlier_logs).filter_map(|other| compare::shared_calls(frames, other)).max();
-    let own = frames.iter().position(|frame| !frame.in_dependency);
-    let deciding = match (parting.or(differing), action) {
+    // The candidates for the deciding call, the best one first. Each is an index into `frames`.
+    let ordering_call = stacks_to_compare(&wanted.ordered_with, event, sources)
+        .filter_map(|other| compare::parting_call(frames, other))
+        .min();
+    let call_unlike_earlier_logs = stacks_to_compare(&wanted.earlier_logs, event, sources)
+        .filter_map(|other| compare::shared_calls(frames, other))
+        .max();
+    let caller_of_report = reporting_count - omitted_count;
+    let innermost_user_call = frames.iter().position(|frame| !frame.in_dependency);
+
+    let deciding = match (ordering_call.or(call_unlike_earlier_logs), action) {
         (Some(index), _) => index,
-        (None, ActionKind::Step) => reporting - omitted,
-        // A library's own goroutine, such as the writer of gRPC, sends all messages with this stack.
-        (None, ActionKind::Send | ActionKind::Answer) if !is_earlier => own?,
-        (None, _) => own.unwrap_or(0),
+        (None, ActionKind::Step) => caller_of_report,
+        // A library's own goroutine, such as the writer of gRPC, sends all messages with one stack, which says nothing.
+        // An "earlier" stack is different: it has the calls that returned before the library acted.
+        (None, ActionKind::Send | ActionKind::Answer) if !stack.is_earlier => innermost_user_call?,
+        (None, _) => innermost_user_call.unwrap_or(0),
     };
 
     let frames = frames.iter().take(FRAMES_MAX.max(deciding + 1)).cloned().collect();
-    Some(Source::new(action, Stack { frames, is_earlier: *is_earlier }, deciding))
+    Some(Source::new(action, Stack { frames, is_earlier: stack.is_earlier }, deciding))
+}
+
+/// Returns the recorded stacks of the events that `comparisons` lists for `event`.
+fn stacks_to_compare<'a>(
+    comparisons: &'a BTreeMap<EventNumber, Vec<EventNumber>>,
+    event: EventNumber,
+    sources: &'a Sources,
+) -> impl Iterator<Item = &'a [Frame]> {
+    let other_events = comparisons.get(&event).into_iter().flatten();
+    other_events.filter_map(|other| sources.stacks.get(other)).map(|stack| &stack.frames[..])
+}
+
+/// Returns the numbered lines around a call, if `read_file` returns its file.
+fn excerpt_around(frame: &Frame, read_file: &dyn Fn(&str) -> Option<String>) -> Option<Excerpt> {
+    let text = read_file(&frame.file)?;
+    let mut lines = Vec::new();
+    for (number, code) in (1..).zip(text.lines()) {
+        if frame.line.abs_diff(number) <= CONTEXT_LINES {
+            let code = code.replace('\t', "    ");
+            lines.push((number, shortened(&printable(&code), CODE_WIDTH_MAX)));
+        }
+    }
+    Some(Excerpt { frame: frame.clone(), lines })
 }
 
 impl FailureAccount {
-    /// Adds the code around each call whose file `read` returns.
+    /// Adds the code around each call whose file `read_file` returns.
     #[doc(hidden)]
-    pub fn add_excerpts(&mut self, read: &dyn Fn(&str) -> Option<String>) {
-        let excerpt = |frame: &Frame| {
-            let text = read(&frame.file)?;
-            let near = (1..).zip(text.lines()).filter(|(number, _)| frame.line.abs_diff(*number) <= AROUND);
-            let lines =
-                near.map(|(number, code)| (number, shortened(&printable(&code.replace('\t', "    ")), CODE_MAX)));
-            Some(Excerpt { frame: frame.clone(), lines: lines.collect() })
-        };
+    pub fn add_excerpts(&mut self, read_file: &dyn Fn(&str) -> Option<String>) {
         for line in &mut self.chain {
             for source in &mut line.source {
-                source.excerpts = source.stack.iter().map(excerpt).collect();
+                source.excerpts = source.stack.iter().map(|frame| excerpt_around(frame, read_file)).collect();
             }
+
+            // The line itself shows the code of the deciding call, or of its nearest caller that has any.
             let from_deciding = line.source.iter().flat_map(|source| source.excerpts.iter().skip(source.deciding));
             line.excerpt = from_deciding.flatten().next().cloned();
         }
     }
 
-    /// Adds the wanted stacks. A stack that an earlier line has is left out, unless it belongs to the wrong step or the harm.
+    /// Adds the wanted stacks: those of the actions, and those of waiting threads if the cluster makes no progress.
     #[doc(hidden)]
     pub fn add_stacks(&mut self, wanted: &WantedStacks, sources: &Sources) {
         self.waits = self.samples.waits(sources, self.suspect);
-        let mut shown: Vec<Vec<Frame>> = Vec::new();
+
+        let mut added_stacks: Vec<Vec<Frame>> = Vec::new();
         for line in &mut self.chain {
-            let own = if line.tag().is_some() { shown.len() } else { 0 };
+            // A stack is shown once. Only the line of the wrong step or its harm can repeat that of an earlier line.
+            let shows_violation = line.tag().is_some();
+            let compare_from = if shows_violation { added_stacks.len() } else { 0 };
+
             for (action, event) in std::mem::take(&mut line.actions) {
-                if let Some(source) = source_of(action, event, wanted, sources)
-                    && !shown[own..].contains(&source.stack)
+                if let Some(source) = locate_action(action, event, wanted, sources)
+                    && !added_stacks[compare_from..].contains(&source.stack)
                 {
-                    shown.push(source.stack.clone());
+                    added_stacks.push(source.stack.clone());
                     line.source.push(source);
                 }
             }
@@ -99,7 +137,7 @@ mod tests {
     fn brief(action: ActionKind, wanted: &WantedStacks, stacks: &[&str]) -> Option<String> {
         let stacks = stacks.iter().map(|calls| Stack { frames: frames(calls), is_earlier: false });
         let sources = Sources { stacks: EventNumber::enumerate(stacks).collect(), ..Sources::default() };
-        Some(source_of(action, EventNumber::FIRST, wanted, &sources)?.brief())
+        Some(locate_action(action, EventNumber::FIRST, wanted, &sources)?.brief())
     }
 
     #[test]

@@ -1,77 +1,80 @@
-//! An account as text: rows for the terminal, and a report in Markdown.
+//! Writes the account of a failure as rows for the terminal, and has the texts that its other forms share.
+//!
+//! The rows begin with the promise of the violated property, and how it was broken. The *steps* follow: the events that
+//! led there, each with its time. Last come the *findings*, remarks with a label such as `hint` or `needed`.
+//!
+//! Some findings need *trials*, further runs with changed faults. Their rows are separate, so a caller can print the
+//! others first. The account of a *lab*, an exercise of a course, has other words and further hints for the student.
 
 use super::account::{FailureAccount, LabHints};
 use crate::account_line::Line;
 use crate::timeline::seconds;
 use std::fmt;
 
-/// The start of each report.
-pub const REPORT_MARK: &str = "<!-- raftbox -->";
-/// The most stacks of a standstill in a text.
+/// The most stacks of waiting threads in a text.
 const WAITS_MAX: usize = 8;
 
-/// Keeps a text from becoming markup. The empty comment stops GitHub from making mentions and links of it.
-fn plain(text: &str) -> String {
-    let letter = |letter: char| match letter {
-        '@' | '#' => format!("\\{letter}<!---->"),
-        '\\' | '`' | '*' | '_' | '[' | ']' | '<' | '>' | '|' | '~' | '&' | '$' => format!("\\{letter}"),
-        ..' ' => " ".into(),
-        _ => letter.into(),
-    };
-    text.chars().map(letter).collect::<String>().replace("://", ":<!---->//").replace("www.", "www<!---->.")
-}
+/// A label, and the text after it.
+type Finding = (&'static str, String);
 
-/// Returns a block of code, with a fence that the code cannot close.
-fn fenced(code: &str) -> String {
-    let fence = "`".repeat(code.split(|letter| letter != '`').map(str::len).fold(2, usize::max) + 1);
-    format!("{fence}\n{code}\n{fence}")
-}
-
-/// Returns a line without a mark.
-fn row(word: &str, text: &str) -> (String, char, String) {
-    (word.to_owned(), ' ', text.to_owned())
+fn unmarked_row(label: &str, text: &str) -> (String, char, String) {
+    (label.to_owned(), ' ', text.to_owned())
 }
 
 impl FailureAccount {
-    /// Returns the sentence below its headline.
+    /// Whether the step with the mark `!` broke the rule by itself. If not, a crash after it lost acknowledged data.
+    fn marked_step_breaks_rule(&self) -> bool {
+        self.breach.is_wrong_step || self.lab.is_some()
+    }
+
+    /// Returns the sentences below its headline.
     pub(super) fn subtitle(&self) -> String {
-        let mark = match self.chain.iter().position(Line::is_wrong) {
-            Some(place) if self.breach.is_wrong_step || self.lab.is_some() => {
-                format!("Step {} breaks this rule.", place + 1)
-            }
-            Some(place) => format!("A crash after step {} lost acknowledged data.", place + 1),
+        let wrong_step = self.chain.iter().position(Line::is_wrong).map(|index| index + 1);
+        let blame = match wrong_step {
+            Some(number) if self.marked_step_breaks_rule() => format!("Step {number} breaks this rule."),
+            Some(number) => format!("A crash after step {number} lost acknowledged data."),
             None => "raftbox cannot identify the wrong step.".into(),
         };
+
         let faults = self.faults_in_force().map(|faults| format!("Faults in force — {faults}. ")).unwrap_or_default();
-        format!("{faults}Violates {} (“{}”). {mark}", self.property, self.promise)
+        format!("{faults}Violates {} (“{}”). {blame}", self.property, self.promise)
     }
 
+    /// Lists the faults at the time of the violation, if there were any.
     pub(super) fn faults_in_force(&self) -> Option<String> {
-        (!self.faults.is_empty()).then(|| self.faults.join("; "))
+        if self.faults.is_empty() { None } else { Some(self.faults.join("; ")) }
     }
 
-    /// Returns the facts that follow the steps in each form of an account, each after a word.
-    pub(super) fn findings(&self) -> Vec<(&'static str, String)> {
+    /// Returns all findings. They follow the steps in each form of an account.
+    pub(super) fn findings(&self) -> Vec<Finding> {
         [self.findings_of_run(&self.later), self.findings_of_trials()].concat()
     }
 
-    pub(super) fn findings_of_trials(&self) -> Vec<(&'static str, String)> {
-        let known = [("needed", &self.needed), ("certain", &self.certain)];
-        known.into_iter().filter_map(|(word, text)| Some((word, text.clone()?))).collect()
+    /// Returns the faults that the failure needs, and when it became certain, as far as trials have shown that.
+    pub(super) fn findings_of_trials(&self) -> Vec<Finding> {
+        let results = [("needed", &self.needed), ("certain", &self.certain)];
+        results.into_iter().filter_map(|(label, text)| Some((label, text.clone()?))).collect()
     }
 
-    /// `later` has the later violations to name.
-    pub(super) fn findings_of_run(&self, later: &[String]) -> Vec<(&'static str, String)> {
-        let mut all = Vec::from_iter(self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())));
-        if let Some(more @ 1..) = self.waits.len().checked_sub(WAITS_MAX) {
-            all.push(("waits", format!("`--format json` has {more} more")));
+    /// Returns the findings that follow from the failing run alone.
+    pub(super) fn findings_of_run(&self, later_violations: &[String]) -> Vec<Finding> {
+        let mut findings: Vec<_> = self.waits.iter().take(WAITS_MAX).map(|wait| ("waits", wait.text.clone())).collect();
+        if self.waits.len() > WAITS_MAX {
+            findings.push(("waits", format!("`--format json` has {} more", self.waits.len() - WAITS_MAX)));
         }
+
         let lab = self.lab.clone().unwrap_or_default();
-        all.extend([("seen at", lab.place), ("suspect", lab.suspect), ("later", later.join(", "))]);
-        let known = [("disk", &self.disk), ("harm", &self.harm), ("hint", &self.hint), ("source", &self.no_source)];
-        all.extend(known.map(|(word, text)| (word, text.clone().unwrap_or_default())));
-        all.retain(|(_, text)| !text.is_empty());
-        all
+        findings.extend([
+            ("seen at", lab.place),
+            ("suspect", lab.suspect),
+            ("later", later_violations.join(", ")),
+            ("disk", self.disk.clone().unwrap_or_default()),
+            ("harm", self.harm.clone().unwrap_or_default()),
+            ("hint", self.hint.clone().unwrap_or_default()),
+            ("source", self.no_source.clone().unwrap_or_default()),
+        ]);
+        findings.retain(|(_, text)| !text.is_empty());
+        findings
     }
 
     /// Returns its lines. Each has a word or a time, a mark or a space, and a text.
@@ -86,83 +89,55 @@ impl FailureAccount {
     pub fn rows_of_run(&self) -> Vec<(String, char, String)> {
         let Self { property, promise, .. } = self;
         let mut rows = match self.lab {
-            Some(_) => vec![row("rule", &format!("{property}: {promise}"))],
-            None => vec![row("promise", &format!("{promise} ({property})"))],
+            Some(_) => vec![unmarked_row("rule", &format!("{property}: {promise}"))],
+            None => vec![unmarked_row("promise", &format!("{promise} ({property})"))],
         };
-        rows.push(row("broken", &self.broken));
-        rows.extend(self.faults_in_force().map(|faults| row("faults", &faults)));
-        for line in &self.chain {
-            rows.push((seconds(line.at), line.mark, line.text.clone()));
-            rows.extend(line.source.iter().map(|source| row("", &source.text)));
+        rows.push(unmarked_row("broken", &self.broken));
+        rows.extend(self.faults_in_force().map(|faults| unmarked_row("faults", &faults)));
+
+        // Each step has its stacks below it. A last row explains the mark `!`, or says why no step has it.
+        for step in &self.chain {
+            rows.push((seconds(step.at), step.mark, step.text.clone()));
+            rows.extend(step.source.iter().map(|source| unmarked_row("", &source.text)));
         }
         rows.push(match &self.unknown {
-            Some(unknown) => row("unknown", unknown),
-            None if self.breach.is_wrong_step || self.lab.is_some() => row("mark", "! is the step that broke the rule"),
-            None => row("mark", "! is the step after which a crash lost acknowledged data"),
+            Some(unknown) => unmarked_row("unknown", unknown),
+            None if self.marked_step_breaks_rule() => unmarked_row("mark", "! is the step that broke the rule"),
+            None => unmarked_row("mark", "! is the step after which a crash lost acknowledged data"),
         });
-        rows.extend(self.findings_of_run(&self.later).iter().map(|(word, text)| row(word, text)));
+
+        rows.extend(self.findings_of_run(&self.later).iter().map(|(label, text)| unmarked_row(label, text)));
         if let Some(LabHints { lesson, .. }) = &self.lab {
-            rows.push(row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
+            rows.push(unmarked_row("servers", "S1 has me = 0, S2 has me = 1, and so on"));
             if !lesson.is_empty() {
-                rows.push(row("lesson", &format!("raftbox lesson {lesson}")));
+                rows.push(unmarked_row("lesson", &format!("raftbox lesson {lesson}")));
             }
         }
         rows
     }
 
-    /// Returns the lines that need runs of changed plans.
+    /// Returns the lines that need trials.
     #[doc(hidden)]
     #[must_use]
     pub fn rows_of_trials(&self) -> Vec<(String, char, String)> {
-        let mut rows = Vec::from_iter(self.findings_of_trials().iter().map(|(word, text)| row(word, text)));
+        let mut rows: Vec<_> =
+            self.findings_of_trials().iter().map(|(label, text)| unmarked_row(label, text)).collect();
         if self.lab.is_none() && self.needed.is_none() {
             let command = self.shrink_command();
-            rows.push(row("needed", &format!("not tried; `{command}` finds the faults that this failure needs")));
+            rows.push(unmarked_row(
+                "needed",
+                &format!("not tried; `{command}` finds the faults that this failure needs"),
+            ));
         }
         rows
-    }
-
-    /// Returns its report. `picture` is the name of the file with its picture.
-    #[doc(hidden)]
-    #[must_use]
-    pub fn markdown(&self, picture: Option<&str>) -> String {
-        let mut parts = vec![REPORT_MARK.into(), format!("### {}", plain(&self.headline)), plain(&self.subtitle())];
-        let in_link = |byte: u8| match byte {
-            b'-' | b'.' | b'0'..=b'9' | b'A'..=b'Z' | b'a'..=b'z' => char::from(byte).into(),
-            _ => format!("%{byte:02X}"),
-        };
-        if let Some(name) = picture {
-            parts.push(format!("![The steps below, as lanes]({})", String::from_iter(name.bytes().map(in_link))));
-        }
-        let (mut table, mut excerpts) = ("| step | time | event |\n|--:|--:|---|".to_owned(), Vec::new());
-        for (step, number) in self.steps().zip(1..) {
-            let tag = step.tag().map(|tag| format!("**{tag}:** ")).unwrap_or_default();
-            let stacks =
-                String::from_iter(step.source.iter().map(|source| format!("<br><sub>{}</sub>", plain(&source.text))));
-            table += &format!("\n| {number} | {} | {tag}{}{stacks} |", seconds(step.at), plain(&step.text));
-            if let (Some(excerpt), Some(_)) = (&step.excerpt, step.tag()) {
-                let cursor = |line: u32| if line == excerpt.frame.line { '>' } else { ' ' };
-                let code = excerpt.lines.iter().map(|(line, text)| format!("{}{line:>5}  {text}", cursor(*line)));
-                excerpts.push(format!("Step {number} is in {}:", plain(&excerpt.frame.to_string())));
-                excerpts.push(fenced(&Vec::from_iter(code).join("\n")));
-            }
-        }
-        let mut findings = self.findings();
-        if self.broken != self.headline {
-            findings.push(("broken", self.broken.clone()));
-        }
-        findings.push(("versions", self.versions.join("; ")));
-        let findings = Vec::from_iter(findings.iter().map(|(word, text)| format!("- {word}: {}", plain(text))));
-        parts.push(table);
-        parts.extend(excerpts);
-        parts.push(findings.join("\n"));
-        parts.extend(self.command.as_deref().map(|command| format!("To repeat it:\n\n{}", fenced(command))));
-        parts.join("\n\n") + "\n\n"
     }
 }
 
 impl fmt::Display for FailureAccount {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.rows().iter().try_for_each(|(word, mark, text)| writeln!(f, "{word:>10}  {mark} {text}"))
+        for (label, mark, text) in self.rows() {
+            writeln!(f, "{label:>10}  {mark} {text}")?;
+        }
+        Ok(())
     }
 }
