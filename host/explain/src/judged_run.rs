@@ -1,25 +1,25 @@
-//! A run of programs or of a lab as the page needs it: its story, the result of each property, and the printed history.
+//! The results of a run as the page in the browser needs them: its story, each property, and the clients' operations.
 //!
-//! To load quickly, the page's first WebAssembly module has neither the story nor the checkers of programs. A second module computes
-//! a [`JudgedRun`] on demand, and passes it to the first as text. That has a line for each item, with tabs between the fields:
+//! The *story* has a sentence for each important event, and a *ruling* says whether one property held. This file
+//! computes them for two kinds of runs:
 //!
-//! | first field | item |
-//! |---|---|
-//! | `s` | a sentence of the story |
-//! | `v`, `h`, `i` | a property that is violated, that held, or that is inconclusive |
-//! | `o`, `l` | an operation, or its label |
-//! | `c`, then `a`, `x`, `w` | a wrong answer, with each possible answer, each conflicting operation, and each write that was seen |
-//! | `b` | the blamed server |
+//! - In a run of *programs*, ordinary servers and clients run on the simulated Linux. The clients print their
+//!   operations as a *history*, and the checkers of programs judge the events.
+//! - raftbox has only watched the run of a *lab*, an exercise of a course. Its last event has the result.
+//!
+//! To load quickly, the page's first WebAssembly module has neither the story nor the checkers of programs. A second
+//! module computes a [`JudgedRun`] on demand, and passes it to the first as text. That has a line for each item: a tag,
+//! and then its fields, with tabs between them. The module `tag` below lists them.
 
 use crate::evidence::Evidence;
 use crate::failure::FailureAccount;
 use crate::marks::Tone;
-use crate::phrases::call;
+use crate::phrases::describe_call;
 use crate::timeline::{Entry, Timeline};
 use crate::view::film::narration::Narration;
 use crate::watched_run;
 use raftbox_check::history::Operation;
-use raftbox_check::programs::{LOG_RULES, PROGRAMS};
+use raftbox_check::programs::{JudgedHistory, LOG_RULES, PROGRAMS};
 use raftbox_check::{Breach, Contradiction, Ruling, Status};
 use raftbox_event::{ClientId, Event, EventNumber, Micros, NodeId, printable};
 use raftbox_observe::{EventRef, Observed};
@@ -27,12 +27,35 @@ use raftbox_scenario::plan::Plan;
 use std::collections::BTreeMap;
 use std::fmt::Display;
 
+/// The first field of each kind of line in the text. The lines of the [`Narration`] have other tags.
+mod tag {
+    pub(super) const SENTENCE: &str = "s";
+
+    pub(super) const VIOLATED: &str = "v";
+    pub(super) const HELD: &str = "h";
+    pub(super) const INCONCLUSIVE: &str = "i";
+
+    pub(super) const OPERATION: &str = "o";
+    pub(super) const OPERATION_LABEL: &str = "l";
+
+    /// A wrong answer. The next three kinds follow it, and belong to it.
+    pub(super) const CONTRADICTION: &str = "c";
+    pub(super) const POSSIBLE_ANSWER: &str = "a";
+    pub(super) const CONFLICT: &str = "x";
+    pub(super) const SEEN_WRITE: &str = "w";
+
+    pub(super) const BLAMED_SERVER: &str = "b";
+}
+
+/// In the text, this stands for the event of an answer that never came.
+const NO_ANSWER: u64 = u64::MAX;
+
 /// A run of programs or of a lab, with its results.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct JudgedRun {
     /// The story, in order.
     pub story: Vec<Entry>,
-    /// The story for the film.
+    /// The story for the film, the page's replay with captions.
     pub narration: Narration,
     /// The ruling on each property.
     pub rulings: Vec<Ruling>,
@@ -49,93 +72,130 @@ pub struct JudgedRun {
 /// An operation in a printed history.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Printed {
-    /// Its process.
+    /// The sequential client that has made it.
     pub process: ClientId,
     /// The event with its request.
     pub asked: u64,
     /// The event with its answer, if there is one. An operation that failed has no answer, and ends with its request.
     pub answered: Option<u64>,
-    /// Its text.
+    /// The text of its call, such as `put "7"`.
     pub words: String,
     /// The text of its answer.
     pub answer: String,
 }
 
-/// Returns the built-in property with a name.
-fn property(name: &str) -> &'static str {
-    if name == LOG_RULES { LOG_RULES } else { raftbox_check::known(name).unwrap_or(PROGRAMS) }
+impl Printed {
+    fn new(operation: &Operation, has_failed: bool) -> Self {
+        let answered = match operation.answered {
+            Some((event, _)) => Some(event),
+            None if has_failed => Some(operation.asked),
+            None => None,
+        };
+        let (_call, answer) = operation.words();
+        Self {
+            process: ClientId::try_from(operation.process).unwrap_or(ClientId::MAX),
+            asked: operation.asked,
+            answered,
+            words: describe_call(operation),
+            answer: answer.unwrap_or_default(),
+        }
+    }
 }
 
-/// The letters for the tones of a story. Programs have no terms.
-const TONES: [(char, Tone); 4] = [('p', Tone::Plain), ('f', Tone::Faint), ('g', Tone::Good), ('b', Tone::Bad)];
+/// Returns the static name of a built-in property, which a ruling needs. An unknown name becomes [`PROGRAMS`].
+fn static_property_name(name: &str) -> &'static str {
+    if name == LOG_RULES { LOG_RULES } else { raftbox_check::known(name).unwrap_or(PROGRAMS) }
+}
 
 impl JudgedRun {
     /// Reads the events of a run of programs.
     #[must_use]
+    // RENAME: from_program_run
     pub fn of<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        let (mut timeline, mut programs) = (Timeline::of(&plan.scenario), plan.program_checks());
+        let mut timeline = Timeline::of(&plan.scenario);
+        let mut checks = plan.program_checks();
         for (index, (at, event)) in (0..).zip(events) {
             let observed = Observed { index, at, event: &event, note: None };
             timeline.observe(&observed);
-            programs.observe(&observed);
+            checks.observe(&observed);
         }
         timeline.finish();
-        programs.finish();
-        let (sentences, mut narration) = (timeline.take_sentences(), Narration::default());
-        narration.extend(&sentences);
-        let mut run = Self {
-            story: sentences.into_iter().map(|sentence| sentence.entry).collect(),
-            narration,
-            ..Self::default()
-        };
+        checks.finish();
+
+        // The timeline writes some sentences late, so the story needs sorting.
+        let mut run = Self::default();
+        let sentences = timeline.take_sentences();
+        run.narration.extend(&sentences);
+        run.story = sentences.into_iter().map(|sentence| sentence.entry).collect();
         run.story.sort_by_key(|entry| entry.event);
-        let judged = programs.judge_history();
-        run.rulings = programs.rulings(judged.as_ref());
+
+        // `LOG_RULES` only says whether raftbox could read the logs of the servers, and never fails a run.
+        let history = checks.judge_history();
+        run.rulings = checks.rulings(history.as_ref());
         run.rulings.retain(|ruling| ruling.property != LOG_RULES);
-        if let Some(judged) = judged {
-            let mut all = Vec::from_iter(judged.operations.iter().map(|operation| (operation, false)));
-            all.extend(judged.failed.iter().map(|operation| (operation, true)));
-            all.sort_by_key(|(operation, _)| operation.asked);
-            for (operation, has_failed) in all {
-                let whole = printed(operation, has_failed);
-                let answer = if operation.is_acknowledged() { String::new() } else { whole.answer.clone() };
-                run.labels.push(Printed { answer, ..whole.clone() });
-                run.history.push(whole);
-            }
-            run.contradiction = judged.contradiction;
+        if let Some(history) = history {
+            run.add_history(history);
         }
         run
     }
 
+    fn add_history(&mut self, history: JudgedHistory) {
+        // The checker keeps the failed operations apart. The page shows all in the order of their requests.
+        let mut operations = Vec::new();
+        for (list, has_failed) in [(&history.operations, false), (&history.failed, true)] {
+            operations.extend(list.iter().map(|operation| (operation, has_failed)));
+        }
+        operations.sort_by_key(|(operation, _)| operation.asked);
+
+        for (operation, has_failed) in operations {
+            let printed = Printed::new(operation, has_failed);
+            let mut label = printed.clone();
+            if operation.is_acknowledged() {
+                label.answer.clear();
+            }
+            self.labels.push(label);
+            self.history.push(printed);
+        }
+        self.contradiction = history.contradiction;
+    }
+
     /// Reads the events of a [watched run](watched_run), which has its result in them.
     #[must_use]
+    // RENAME: from_watched_run
     pub fn of_recorded<'a>(plan: &Plan, events: impl Iterator<Item = (Micros, Event<'a>)>) -> Self {
-        let (mut timeline, mut last) = (Timeline::of(&plan.scenario), None);
+        let mut timeline = Timeline::of(&plan.scenario);
+        let mut last_event = None;
         for (index, (at, event)) in (0..).zip(events) {
             let note = crate::view::note(&event);
             timeline.observe(&Observed { index, at, event: &event, note: note.as_ref() });
-            last = Some((at, event));
+            last_event = Some((at, event));
         }
         timeline.finish();
-        let (checked, finding) = watched_run::result(last.into_iter()).unwrap_or_default();
         let mut story = timeline.take();
         story.sort_by_key(|entry| entry.event);
-        let held = checked.iter().filter(|name| finding.as_ref().is_none_or(|finding| finding.property != **name));
-        let mut rulings = Vec::from_iter(held.map(|name| Ruling::new(property(name), Status::Held)));
-        let suspect = finding.as_ref().and_then(FailureAccount::blamed);
-        if let Some(finding) = finding {
-            rulings.insert(0, Ruling::new(property(&finding.property), finding.breach.into()));
+
+        // The result has at most one failure. That comes first, and all other checked properties have held.
+        let (mut checked_properties, failure) = watched_run::result(last_event.into_iter()).unwrap_or_default();
+        let suspect = failure.as_ref().and_then(FailureAccount::blamed);
+        let mut rulings = Vec::new();
+        if let Some(failure) = failure {
+            checked_properties.retain(|name| failure.property != *name);
+            rulings.push(Ruling::new(static_property_name(&failure.property), failure.breach.into()));
         }
+        rulings.extend(checked_properties.iter().map(|name| Ruling::new(static_property_name(name), Status::Held)));
+
         Self { story, rulings, suspect, ..Self::default() }
     }
 
     /// Adds to the text of each operation the server that answered it.
     #[must_use]
     pub fn with_servers(mut self, evidence: &Evidence) -> Self {
-        let servers: BTreeMap<u64, NodeId> =
+        let servers_by_request: BTreeMap<u64, NodeId> =
             evidence.servers().filter_map(|(began, server)| Some((began, server?))).collect();
-        for Printed { asked, words, .. } in &mut self.history {
-            words.extend(servers.get(asked).map(|server| format!(" at S{server}")));
+        for operation in &mut self.history {
+            if let Some(server) = servers_by_request.get(&operation.asked) {
+                operation.words += &format!(" at S{server}");
+            }
         }
         self
     }
@@ -143,111 +203,177 @@ impl JudgedRun {
     /// Returns the label of the operation that begins in an event.
     #[must_use]
     pub fn label(&self, asked: u64) -> Option<&Printed> {
-        self.labels.get(self.labels.binary_search_by_key(&asked, |label| label.asked).ok()?)
+        let index = self.labels.binary_search_by_key(&asked, |label| label.asked).ok()?;
+        self.labels.get(index)
     }
 
-    /// Writes it as a text.
+    /// Encodes it as the text that [`read`](Self::read) decodes.
     #[must_use]
     pub fn write(&self) -> String {
-        let mut text = String::new();
-        let mut line = |kind: char, fields: &[&dyn Display]| {
-            text.push(kind);
-            for field in fields {
-                text.push('\t');
-                text += &printable(&field.to_string());
-            }
-            text.push('\n');
-        };
+        let mut out = String::new();
         for Entry { event, at, mark, tone, text } in &self.story {
-            let tone = TONES.iter().find(|(_, other)| other == tone).map_or('p', |(letter, _)| *letter);
-            line('s', &[event, at, mark, &tone, text]);
+            write_line(&mut out, tag::SENTENCE, &[event, at, mark, &encode_tone(*tone), text]);
         }
-        for ruling @ Ruling { property, status, .. } in &self.rulings {
-            match status {
-                Status::Violated(breach) => line('v', &[property, &breach.event, &breach.at, breach]),
-                Status::Held => line('h', &[property]),
+
+        for ruling in &self.rulings {
+            let property = &ruling.property;
+            match &ruling.status {
+                Status::Violated(breach) => {
+                    write_line(&mut out, tag::VIOLATED, &[property, &breach.event, &breach.at, breach]);
+                }
+                Status::Held => write_line(&mut out, tag::HELD, &[property]),
                 Status::Unobserved(_) | Status::Unknown(_) => {
-                    line('i', &[property, &ruling.inconclusive().unwrap_or_default()]);
+                    write_line(&mut out, tag::INCONCLUSIVE, &[property, &ruling.inconclusive().unwrap_or_default()]);
                 }
             }
         }
-        for (kind, operations) in [('o', &self.history), ('l', &self.labels)] {
+
+        for (tag, operations) in [(tag::OPERATION, &self.history), (tag::OPERATION_LABEL, &self.labels)] {
             for Printed { process, asked, answered, words, answer } in operations {
-                line(kind, &[process, asked, &answered.unwrap_or(u64::MAX), words, answer]);
+                write_line(&mut out, tag, &[process, asked, &answered.unwrap_or(NO_ANSWER), words, answer]);
             }
         }
-        if let Some(Contradiction { culprit, instead, conflict, seen }) = &self.contradiction {
-            line('c', &[culprit]);
-            instead.iter().for_each(|answer| line('a', &[answer]));
-            conflict.iter().for_each(|event| line('x', &[event]));
-            seen.iter().for_each(|event| line('w', &[event]));
+
+        if let Some(contradiction) = &self.contradiction {
+            write_line(&mut out, tag::CONTRADICTION, &[&contradiction.culprit]);
+            for answer in &contradiction.instead {
+                write_line(&mut out, tag::POSSIBLE_ANSWER, &[answer]);
+            }
+            for request in &contradiction.conflict {
+                write_line(&mut out, tag::CONFLICT, &[request]);
+            }
+            for request in &contradiction.seen {
+                write_line(&mut out, tag::SEEN_WRITE, &[request]);
+            }
         }
-        self.suspect.iter().for_each(|(node, event)| line('b', &[event, node]));
-        text + &self.narration.write()
+
+        if let Some((node, event)) = &self.suspect {
+            write_line(&mut out, tag::BLAMED_SERVER, &[event, node]);
+        }
+        out + &self.narration.write()
     }
 
-    /// Reads that text, and skips the lines that it does not know. A violation has only its event and its words, which the page shows.
+    /// Decodes the text of [`write`](Self::write), and skips the lines that it does not know.
+    ///
+    /// A violation has only its event and its words afterwards, which the page shows.
     #[must_use]
     pub fn read(text: &str) -> Self {
         let mut run = Self { narration: Narration::read(text), ..Self::default() };
         for line in text.lines() {
-            let fields: Vec<&str> = line.split('\t').collect();
-            run.line(&fields);
+            run.read_line(line);
         }
         run
     }
 
-    fn line(&mut self, fields: &[&str]) {
-        let number = |place: usize| fields.get(place).and_then(|text| text.parse::<u64>().ok()).unwrap_or_default();
-        let text = |place: usize| fields.get(place).copied().unwrap_or_default();
-        let letter = |place: usize| text(place).chars().next().unwrap_or('·');
-        let property = || property(text(1));
-        let (event, at) = (number(1), number(2));
-        match text(0) {
-            "s" => {
-                let tone = TONES.iter().find(|(other, _)| *other == letter(4)).map_or(Tone::Plain, |(_, tone)| *tone);
-                self.story.push(Entry { event, at, mark: letter(3), tone, text: text(5).into() });
+    fn read_line(&mut self, line: &str) {
+        let mut fields = FieldReader(line.split('\t'));
+        match (fields.text(), &mut self.contradiction) {
+            (tag::SENTENCE, _) => self.story.push(fields.sentence()),
+
+            (tag::VIOLATED, _) => {
+                let property = fields.property();
+                let moment = EventRef { event: fields.number(), at: fields.number() };
+                let breach = Breach::new(property, moment, fields.text().into());
+                self.rulings.push(Ruling::new(property, breach.into()));
             }
-            "v" => {
-                let breach = Breach::new(property(), EventRef { event: number(2), at: number(3) }, text(4).into());
-                self.rulings.push(Ruling::new(property(), breach.into()));
+            (tag::HELD, _) => self.rulings.push(Ruling::new(fields.property(), Status::Held)),
+            (tag::INCONCLUSIVE, _) => {
+                let property = fields.property();
+                self.rulings.push(Ruling::new(property, Status::Unknown(fields.text().into())));
             }
-            "h" => self.rulings.push(Ruling::new(property(), Status::Held)),
-            "i" => self.rulings.push(Ruling::new(property(), Status::Unknown(text(2).into()))),
-            kind @ ("o" | "l") => {
-                let operations = if kind == "o" { &mut self.history } else { &mut self.labels };
-                operations.push(Printed {
-                    process: ClientId::try_from(number(1)).unwrap_or(ClientId::MAX),
-                    asked: number(2),
-                    answered: Some(number(3)).filter(|event| *event != u64::MAX),
-                    words: text(4).into(),
-                    answer: text(5).into(),
-                });
+
+            (tag::OPERATION, _) => self.history.push(fields.operation()),
+            (tag::OPERATION_LABEL, _) => self.labels.push(fields.operation()),
+
+            (tag::CONTRADICTION, contradiction) => {
+                let culprit = fields.number();
+                *contradiction =
+                    Some(Contradiction { culprit, instead: Vec::new(), conflict: Vec::new(), seen: Vec::new() });
             }
-            "b" => self.suspect = NodeId::try_from(number(2)).ok().map(|node| (node, EventNumber::new(event))),
-            "c" => {
-                let (instead, conflict, seen) = (Vec::new(), Vec::new(), Vec::new());
-                self.contradiction = Some(Contradiction { culprit: event, instead, conflict, seen });
+            (tag::POSSIBLE_ANSWER, Some(contradiction)) => contradiction.instead.push(fields.text().into()),
+            (tag::CONFLICT, Some(contradiction)) => contradiction.conflict.push(fields.number()),
+            (tag::SEEN_WRITE, Some(contradiction)) => contradiction.seen.push(fields.number()),
+
+            (tag::BLAMED_SERVER, _) => {
+                let event = EventNumber::new(fields.number());
+                self.suspect = NodeId::try_from(fields.number()).ok().map(|node| (node, event));
             }
-            more => match (&mut self.contradiction, more) {
-                (Some(found), "a") => found.instead.push(text(1).into()),
-                (Some(found), "x") => found.conflict.push(event),
-                (Some(found), "w") => found.seen.push(event),
-                _ => {}
-            },
+            _ => {}
         }
     }
 }
 
-fn printed(operation: &Operation, has_failed: bool) -> Printed {
-    let answered = match operation.answered {
-        Some((event, _)) => Some(event),
-        None if has_failed => Some(operation.asked),
-        None => None,
-    };
-    let process = ClientId::try_from(operation.process).unwrap_or(ClientId::MAX);
-    let answer = operation.words().1.unwrap_or_default();
-    Printed { process, asked: operation.asked, answered, words: call(operation), answer }
+/// Appends one line. Control characters in its fields are escaped, so no field has a tab or a line break.
+fn write_line(out: &mut String, tag: &str, fields: &[&dyn Display]) {
+    out.push_str(tag);
+    for field in fields {
+        out.push('\t');
+        out.push_str(&printable(&field.to_string()));
+    }
+    out.push('\n');
+}
+
+/// Returns the letter for the colour of a sentence. The text does not keep the colour of a term.
+fn encode_tone(tone: Tone) -> char {
+    match tone {
+        Tone::Faint => 'f',
+        Tone::Good => 'g',
+        Tone::Bad => 'b',
+        _ => 'p',
+    }
+}
+
+fn decode_tone(letter: char) -> Tone {
+    match letter {
+        'f' => Tone::Faint,
+        'g' => Tone::Good,
+        'b' => Tone::Bad,
+        _ => Tone::Plain,
+    }
+}
+
+/// Reads the fields of one line from left to right. A field that is missing or malformed gets a default value.
+struct FieldReader<'a>(std::str::Split<'a, char>);
+
+impl<'a> FieldReader<'a> {
+    fn text(&mut self) -> &'a str {
+        self.0.next().unwrap_or_default()
+    }
+
+    fn number(&mut self) -> u64 {
+        self.text().parse().unwrap_or_default()
+    }
+
+    fn letter(&mut self) -> char {
+        self.text().chars().next().unwrap_or('·')
+    }
+
+    fn property(&mut self) -> &'static str {
+        static_property_name(self.text())
+    }
+
+    fn sentence(&mut self) -> Entry {
+        Entry {
+            event: self.number(),
+            at: self.number(),
+            mark: self.letter(),
+            tone: decode_tone(self.letter()),
+            text: self.text().into(),
+        }
+    }
+
+    fn operation(&mut self) -> Printed {
+        Printed {
+            process: ClientId::try_from(self.number()).unwrap_or(ClientId::MAX),
+            asked: self.number(),
+            answered: match self.number() {
+                NO_ANSWER => None,
+                event => Some(event),
+            },
+            words: self.text().into(),
+            answer: self.text().into(),
+        }
+    }
 }
 
 #[cfg(test)]

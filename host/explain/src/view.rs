@@ -1,7 +1,10 @@
 //! Views of a run: nodes, messages, links, clients, faults and reasons after any event.
 //!
-//! The page, a report and a test show the same view. It is computed from the events of a run alone, without a world, an
-//! engine or a scheduler. So it shows a recorded run as well as a running one.
+//! The page in the browser, a report and a test show the same view. It is computed from the events of a run alone,
+//! without the simulator. So it shows a recorded run as well as a running one.
+//!
+//! A node is a *guest* or a *program*. A guest is a Raft module for raftbox's own interface, and reports its role, its
+//! log and its commits in *notes*. A program is an ordinary server or client on the simulated Linux.
 //!
 //! Start at [`Recording`], which has the events. It passes each new event to two kinds of observers:
 //!
@@ -13,9 +16,11 @@
 //! |---|---|
 //! | the run | [`recording`], and `seen` for the event that the observers get |
 //! | the state after one event | [`frame`], with each [`node`] and its state [`machine`] or its [`program`] |
-//! | [`tables`] of the whole run | [`message`], [`client`], [`entry`], [`band`], [`marker`], [`milestone`], [`causality`], [`replication`] |
+//! | [`tables`] of the whole run | each [`message`], each operation of a [`client`], each log [`entry`], the period of each fault ([`band`]), the [`marker`]s on the time axis, [`milestone`]s such as elections, the [`causality`] between events, and the [`replication`] to each follower |
 //! | texts | a [`sentence`] for each event, the rule behind it ([`why`]), the [`outlook`] of new writes, a [`diff`] of two states, short [`label`]s, and a `tally` of voters |
 //! | drawings | a [`picture`] of the cluster, a space-time [`diagram`], a [`film`] with captions, and the [`board`] of a released lesson |
+//!
+//! This example records two events, and asks for the state after each:
 //!
 //! ```
 //! # mod raftbox { pub use {raftbox_event as event, raftbox_explain as explain, raftbox_scenario as scenario}; }

@@ -23,7 +23,7 @@ const CALM: [[&str; 2]; 3] = [
 
 impl Writer<'_> {
     /// Writes the script.
-    pub(super) fn programs(&mut self, detail: u64) {
+    pub(super) fn narrate_programs(&mut self, detail: u64) {
         let clients = self.recording.tables().programs.iter().flat_map(|programs| programs.clients(u64::MAX)).count();
         let more = match (clients, self.nodes) {
             (0, _) => "",

@@ -9,7 +9,7 @@ use raftbox_event::{Micros, NodeId};
 
 impl Writer<'_> {
     /// Claims time for the messages of elections, and for all others if the film shows every event.
-    pub(super) fn messages(&mut self, detail: u64) {
+    pub(super) fn claim_time_for_messages(&mut self, detail: u64) {
         let tables = self.recording.tables();
         for (won, since) in tables.beats.elections() {
             for message in tables.messages.sent_between(since, won.moment.at + 1) {

@@ -58,7 +58,7 @@ impl Spacing {
 
 impl Writer<'_> {
     /// Reserves playback time for the writes that are shown, and adds the captions of the pauses between them.
-    pub(super) fn writes(&mut self, detail: u64, ideas: Vec<ScriptLine>) {
+    pub(super) fn narrate_writes(&mut self, detail: u64, ideas: Vec<ScriptLine>) {
         let tables = self.recording.tables();
         let elections = Vec::from_iter(tables.beats.elections().map(|(won, _)| won.moment.at));
         let operations = in_order(tables.operations.all().collect(), |operation| operation.asked.event);
