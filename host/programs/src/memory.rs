@@ -96,6 +96,11 @@ impl Memory<'_> {
         self.write(ptr, &value.to_le_bytes())
     }
 
+    /// Writes a number of bytes to an address, as 32 bits.
+    pub(crate) fn write_len(&mut self, ptr: GuestPtr, len: usize) -> SyscallResult {
+        self.write_u32(ptr, u32::try_from(len).map_err(|_| Errno::Invalid)?)
+    }
+
     /// Writes bytes to several buffers, one after the other, as far as they fit. Returns the number of bytes.
     pub(crate) fn scatter(&mut self, buffers: &[Buffer], bytes: &[u8]) -> SyscallResult<u32> {
         let (mut rest, mut total) = (bytes, 0);

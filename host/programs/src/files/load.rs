@@ -9,7 +9,7 @@ use std::path::Path;
 
 impl Files {
     /// Creates all folders of an absolute path, and returns the last one.
-    pub(crate) fn folders(&mut self, path: &str, now: Nanos) -> SyscallResult<InodeId> {
+    pub(crate) fn create_folders(&mut self, path: &str, now: Nanos) -> SyscallResult<InodeId> {
         let mut at = ROOT;
         for name in path.split('/').filter(|name| !name.is_empty()) {
             let resolved = self.find(at, name, true)?;
@@ -32,7 +32,7 @@ impl Files {
     }
 
     fn mount_folder(&mut self, path: &str, folder: &Path, now: Nanos) -> SyscallResult {
-        let inode = self.folders(path, now)?;
+        let inode = self.create_folders(path, now)?;
         match &mut self.inodes[inode].content {
             Content::Folder { source, .. } => *source = Some(folder.to_owned()),
             _ => return Err(Errno::NotFolder.into()),
@@ -42,7 +42,7 @@ impl Files {
 
     fn mount_file(&mut self, path: &str, file: &Path, size: u64, now: Nanos) -> SyscallResult {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
-        let resolved = ResolvedPath { folder: self.folders(folder, now)?, name: name.to_owned(), inode: None };
+        let resolved = ResolvedPath { folder: self.create_folders(folder, now)?, name: name.to_owned(), inode: None };
         self.create(&resolved, Content::File { bytes: Vec::new(), source: Some((file.to_owned(), size)) }, now)?;
         Ok(())
     }
@@ -50,7 +50,7 @@ impl Files {
     /// Creates a file in memory, with its folders.
     pub(crate) fn provide(&mut self, path: &str, bytes: &[u8], now: Nanos) -> SyscallResult {
         let (folder, name) = path.rsplit_once('/').ok_or(Errno::Invalid)?;
-        let folder = self.folders(folder, now)?;
+        let folder = self.create_folders(folder, now)?;
         let resolved = self.find(folder, name, true)?;
         if resolved.inode.is_none() {
             self.create(&resolved, Content::File { bytes: bytes.to_owned(), source: None }, now)?;
@@ -72,7 +72,7 @@ impl Files {
     }
 
     pub(crate) fn provide_device(&mut self, name: &str, device: Device, now: Nanos) -> SyscallResult {
-        let folder = self.folders("/dev", now)?;
+        let folder = self.create_folders("/dev", now)?;
         let resolved = self.find(folder, name, true)?;
         if resolved.inode.is_none() {
             self.create(&resolved, Content::Device(device), now)?;
@@ -82,7 +82,7 @@ impl Files {
 
     /// Lists the folder of the machine behind a folder, if that was not done yet. The names of the program hide those of
     /// the machine.
-    pub(super) fn list(&mut self, folder: InodeId) {
+    pub(super) fn load_entries(&mut self, folder: InodeId) {
         let Content::Folder { source, .. } = &mut self.inodes[folder].content else { return };
         let Some(source) = source.take() else { return };
         let now = self.inodes[folder].modified;
@@ -90,11 +90,11 @@ impl Files {
             let path = source.join(&name);
             let Some(entry) = self.disk.entry(&path) else { continue };
             let is_folder = entry.is_folder;
-            let inode = self.add(content(entry, &path, folder), now);
+            let inode = self.add_inode(content(entry, &path, folder), now);
             let Content::Folder { entries, .. } = &mut self.inodes[folder].content else { return };
             let mine = *entries.entry(name).or_insert(inode);
             if mine == inode {
-                self.inodes[inode].names = 1;
+                self.inodes[inode].link_count = 1;
             } else if let (Content::Folder { source, .. }, true) = (&mut self.inodes[mine].content, is_folder) {
                 // The program has this folder already, because something in it is provided.
                 source.get_or_insert(path);
@@ -103,7 +103,7 @@ impl Files {
     }
 
     /// Notes that the program has seen the size of a file, so that its run depends on that file.
-    pub(crate) fn note_use(&self, inode: InodeId) {
+    pub(crate) fn record_dependency(&self, inode: InodeId) {
         if let Content::File { source: Some((path, _)), .. } = &self.inodes[inode].content {
             self.disk.note(path);
         }
@@ -115,7 +115,7 @@ impl Files {
     }
 
     /// Reads the file of the machine behind a file, if that was not done yet.
-    pub(super) fn read(&mut self, inode: InodeId) {
+    pub(super) fn load_bytes(&mut self, inode: InodeId) {
         let Content::File { bytes, source } = &mut self.inodes[inode].content else { return };
         if let Some((path, _)) = source.take() {
             *bytes = self.disk.read(&path);

@@ -6,8 +6,8 @@ use std::ops::Range;
 /// The holder of a lock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Owner {
-    /// An [opening](super::Open::opening) (one call of `open`), by `flock`. These locks never conflict with those of `fcntl`.
-    Whole(u64),
+    /// An [opening](super::OpenFile::open_id) (one call of `open`), by `flock`. These locks never conflict with those of `fcntl`.
+    Flock(u64),
     /// A process, by `F_SETLK`.
     Process(u32),
     /// An opening, by `F_OFD_SETLK`.
@@ -40,7 +40,7 @@ pub(crate) struct Locks(Vec<Lock>);
 impl Locks {
     /// Returns a lock that is in the way of another.
     pub(crate) fn conflict(&self, wanted: &Lock) -> Option<&Lock> {
-        let is_whole = |lock: &Lock| matches!(lock.owner, Owner::Whole(_));
+        let is_whole = |lock: &Lock| matches!(lock.owner, Owner::Flock(_));
         let others = self.0.iter().filter(|held| held.inode == wanted.inode && !held.is_beside(wanted));
         others
             .filter(|held| is_whole(held) == is_whole(wanted) && (held.is_exclusive || wanted.is_exclusive))

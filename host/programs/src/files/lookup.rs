@@ -1,6 +1,6 @@
 //! Follows paths, in the order in which Linux does. That order decides which error a wrong path gets.
 
-use super::{Content, Files, InodeId, ROOT, ResolvedPath};
+use super::{Content, Files, InodeId, ROOT, ResolvedPath, X_OK};
 use crate::errno::{Errno, SyscallResult};
 
 /// The most symbolic links that a path may lead through.
@@ -22,12 +22,12 @@ pub(crate) enum LastComponent {
 pub(crate) struct PathLookup {
     pub(crate) resolved: ResolvedPath,
     /// Whether a slash follows the last name.
-    pub(crate) has_slash: bool,
+    pub(crate) has_trailing_slash: bool,
 }
 
 impl PathLookup {
     /// Whether the last name is `.` or `..`.
-    pub(crate) fn is_dots(&self) -> bool {
+    pub(crate) fn ends_in_dots(&self) -> bool {
         matches!(self.resolved.name.as_str(), "." | "..")
     }
 }
@@ -46,21 +46,26 @@ impl Files {
         Ok(self.look_up(base, trimmed.unwrap_or(path), LastComponent::Inode { follows })?.resolved)
     }
 
+    /// Resolves a path from the root, and does not follow a symbolic link at its end.
+    pub(crate) fn resolve_absolute(&mut self, path: &str) -> SyscallResult<ResolvedPath> {
+        self.find(ROOT, path, false)
+    }
+
     /// Follows all parts of a path but the last one.
     fn walk(&mut self, base: InodeId, path: &str, links: &mut u32) -> SyscallResult<PathLookup> {
         let mut folder = if path.starts_with('/') { ROOT } else { base };
         let mut names = path.split('/').filter(|name| !name.is_empty());
         let last = names.next_back().unwrap_or(".");
         for name in names {
-            let end = PathLookup { resolved: self.child(folder, name)?, has_slash: true };
+            let end = PathLookup { resolved: self.child(folder, name)?, has_trailing_slash: true };
             folder = self.follow(end, LastComponent::Inode { follows: true }, links)?.resolved.inode()?;
         }
-        Ok(PathLookup { resolved: self.child(folder, last)?, has_slash: path.ends_with('/') })
+        Ok(PathLookup { resolved: self.child(folder, last)?, has_trailing_slash: path.ends_with('/') })
     }
 
     fn child(&mut self, folder: InodeId, name: &str) -> SyscallResult<ResolvedPath> {
         let Content::Folder { parent, .. } = self.inodes[folder].content else { return Err(Errno::NotFolder.into()) };
-        self.check_access(folder, 1)?;
+        self.check_access(folder, X_OK)?;
         let inode = match name {
             "." => Some(folder),
             ".." => Some(parent),
@@ -74,12 +79,16 @@ impl Files {
         loop {
             let follows = match last {
                 LastComponent::Name => return Ok(end),
-                LastComponent::File { .. } if end.has_slash && !end.is_dots() => return Err(Errno::IsFolder.into()),
-                LastComponent::Inode { follows } | LastComponent::File { follows } => follows || end.has_slash,
+                LastComponent::File { .. } if end.has_trailing_slash && !end.ends_in_dots() => {
+                    return Err(Errno::IsFolder.into());
+                }
+                LastComponent::Inode { follows } | LastComponent::File { follows } => follows || end.has_trailing_slash,
             };
             let target = match end.resolved.inode.map(|inode| &self.inodes[inode].content) {
                 Some(Content::Link(target)) if follows => target.clone(),
-                Some(Content::File { .. } | Content::Device(_)) if end.has_slash => return Err(Errno::NotFolder.into()),
+                Some(Content::File { .. } | Content::Device(_)) if end.has_trailing_slash => {
+                    return Err(Errno::NotFolder.into());
+                }
                 _ => return Ok(end),
             };
             *links += 1;
@@ -87,7 +96,7 @@ impl Files {
                 return Err(Errno::TooManyLinks.into());
             }
             let next = self.walk(end.resolved.folder, &target, links)?;
-            end = PathLookup { has_slash: next.has_slash || end.has_slash, ..next };
+            end = PathLookup { has_trailing_slash: next.has_trailing_slash || end.has_trailing_slash, ..next };
         }
     }
 }

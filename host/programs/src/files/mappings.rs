@@ -14,7 +14,7 @@ pub(crate) struct Mapping {
     pub(crate) pid: u32,
     pub(crate) inode: InodeId,
     /// The opening of its descriptor.
-    pub(crate) opening: u64,
+    pub(crate) open_id: u64,
     /// Its place in the memory.
     pub(crate) addresses: Range<usize>,
     /// The place of its first byte in the file.
@@ -84,7 +84,7 @@ pub(crate) struct Mappings {
 
 impl Mappings {
     /// Notes that bytes of a file have changed. A private mapping that the program can write to keeps its own.
-    pub(super) fn changed(&mut self, inode: InodeId, bytes: Range<u64>) {
+    pub(super) fn mark_stale(&mut self, inode: InodeId, bytes: Range<u64>) {
         let concerned = |mapping: &&mut Mapping| mapping.inode == inode && (mapping.is_shared || !mapping.writes);
         for mapping in self.all.iter_mut().filter(concerned).filter(|_| !bytes.is_empty()) {
             mapping.stale.push(saturating_usize(bytes.start)..saturating_usize(bytes.end));
@@ -138,7 +138,7 @@ impl Mappings {
 impl Files {
     /// Adds a mapping. It keeps its file open.
     pub(crate) fn map(&mut self, mapping: Mapping) {
-        self.opened(mapping.inode);
+        self.add_reference(mapping.inode);
         self.mappings.all.push(mapping);
     }
 
@@ -149,7 +149,7 @@ impl Files {
         let ends = |mapping: &mut Mapping| mapping.pid == pid && mapping.part(ended).is_some();
         for mapping in Vec::from_iter(self.mappings.all.extract_if(.., ends)) {
             around.into_iter().filter_map(|part| mapping.part(part)).for_each(|rest| self.map(rest));
-            self.closed(mapping.inode);
+            self.drop_reference(mapping.inode);
         }
         assert!(self.mappings.select(pid, ended).is_empty(), "no file reaches memory that was unmapped");
     }

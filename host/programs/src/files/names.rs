@@ -79,7 +79,7 @@ impl Journal {
             if let DirectoryChange::Mode(path, _) | DirectoryChange::File(path, _) | DirectoryChange::Folder(path) =
                 &change
                 && (rights.contains_key(&number) || matches!(change, DirectoryChange::Mode(..)))
-                && let Ok(ResolvedPath { inode: Some(inode), .. }) = files.find(ROOT, path, false)
+                && let Ok(ResolvedPath { inode: Some(inode), .. }) = files.resolve_absolute(path)
             {
                 replaced.insert(inode, rights.get(&number));
             }
@@ -200,7 +200,7 @@ impl Files {
 
     /// Does a recorded change again.
     fn rename_again(&mut self, change: &DirectoryChange, now: Nanos) -> SyscallResult {
-        let mut place = |path: &str| self.find(ROOT, path, false);
+        let mut place = |path: &str| self.resolve_absolute(path);
         match change {
             DirectoryChange::Folder(path) => {
                 let place = place(path)?;
@@ -217,7 +217,7 @@ impl Files {
             }
             DirectoryChange::Link(path, target) => {
                 let place = place(path)?;
-                self.create_link(&place, target, now).map(drop)
+                self.create_symlink(&place, target, now).map(drop)
             }
             DirectoryChange::Pipe(path) => {
                 let place = place(path)?;
@@ -225,7 +225,7 @@ impl Files {
             }
             DirectoryChange::Name(old, new) => {
                 let (old, new) = (place(old)?, place(new)?);
-                self.create_name(&old, &new, now)
+                self.create_hard_link(&old, &new, now)
             }
             DirectoryChange::Remove(path, is_folder) => {
                 let place = place(path)?;
@@ -266,7 +266,7 @@ mod tests {
 
     fn names(files: &mut Files) -> Vec<String> {
         let all = ["/data", "/data/new", "/data/log", "/data/copy", "/last"];
-        let is_there = |path: &&str| files.find(ROOT, path, false).is_ok_and(|place| place.inode.is_some());
+        let is_there = |path: &&str| files.resolve_absolute(path).is_ok_and(|place| place.inode.is_some());
         all.into_iter().filter(is_there).map(str::to_owned).collect()
     }
 

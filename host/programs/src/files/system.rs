@@ -51,9 +51,9 @@ const PROCESS: [(&str, &str); 7] = [
 impl Files {
     /// Creates the link from a process to the file of its program.
     pub(crate) fn provide_executable(&mut self, pid: u32, path: &str, now: Nanos) -> SyscallResult {
-        let folder = self.folders(&format!("/proc/{pid}"), now)?;
+        let folder = self.create_folders(&format!("/proc/{pid}"), now)?;
         let link = self.find(folder, "exe", false)?;
-        self.create_link(&link, path, now).map(drop)
+        self.create_symlink(&link, path, now).map(drop)
     }
 
     /// Creates the files for a process with these arguments. `/proc/self` leads to the first process of the machine. `has_more` adds
@@ -80,13 +80,13 @@ impl Files {
             self.provide(&format!("/proc/{pid}/{file}"), &text, now)?;
         }
         MACHINE.iter().try_for_each(|(path, text)| self.provide(path, text.as_bytes(), now))?;
-        self.folders(&format!("/proc/{pid}/fd"), now)?;
+        self.create_folders(&format!("/proc/{pid}/fd"), now)?;
         if has_more {
             self.provide_device("tty", Device::Terminal, now)?;
             self.provide("/proc/sys/fs/pipe-max-size", b"1048576\n", now)?;
-            ["/bin", "/usr/bin", "/var/tmp"].iter().try_for_each(|path| self.folders(path, now).map(drop))?;
+            ["/bin", "/usr/bin", "/var/tmp"].iter().try_for_each(|path| self.create_folders(path, now).map(drop))?;
         }
         let link = self.find(ROOT, "/proc/self", false)?;
-        link.inode.map_or_else(|| self.create_link(&link, &pid.to_string(), now), Ok).map(drop)
+        link.inode.map_or_else(|| self.create_symlink(&link, &pid.to_string(), now), Ok).map(drop)
     }
 }

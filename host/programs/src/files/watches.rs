@@ -149,7 +149,7 @@ impl Files {
     }
 
     /// Reports an event of an inode to its watches, and to those of the folders that have it.
-    pub(crate) fn report(&self, inode: InodeId, event: u32) {
+    pub(crate) fn notify_watchers(&self, inode: InodeId, event: u32) {
         let all = self.watches.watchers.iter().flat_map(|watcher| &watcher.watches);
         let watched = all.filter(|watch| watch.mask & event != 0).filter_map(|watch| watch.inode);
         for folder in std::collections::BTreeSet::from_iter(watched) {
@@ -162,11 +162,11 @@ impl Files {
     }
 
     /// Reports that a name has come or gone.
-    pub(super) fn report_name(&self, place: &ResolvedPath, inode: InodeId, event: u32) {
+    pub(super) fn notify_name_change(&self, place: &ResolvedPath, inode: InodeId, event: u32) {
         self.watches.send(place.folder, self.mask(inode, event), 0, &place.name);
     }
 
-    pub(super) fn report_move(&mut self, old: &ResolvedPath, new: &ResolvedPath, inode: InodeId) {
+    pub(super) fn notify_move(&mut self, old: &ResolvedPath, new: &ResolvedPath, inode: InodeId) {
         self.watches.moves = self.watches.moves.wrapping_add(1);
         for (place, event) in [(old, event::MOVED_FROM), (new, event::MOVED_TO)] {
             self.watches.send(place.folder, self.mask(inode, event), self.watches.moves, &place.name);
@@ -175,7 +175,7 @@ impl Files {
     }
 
     /// Reports that an inode has lost a name.
-    pub(super) fn report_unlinked(&mut self, inode: InodeId) {
+    pub(super) fn notify_unlinked(&mut self, inode: InodeId) {
         if !self.is_folder(inode) {
             self.watches.send(inode, event::ATTRIB, 0, "");
         }
@@ -184,7 +184,7 @@ impl Files {
 
     /// Ends the watches of an inode that has neither names nor descriptors.
     pub(super) fn end_watches_if_gone(&mut self, inode: InodeId) {
-        if self.inodes[inode].names == 0 && (self.inodes[inode].open == 0 || !self.watches.are_like_linux) {
+        if self.inodes[inode].link_count == 0 && (self.inodes[inode].open_count == 0 || !self.watches.are_like_linux) {
             self.watches.send(inode, event::DELETE_SELF, 0, "");
             for watcher in &mut self.watches.watchers {
                 if let Some((number, watch)) =

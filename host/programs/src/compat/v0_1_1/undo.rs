@@ -51,8 +51,8 @@ impl Files {
     /// Closes all descriptors, as the operating system does when a program ends.
     pub(crate) fn close_all(&mut self) {
         for inode in 1..self.inodes.len() {
-            self.inodes[inode].open = 0;
-            self.free(inode);
+            self.inodes[inode].open_count = 0;
+            self.free_if_unused(inode);
         }
     }
 }
