@@ -187,7 +187,7 @@ impl Network for Stack {
     }
 
     fn take_changed(&mut self) -> BTreeSet<SocketId> {
-        self.table.owners_of(std::mem::take(&mut self.tcp.changed))
+        self.table.owners_of(std::mem::take(&mut self.tcp.maybe_ready))
     }
 
     fn stack(&mut self) -> SyscallResult<&mut Stack> {

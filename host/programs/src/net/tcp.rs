@@ -1,16 +1,21 @@
 //! The TCP of a machine, as a state machine: datagrams and calls of the program go in, datagrams come out.
 //!
-//! The network may lose, double, reorder, delay and damage datagrams. TCP numbers, acknowledges and repeats the bytes, with
-//! the default settings of Linux. It has no clock of its own: each call says what time it is, in nanoseconds of the
-//! machine's steady clock.
+//! The network may lose, double, reorder, delay and damage datagrams. TCP numbers, acknowledges and repeats the bytes,
+//! with the default settings of Linux. It has no clock of its own: each call says what time it is, in nanoseconds of
+//! the machine's steady clock.
+//!
+//! This file has the tables of [`Sockets`], and the calls of the program. None of them waits: each fails with `EAGAIN`
+//! instead. A call changes one connection, and then calls `propagate_change`. That updates the tables, and delivers
+//! segments within this machine at once. Other segments leave at the end of the *turn*, when the program waits.
 //!
 //! Some things differ from Linux, so that a run needs few datagrams:
 //!
-//! - Segments have up to 64 KiB, unless the seed cuts them. A repeated one is never cut. What a program writes in one turn travels together.
+//! - Segments have up to 64 KiB, unless the seed cuts them. A repeated one is never cut. The writes of one turn travel
+//!   together.
 //! - An acknowledgement waits up to 150 ms for data that it can travel with.
 //! - A sign of life from the other end puts off the next keepalive probe, whoever sent the first one.
-//! - There is no congestion control: only the buffers limit a sender. That of the receiver has 64 KiB and grows to 6 MiB, that
-//!   of the sender has 85 KiB and grows to 4 MiB.
+//! - There is no congestion control: only the buffers limit a sender. That of the receiver has 64 KiB and grows to
+//!   6 MiB, that of the sender has 85 KiB and grows to 4 MiB.
 //! - Between two sockets of the machine nothing takes time, and nothing is lost. So there are no timers.
 //!
 //! | file | contents |
@@ -18,7 +23,7 @@
 //! | `segment` | the binary form of a datagram, and its description |
 //! | `connection` | one end of a connection: what the program does, and what arrives |
 //! | `connection/sending` | what it sends, and when |
-//! | `remnant` | a closed connection |
+//! | `remnant` | a closed connection that still answers late segments, as in `TIME_WAIT` |
 //! | `options` | the settings of a socket |
 //! | `outgoing`, `incoming` | the bytes of its two directions |
 //! | `timers` | when it repeats, and when it gives up |
@@ -66,38 +71,39 @@ pub(crate) struct Address {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub struct SocketId(pub(crate) u32);
 
-/// A change of a connection with another machine.
+/// An event in the life of a connection.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum News {
+pub(crate) enum ConnectionEvent {
     /// The other program accepts it. Only the end that dialled has this.
     Connected,
     /// It has failed.
     Failed(Errno),
 }
 
-/// A change of a connection with another machine.
+/// An event of a connection with another machine. The run records it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Change {
     pub(crate) peer: Ip,
     /// The port of the end that was dialled.
     pub(crate) port: u16,
-    pub(crate) news: News,
+    pub(crate) event: ConnectionEvent,
 }
 
-/// Both ends of a connection.
+/// Both ends of a connection. They identify the connection of an arriving segment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Route {
-    own: Address,
-    other: Address,
+    local: Address,
+    remote: Address,
 }
 
 /// A socket that accepts connections.
 #[derive(Debug)]
 struct Listener {
-    at: Address,
+    address: Address,
+    /// The options that its connections inherit.
     options: Options,
     /// The open connections that the program has not accepted.
-    waiting: VecDeque<SocketId>,
+    accept_queue: VecDeque<SocketId>,
     backlog: usize,
 }
 
@@ -109,47 +115,57 @@ struct Entry {
     listener: Option<SocketId>,
     /// Its time in `Sockets::timers`.
     timer: Option<Nanos>,
-    /// Whether it is in `Sockets::busy` or `Sockets::busy_inside`.
-    is_busy: bool,
+    /// Whether it is in `Sockets::remote_to_flush` or `Sockets::local_to_flush`.
+    needs_flush: bool,
 }
 
-/// All sockets of a machine.
+/// All TCP sockets of a machine.
 #[derive(Debug, Default)]
 pub(crate) struct Sockets {
-    own: Ip,
+    own_ip: Ip,
     boot: u32,
-    next_id: u32,
+    last_id: u32,
     next_port: u16,
+    /// The ports of closed listeners, which some seeds hand out again at once.
     pub(crate) freed: super::freed::FreedPorts,
     /// The options of a new socket.
     defaults: Options,
+
     listeners: BTreeMap<SocketId, Listener>,
-    listening: BTreeMap<Address, SocketId>,
+    listener_by_address: BTreeMap<Address, SocketId>,
     /// The connections that exist, or that the program has not closed.
     connections: BTreeMap<SocketId, Entry>,
     /// The connections that take datagrams.
     routes: BTreeMap<Route, SocketId>,
-    /// The connections that were closed lately, and when they are forgotten.
+
+    /// The connections that were closed lately.
     remnants: BTreeMap<Route, Remnant>,
+    /// The times at which the remnants are forgotten.
     expiries: VecDeque<(Nanos, Route)>,
+    /// The next timer of each connection that has one.
     timers: BTreeSet<(Nanos, SocketId)>,
-    /// The connections that may have something to send: to other machines, and to this one.
-    busy: Vec<SocketId>,
-    busy_inside: Vec<SocketId>,
-    /// Segments to other machines.
+
+    /// The connections that may have something to send to another machine.
+    remote_to_flush: Vec<SocketId>,
+    /// The connections that may have something to send to this machine.
+    local_to_flush: Vec<SocketId>,
+    /// Encoded segments to other machines, each with its destination.
     outbox: Vec<(Ip, Vec<u8>)>,
+    /// Segments to this machine, with the addresses of their sender and receiver.
+    loopback_queue: VecDeque<(Ip, Ip, Segment)>,
+
+    /// The events that the machine has not recorded yet.
     changes: Vec<Change>,
     /// The sockets that may have become ready since the program last asked.
-    pub(crate) changed: BTreeSet<SocketId>,
-    /// Segments to this machine, with the addresses of their sender and receiver.
-    inside: VecDeque<(Ip, Ip, Segment)>,
+    pub(crate) maybe_ready: BTreeSet<SocketId>,
 }
 
 impl Sockets {
-    /// Creates the sockets of a machine with an address. `boot` is the number of its earlier boots: connections of those are
-    /// unknown to it, and answered with a reset.
-    pub(crate) fn new(own: Ip, boot: u32) -> Self {
-        let mut sockets = Self { own, boot, ..Self::default() };
+    /// Creates the sockets of a machine.
+    ///
+    /// Each `boot` has its own ports and sequence numbers. Connections of earlier boots are unknown, and get a reset.
+    pub(crate) fn new(own_ip: Ip, boot: u32) -> Self {
+        let mut sockets = Self { own_ip, boot, ..Self::default() };
         sockets.choose_first_port();
         sockets
     }
@@ -165,8 +181,8 @@ impl Sockets {
     }
 
     fn next_id(&mut self) -> SocketId {
-        self.next_id = self.next_id.wrapping_add(1);
-        SocketId(self.next_id)
+        self.last_id = self.last_id.wrapping_add(1);
+        SocketId(self.last_id)
     }
 
     fn connection(&mut self, socket: SocketId) -> SyscallResult<&mut Connection> {
@@ -178,11 +194,15 @@ impl Sockets {
     }
 
     /// Listens at an address. IP 0 means all addresses of the machine, and port 0 a free port.
-    pub(crate) fn listen(&mut self, at: Address) -> SyscallResult<SocketId> {
-        let at = self.free_address(at, true)?;
+    pub(crate) fn listen(&mut self, requested: Address) -> SyscallResult<SocketId> {
+        // A listener has `SO_REUSEADDR`, as in Go.
+        let reuses_address = true;
+        let address = self.address_to_bind(requested, reuses_address)?;
+
         let id = self.next_id();
-        self.listening.insert(at, id);
-        self.listeners.insert(id, Listener { at, options: self.defaults, waiting: VecDeque::new(), backlog: BACKLOG });
+        let listener = Listener { address, options: self.defaults, accept_queue: VecDeque::new(), backlog: BACKLOG };
+        self.listener_by_address.insert(address, id);
+        self.listeners.insert(id, listener);
         Ok(id)
     }
 
@@ -193,36 +213,42 @@ impl Sockets {
 
     /// Begins to connect, from a free port unless `from` has one. [`Sockets::connected`] returns the result.
     pub(crate) fn dial(&mut self, from: Option<Address>, to: Address, now: Nanos) -> SyscallResult<SocketId> {
-        let route = self.route(from.unwrap_or_default(), to)?;
-        Ok(self.start(route, now))
+        let route = self.choose_route(from.unwrap_or_default(), to)?;
+        Ok(self.start_handshake(route, now))
     }
 
-    /// Does the same from an address that [`Sockets::free_address`] has returned. Connections to others may have it too.
+    /// Begins to connect from an address that [`Sockets::address_to_bind`] has returned.
+    ///
+    /// Connections to other peers may have that address too.
     pub(super) fn dial_bound(&mut self, from: Address, to: Address, now: Nanos) -> SyscallResult<SocketId> {
-        let route = self.ends(from, to)?;
+        let route = self.resolve_wildcards(from, to)?;
         if self.routes.contains_key(&route) {
             return Err(Errno::AddressNotAvailable.into());
         }
-        Ok(self.start(route, now))
+        Ok(self.start_handshake(route, now))
     }
 
-    fn start(&mut self, route: Route, now: Nanos) -> SocketId {
+    fn start_handshake(&mut self, route: Route, now: Nanos) -> SocketId {
         let id = self.next_id();
-        let start = self.first_sequence(id);
-        let is_local = self.is_own(route.other.ip);
-        let connection = Connection::new(route, is_local, None, start, self.defaults, now);
+        let first_sequence = self.first_sequence(id);
+        let is_local = self.is_own(route.remote.ip);
+
+        // This end dials, so it has received no SYN, and belongs to no listener.
+        let connection = Connection::new(route, is_local, None, first_sequence, self.defaults, now);
         self.insert(id, connection, None);
-        self.settle(id, now);
+        self.propagate_change(id, now);
         id
     }
 
-    /// Accepts a connection.
+    /// Takes the oldest open connection from the queue of a listener.
     pub(crate) fn accept(&mut self, listener: SocketId) -> SyscallResult<SocketId> {
         let Some(listener) = self.listeners.get_mut(&listener) else {
-            self.connection(listener)?;
-            return Err(Errno::Invalid.into());
+            let is_connection = self.connections.contains_key(&listener);
+            let errno = if is_connection { Errno::Invalid } else { Errno::BadDescriptor };
+            return Err(errno.into());
         };
-        let socket = listener.waiting.pop_front().ok_or(Errno::Again)?;
+
+        let socket = listener.accept_queue.pop_front().ok_or(Errno::Again)?;
         assert!(
             self.connections.contains_key(&socket),
             "a connection is kept until the program has accepted and closed it"
@@ -235,15 +261,17 @@ impl Sockets {
         self.connection(socket)?.connected()
     }
 
-    /// Returns the addresses of both ends: this one, and the other one. A listener has no other end.
+    /// Returns the local and the remote address of a socket. The remote address of a listener is all zeros.
     pub(crate) fn addresses(&self, socket: SocketId) -> SyscallResult<[Address; 2]> {
-        let route = self.connections.get(&socket).map(|entry| entry.connection.route);
-        let listener = || self.listeners.get(&socket).map(|listener| Route { own: listener.at, ..Route::default() });
-        let Route { own, other } = route.or_else(listener).ok_or(Errno::BadDescriptor)?;
-        Ok([own, other])
+        if let Some(entry) = self.connections.get(&socket) {
+            let Route { local, remote } = entry.connection.route;
+            return Ok([local, remote]);
+        }
+        let listener = self.listeners.get(&socket).ok_or(Errno::BadDescriptor)?;
+        Ok([listener.address, Address::default()])
     }
 
-    /// Whether a socket is a connection that has begun, and has not ended.
+    /// Whether a socket is a connection that has completed its handshake, and has not ended.
     pub(super) fn is_open(&self, socket: SocketId) -> bool {
         self.connections.get(&socket).is_some_and(|entry| entry.connection.stage == Stage::Open)
     }
@@ -251,7 +279,7 @@ impl Sockets {
     /// Whether a read or an accept returns at once, with bytes, a connection, the end or an error.
     pub(crate) fn is_readable(&self, socket: SocketId) -> bool {
         match self.listeners.get(&socket) {
-            Some(listener) => !listener.waiting.is_empty(),
+            Some(listener) => !listener.accept_queue.is_empty(),
             None => self.connections.get(&socket).is_none_or(|entry| entry.connection.is_readable()),
         }
     }
@@ -266,30 +294,34 @@ impl Sockets {
         self.connections.get(&socket).is_none_or(|entry| entry.connection.is_writable())
     }
 
-    /// Takes up to `most` bytes that have arrived. None are left at the end of the stream.
-    pub(crate) fn read(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
-        let bytes = self.connection(socket)?.read(most, now);
-        self.settle(socket, now);
-        bytes
+    /// Takes up to `max_len` bytes that have arrived. At the end of the stream, it returns no bytes.
+    pub(crate) fn read(&mut self, socket: SocketId, max_len: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
+        let result = self.connection(socket)?.read(max_len, now);
+        self.propagate_change(socket, now);
+        result
     }
 
-    /// Does the same, and leaves the bytes there.
-    pub(super) fn peek(&mut self, socket: SocketId, most: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
-        self.connection(socket)?.peek(most).map_or_else(|| self.read(socket, most, now), Ok)
+    /// Reads with `MSG_PEEK`, which leaves the bytes in the buffer.
+    pub(super) fn peek(&mut self, socket: SocketId, max_len: usize, now: Nanos) -> SyscallResult<Vec<u8>> {
+        match self.connection(socket)?.peek(max_len) {
+            Some(bytes) => Ok(bytes),
+            // Without bytes, the result is that of a read: `EAGAIN`, the end of the stream, or an error.
+            None => self.read(socket, max_len, now),
+        }
     }
 
     /// Sends bytes. Returns how many of them fit.
     pub(crate) fn write(&mut self, socket: SocketId, bytes: &[u8], now: Nanos) -> SyscallResult<usize> {
-        let count = self.connection(socket)?.write(bytes);
-        self.settle(socket, now);
-        count
+        let result = self.connection(socket)?.write(bytes);
+        self.propagate_change(socket, now);
+        result
     }
 
     /// Closes one or both directions of a connection.
     pub(crate) fn shut_down(&mut self, socket: SocketId, reading: bool, writing: bool, now: Nanos) -> SyscallResult {
-        let done = self.connection(socket)?.shut_down(reading, writing);
-        self.settle(socket, now);
-        done
+        let result = self.connection(socket)?.shut_down(reading, writing);
+        self.propagate_change(socket, now);
+        result
     }
 
     /// Changes a setting of a listener or a connection.
@@ -298,39 +330,53 @@ impl Sockets {
             listener.options.set(option);
             return Ok(());
         }
+
+        // An option can start a keepalive timer, or change the room in a buffer.
         self.connection(socket)?.set(option);
-        self.schedule(socket);
-        self.changed.insert(socket);
+        self.update_timer(socket);
+        self.maybe_ready.insert(socket);
         Ok(())
     }
 
-    /// Closes a listener or a connection. What the program has written is still sent, as on Linux.
+    /// Closes a listener or a connection. As on Linux, the bytes that the program has written are still sent.
     pub(crate) fn close(&mut self, socket: SocketId, now: Nanos) {
         if let Some(listener) = self.listeners.remove(&socket) {
-            self.listening.remove(&listener.at);
-            self.freed.add(listener.at.port);
-            self.changed.remove(&socket);
-            let is_opening =
-                |entry: &Entry| entry.listener == Some(socket) && entry.connection.stage == Stage::Answering;
-            let opening: Vec<_> =
-                self.connections.iter().filter(|(_, entry)| is_opening(entry)).map(|(id, _)| *id).collect();
-            for id in listener.waiting.into_iter().chain(opening) {
-                if let Some(entry) = self.connections.get_mut(&id) {
-                    entry.connection.is_released = true;
-                    entry.connection.abort();
-                }
-                self.settle(id, now);
-            }
+            self.close_listener(socket, listener, now);
         } else if let Some(entry) = self.connections.get_mut(&socket) {
             entry.connection.close();
-            self.settle(socket, now);
+            self.propagate_change(socket, now);
         }
     }
 
-    /// Closes everything: the program has ended, and the machine goes on.
+    /// Frees the port of a removed listener, and resets the connections that the program has not accepted.
+    fn close_listener(&mut self, id: SocketId, listener: Listener, now: Nanos) {
+        self.listener_by_address.remove(&listener.address);
+        self.freed.add(listener.address.port);
+        self.maybe_ready.remove(&id);
+
+        // Connections in their handshake are not in the queue yet.
+        let mut unaccepted = listener.accept_queue;
+        for (socket, entry) in &self.connections {
+            if entry.listener == Some(id) && entry.connection.stage == Stage::Answering {
+                unaccepted.push_back(*socket);
+            }
+        }
+
+        for socket in unaccepted {
+            if let Some(entry) = self.connections.get_mut(&socket) {
+                // The program will never close it, so the tables can drop it as soon as it is over.
+                entry.connection.is_released = true;
+                entry.connection.abort();
+            }
+            self.propagate_change(socket, now);
+        }
+    }
+
+    /// Closes the sockets that the program still has at its exit.
     pub(crate) fn close_all(&mut self, now: Nanos) {
-        let held = self.connections.iter().filter(|(_, entry)| !entry.connection.is_released);
-        let sockets: Vec<_> = self.listeners.keys().chain(held.map(|(id, _)| id)).copied().collect();
+        let unclosed = self.connections.iter().filter(|(_, entry)| !entry.connection.is_released);
+        let mut sockets = Vec::from_iter(self.listeners.keys().copied());
+        sockets.extend(unclosed.map(|(id, _)| *id));
         for socket in sockets {
             self.close(socket, now);
         }

@@ -64,7 +64,7 @@ impl Stack {
         self.check_sharing(&socket, at)?;
         let state = match socket.kind {
             Kind::Datagram => State::Udp(self.udp.open(at)?),
-            _ => State::Bound(self.tcp.free_address(at, socket.is_on(REUSES_ADDRESS) || socket.is_on(REUSES_PORT))?),
+            _ => State::Bound(self.tcp.address_to_bind(at, socket.is_on(REUSES_ADDRESS) || socket.is_on(REUSES_PORT))?),
         };
         self.socket(id)?.state = state;
         Ok(state)

@@ -10,7 +10,7 @@ use super::options::{Options, SocketOption};
 use super::outgoing::Outgoing;
 use super::segment::{ACK, END, PROBE, RESET, SYN, Segment};
 use super::timers::{ACKNOWLEDGE, MILLISECOND, Pace};
-use super::{News, Route};
+use super::{ConnectionEvent, Route};
 use crate::errno::{Errno, SyscallResult};
 use crate::nanos::Nanos;
 
@@ -45,7 +45,7 @@ pub(super) struct Connection {
     /// The error that the program has not heard of.
     failure: Option<Errno>,
     /// The changes since its machine last asked.
-    pub(super) news: Option<News>,
+    pub(super) event: Option<ConnectionEvent>,
     /// Whether the program has closed its reading direction.
     has_stopped_reading: bool,
     /// Whether the other end closed first.
@@ -133,7 +133,7 @@ impl Connection {
     pub(super) fn fail(&mut self, failure: Errno) {
         self.stage = Stage::Over;
         self.failure = Some(failure);
-        self.news = Some(News::Failed(failure));
+        self.event = Some(ConnectionEvent::Failed(failure));
     }
 
     /// Ends the connection, and the other end learns of it.
@@ -255,7 +255,7 @@ impl Connection {
     fn open(&mut self, segment: &Segment, now: Nanos) {
         assert!(!self.was_open, "a connection opens once");
         (self.stage, self.was_open) = (Stage::Open, true);
-        self.news = self.is_dialled.then_some(News::Connected);
+        self.event = self.is_dialled.then_some(ConnectionEvent::Connected);
         self.hear(segment, now);
         self.confirm(segment, 1, now);
     }

@@ -15,21 +15,21 @@ impl Sockets {
     /// Takes a datagram of another machine. It is dropped if it is damaged, or makes no sense.
     pub(crate) fn receive(&mut self, from: Ip, datagram: &[u8], now: Nanos) {
         if let Some(segment) = Segment::decode(datagram).filter(|_| !self.is_own(from)) {
-            self.deliver(from, self.own, &segment, now);
+            self.deliver(from, self.own_ip, &segment, now);
         }
     }
 
     /// The network says that an address does not exist. Connections that are being opened fail, and others go on trying.
     pub(crate) fn unreachable(&mut self, to: Ip, now: Nanos) {
         let is_dialling = |entry: &Entry| entry.connection.stage == Stage::Dialling;
-        let entries = self.connections.iter_mut().filter(|(_, entry)| entry.connection.route.other.ip == to);
+        let entries = self.connections.iter_mut().filter(|(_, entry)| entry.connection.route.remote.ip == to);
         let mut failed = Vec::new();
         for (id, entry) in entries.filter(|(_, entry)| is_dialling(entry)) {
             entry.connection.fail(Errno::Unreachable);
             failed.push(*id);
         }
         for id in failed {
-            self.settle(id, now);
+            self.propagate_change(id, now);
         }
     }
 
@@ -47,7 +47,7 @@ impl Sockets {
                 entry.connection.tick(now);
                 assert!(entry.connection.next_timer().is_none_or(|next| next > now), "a timer fires once");
             }
-            self.settle(id, now);
+            self.propagate_change(id, now);
         }
     }
 
@@ -55,15 +55,18 @@ impl Sockets {
     /// one acknowledgement can cover several segments and travel with data.
     pub(crate) fn take_datagrams(&mut self, now: Nanos) -> Vec<(Ip, Vec<u8>)> {
         self.run_inside(now);
-        for id in std::mem::take(&mut self.busy) {
+        for id in std::mem::take(&mut self.remote_to_flush) {
             self.flush(id, now);
         }
-        assert!(self.inside.is_empty() && self.busy_inside.is_empty(), "segments within the machine take no time");
+        assert!(
+            self.loopback_queue.is_empty() && self.local_to_flush.is_empty(),
+            "segments within the machine take no time"
+        );
         assert!(
             self.routes.len().max(self.timers.len()) <= self.connections.len(),
             "only connections have routes and timers"
         );
-        assert_eq!(self.listening.len(), self.listeners.len(), "each listener has its own address");
+        assert_eq!(self.listener_by_address.len(), self.listeners.len(), "each listener has its own address");
         std::mem::take(&mut self.outbox)
     }
 
@@ -75,11 +78,11 @@ impl Sockets {
     pub(super) fn insert(&mut self, id: SocketId, connection: Connection, listener: Option<SocketId>) {
         let other = self.routes.insert(connection.route, id);
         assert_eq!(other, None, "two ports have one connection");
-        self.connections.insert(id, Entry { connection, listener, timer: None, is_busy: false });
+        self.connections.insert(id, Entry { connection, listener, timer: None, needs_flush: false });
     }
 
     /// A connection has changed. If both of its ends are here, the other one learns of it at once, as on Linux.
-    pub(super) fn settle(&mut self, id: SocketId, now: Nanos) {
+    pub(super) fn propagate_change(&mut self, id: SocketId, now: Nanos) {
         self.touch(id, now);
         self.run_inside(now);
     }
@@ -87,25 +90,25 @@ impl Sockets {
     /// Remembers that a connection may have something to send.
     fn touch(&mut self, id: SocketId, now: Nanos) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
-        self.changed.insert(id);
-        if let Some(news) = entry.connection.news.take().filter(|_| !entry.connection.is_local) {
-            let Route { own, other } = entry.connection.route;
-            let port = if entry.connection.is_dialled { other.port } else { own.port };
-            self.changes.push(Change { peer: other.ip, port, news });
+        self.maybe_ready.insert(id);
+        if let Some(event) = entry.connection.event.take().filter(|_| !entry.connection.is_local) {
+            let Route { local, remote } = entry.connection.route;
+            let port = if entry.connection.is_dialled { remote.port } else { local.port };
+            self.changes.push(Change { peer: remote.ip, port, event });
         }
-        if !std::mem::replace(&mut entry.is_busy, true) {
-            if entry.connection.is_local { &mut self.busy_inside } else { &mut self.busy }.push(id);
+        if !std::mem::replace(&mut entry.needs_flush, true) {
+            if entry.connection.is_local { &mut self.local_to_flush } else { &mut self.remote_to_flush }.push(id);
         }
-        self.schedule(id);
+        self.update_timer(id);
         self.retire(id, now);
     }
 
     /// Delivers the segments of this machine to itself, until there are none.
     fn run_inside(&mut self, now: Nanos) {
         loop {
-            if let Some((from, to, segment)) = self.inside.pop_front() {
+            if let Some((from, to, segment)) = self.loopback_queue.pop_front() {
                 self.deliver(from, to, &segment, now);
-            } else if let Some(id) = self.busy_inside.pop() {
+            } else if let Some(id) = self.local_to_flush.pop() {
                 self.flush(id, now);
             } else {
                 return;
@@ -115,25 +118,25 @@ impl Sockets {
 
     fn flush(&mut self, id: SocketId, now: Nanos) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
-        entry.is_busy = false;
+        entry.needs_flush = false;
         let route = entry.connection.route;
         for segment in entry.connection.take_segments(now) {
-            self.send(route.own.ip, route.other.ip, segment);
+            self.send(route.local.ip, route.remote.ip, segment);
         }
-        self.schedule(id);
+        self.update_timer(id);
         self.retire(id, now);
     }
 
     fn send(&mut self, from: Ip, to: Ip, segment: Segment) {
         if self.is_own(to) {
-            self.inside.push_back((from, to, segment));
+            self.loopback_queue.push_back((from, to, segment));
         } else {
             self.outbox.push((to, segment.encode()));
         }
     }
 
     /// Updates the timer of a connection.
-    pub(super) fn schedule(&mut self, id: SocketId) {
+    pub(super) fn update_timer(&mut self, id: SocketId) {
         let Some(entry) = self.connections.get_mut(&id) else { return };
         let timer = entry.connection.next_timer();
         if timer != entry.timer {
@@ -152,7 +155,7 @@ impl Sockets {
         let Some(remnant) = entry.connection.ended(now) else { return };
         let route = entry.connection.route;
         entry.connection.stage = Stage::Over;
-        self.changed.insert(id);
+        self.maybe_ready.insert(id);
         let is_released = entry.connection.is_released;
         if self.routes.get(&route) == Some(&id) {
             self.routes.remove(&route);
@@ -160,11 +163,11 @@ impl Sockets {
                 self.remember(route, remnant, now);
             }
         }
-        self.schedule(id);
+        self.update_timer(id);
         if is_released {
             let timer = self.connections.remove(&id).and_then(|entry| entry.timer);
             assert_eq!(timer, None, "a forgotten connection has no timer");
-            self.changed.remove(&id);
+            self.maybe_ready.remove(&id);
         }
     }
 
@@ -188,7 +191,7 @@ impl Sockets {
 
     fn deliver(&mut self, from: Ip, to: Ip, segment: &Segment, now: Nanos) {
         let route =
-            Route { own: Address { port: segment.to, ip: to }, other: Address { port: segment.from, ip: from } };
+            Route { local: Address { port: segment.to, ip: to }, remote: Address { port: segment.from, ip: from } };
         let is_first = segment.has(SYN) && !segment.has(ACK) && !segment.has(RESET);
         if let Some(id) = self.routes.get(&route) {
             return self.deliver_to(*id, segment, now);
@@ -206,7 +209,10 @@ impl Sockets {
             }
             self.remnants.remove(&route);
         }
-        match [to, 0, wildcard_of(to)].into_iter().find_map(|ip| self.listening.get(&Address { ip, ..route.own })) {
+        match [to, 0, wildcard_of(to)]
+            .into_iter()
+            .find_map(|ip| self.listener_by_address.get(&Address { ip, ..route.local }))
+        {
             Some(listener) if is_first => self.answer(*listener, route, segment, now),
             _ if segment.has(RESET) => {}
             _ => self.send(to, from, segment.reset()),
@@ -215,14 +221,14 @@ impl Sockets {
 
     /// Answers the first segment of a connection to a listener.
     fn answer(&mut self, id: SocketId, route: Route, segment: &Segment, now: Nanos) {
-        let Some(listener) = self.listeners.get(&id).filter(|listener| listener.waiting.len() <= listener.backlog)
+        let Some(listener) = self.listeners.get(&id).filter(|listener| listener.accept_queue.len() <= listener.backlog)
         else {
             return;
         };
         let options = listener.options;
         let connection = self.next_id();
         let start = self.first_sequence(connection);
-        let is_local = self.is_own(route.other.ip);
+        let is_local = self.is_own(route.remote.ip);
         self.insert(connection, Connection::new(route, is_local, Some(segment), start, options, now), Some(id));
         self.touch(connection, now);
     }
@@ -231,18 +237,18 @@ impl Sockets {
         let entry = self.connections.get_mut(&id).expect("a route leads to a connection");
         let was_answering = entry.connection.stage == Stage::Answering;
         let listener = entry.listener.and_then(|listener| self.listeners.get_mut(&listener));
-        if was_answering && listener.as_ref().is_some_and(|listener| listener.waiting.len() > listener.backlog) {
+        if was_answering && listener.as_ref().is_some_and(|listener| listener.accept_queue.len() > listener.backlog) {
             return;
         }
         let route = entry.connection.route;
         let is_refused = entry.connection.receive(segment, now);
         if was_answering && entry.connection.stage == Stage::Open {
             entry.connection.is_released = false;
-            listener.expect("a listener that closes resets its new connections").waiting.push_back(id);
-            self.changed.extend(entry.listener);
+            listener.expect("a listener that closes resets its new connections").accept_queue.push_back(id);
+            self.maybe_ready.extend(entry.listener);
         }
         if is_refused {
-            self.send(route.own.ip, route.other.ip, segment.reset());
+            self.send(route.local.ip, route.remote.ip, segment.reset());
         }
         self.touch(id, now);
     }

@@ -256,5 +256,5 @@ fn a_program_can_change_the_settings_of_its_sockets() {
         network.run(SECOND);
     }
     assert_eq!(network.read(1, client), failed(Errno::TimedOut));
-    assert!((8..=10).contains(&((network.now - start) / SECOND)));
+    assert!((8..=10).contains(&((network.now - start).as_nanos() / SECOND.as_nanos())));
 }

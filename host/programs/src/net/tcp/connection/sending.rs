@@ -77,8 +77,8 @@ impl Connection {
         let has_told_gap = self.gap_at.is_none();
         Segment {
             flags,
-            from: self.route.own.port,
-            to: self.route.other.port,
+            from: self.route.local.port,
+            to: self.route.remote.port,
             sequence: self.outgoing.start.wrapping_add(place),
             expected: self.incoming.start.wrapping_add(self.incoming.next),
             window: self.incoming.promise(),

@@ -9,12 +9,12 @@ fn a_full_queue_of_a_listener_takes_no_more() {
     let sockets: Vec<_> =
         (0..4100).map(|_| network.machines[1].dial(None, at(SERVER, 7000), network.now).unwrap()).collect();
     network.run(500 * MILLISECOND);
-    assert_eq!(network.machines[0].listeners[&listener].waiting.len(), 4097);
+    assert_eq!(network.machines[0].listeners[&listener].accept_queue.len(), 4097);
     for _ in 0..4097 {
         network.machines[0].accept(listener).unwrap();
     }
     network.run(2 * SECOND);
-    assert_eq!(network.machines[0].listeners[&listener].waiting.len(), 3, "the others tried again");
+    assert_eq!(network.machines[0].listeners[&listener].accept_queue.len(), 3, "the others tried again");
     assert!(sockets.into_iter().all(|socket| network.machines[1].connected(socket) == Ok(())));
 }
 
@@ -25,19 +25,19 @@ fn addresses_and_ports_are_those_of_the_machine() {
     let one = machine.listen(at(LOCALHOST, 80)).unwrap();
     let other = machine.listen(at(LOCALHOST + 1, 80)).unwrap();
     assert_eq!((machine.listen(at(LOCALHOST, 80)), machine.listen(at(0, 80))), (taken.clone(), taken.clone()));
-    machine.close(one, 0);
+    machine.close(one, Nanos::ZERO);
     assert_eq!(machine.listen(at(0, 80)), taken);
-    machine.close(other, 0);
+    machine.close(other, Nanos::ZERO);
     let all = machine.listen(at(0, 80)).unwrap();
     assert_eq!(machine.listen(at(SERVER, 80)), taken);
     assert_eq!(machine.listen(at(CLIENT, 80)), failed(Errno::AddressNotAvailable));
-    assert_eq!(machine.dial(Some(at(CLIENT, 0)), at(SERVER, 80), 0), failed(Errno::AddressNotAvailable));
-    assert_eq!(machine.dial(Some(at(LOCALHOST, 0)), at(CLIENT, 80), 0), failed(Errno::Invalid));
+    assert_eq!(machine.dial(Some(at(CLIENT, 0)), at(SERVER, 80), Nanos::ZERO), failed(Errno::AddressNotAvailable));
+    assert_eq!(machine.dial(Some(at(LOCALHOST, 0)), at(CLIENT, 80), Nanos::ZERO), failed(Errno::Invalid));
 
     for (to, own, other) in
         [(0, LOCALHOST, LOCALHOST), (LOCALHOST + 1, LOCALHOST, LOCALHOST + 1), (SERVER, SERVER, SERVER)]
     {
-        let socket = machine.dial(None, at(to, 80), 0).unwrap();
+        let socket = machine.dial(None, at(to, 80), Nanos::ZERO).unwrap();
         let accepted = machine.accept(all).unwrap();
         let [from, target] = machine.addresses(socket).unwrap();
         assert_eq!((from.ip, target), (own, at(other, 80)));
@@ -45,14 +45,14 @@ fn addresses_and_ports_are_those_of_the_machine() {
     }
 
     let from = at(LOCALHOST, 5000);
-    let socket = machine.dial(Some(from), at(LOCALHOST, 80), 0).unwrap();
+    let socket = machine.dial(Some(from), at(LOCALHOST, 80), Nanos::ZERO).unwrap();
     assert_eq!(machine.addresses(socket).unwrap()[0], from);
     assert_eq!(machine.listen(from), taken);
     assert!(machine.listen(at(LOCALHOST + 1, 5000)).is_ok());
-    assert_eq!(machine.dial(Some(from), at(LOCALHOST, 80), 0), taken);
-    machine.close(socket, 0);
+    assert_eq!(machine.dial(Some(from), at(LOCALHOST, 80), Nanos::ZERO), taken);
+    machine.close(socket, Nanos::ZERO);
     let accepted = machine.accept(all).unwrap();
-    machine.close(accepted, 0);
+    machine.close(accepted, Nanos::ZERO);
     assert_eq!(machine.listen(from), taken, "the port of a closed connection waits for a minute");
 }
 
@@ -73,20 +73,20 @@ fn a_program_that_talks_to_itself_needs_neither_network_nor_time() {
     let mut machine = Sockets::new(SERVER, 0);
     let listener = machine.listen(at(0, 0)).unwrap();
     let port = machine.addresses(listener).unwrap()[0].port;
-    let refused = machine.dial(None, at(LOCALHOST, port ^ 1), 0).unwrap();
+    let refused = machine.dial(None, at(LOCALHOST, port ^ 1), Nanos::ZERO).unwrap();
     assert_eq!(machine.connected(refused), failed(Errno::Refused));
-    let client = machine.dial(None, at(SERVER, port), 0).unwrap();
+    let client = machine.dial(None, at(SERVER, port), Nanos::ZERO).unwrap();
     let server = machine.accept(listener).unwrap();
-    assert_eq!(machine.write(client, &vec![1; 3 << 20], 0), Ok(3 << 20), "much fits, as on Linux");
+    assert_eq!(machine.write(client, &vec![1; 3 << 20], Nanos::ZERO), Ok(3 << 20), "much fits, as on Linux");
     let mut arrived = 0;
-    while let Ok(bytes) = machine.read(server, 10_000, 0) {
+    while let Ok(bytes) = machine.read(server, 10_000, Nanos::ZERO) {
         arrived += bytes.len();
     }
     assert_eq!(arrived, 3 << 20);
-    assert_eq!((machine.take_datagrams(0), machine.next_timer()), (Vec::new(), None));
-    machine.close(client, 0);
-    assert_eq!(machine.read(server, 9, 0), Ok(Vec::new()));
-    machine.close(server, 0);
-    machine.close(refused, 0);
+    assert_eq!((machine.take_datagrams(Nanos::ZERO), machine.next_timer()), (Vec::new(), None));
+    machine.close(client, Nanos::ZERO);
+    assert_eq!(machine.read(server, 9, Nanos::ZERO), Ok(Vec::new()));
+    machine.close(server, Nanos::ZERO);
+    machine.close(refused, Nanos::ZERO);
     assert_eq!((machine.connections.len(), machine.routes.len(), machine.next_timer()), (0, 0, None));
 }
