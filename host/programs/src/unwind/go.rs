@@ -1,271 +1,184 @@
-//! Walks the stack of a goroutine, with the tables of Go's runtime (`runtime/symtab.go`, Go 1.25 to 1.27).
+//! Walks the stacks of goroutines in the memory of a Go module, for `unwind`.
 //!
-//! An address of code has the number of its function above its 16 lowest bits. All reads are checked, because the program owns the memory.
+//! Go keeps its stacks in linear memory, so wasmtime's backtrace does not show them. Each call pushes a return address,
+//! a *pc*. It has the number of a function above its 16 lowest bits, and an offset within that function in them. The
+//! runtime's tables give the size of the function's frame, and the next return address follows that frame:
+//!
+//! ```text
+//! address   content
+//! 1000      pc 0x1234_0007    function 0x1234, whose frame has 24 bytes at offset 7
+//! 1008      that frame
+//! 1032      pc 0x1100_0002    its caller
+//! ```
+//!
+//! The program owns the memory. So each read is checked, and a walk ends at the first value that makes no sense.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `tables` | finds the function, the line and the frame size of a pc |
+//! | `names` | shortens names and paths, and hides the frames that do not help |
 
-use super::Found;
-use memchr::memmem;
-use raftbox_observe::source::{Frame, Waiter};
+mod names;
+mod tables;
 
-/// The first bytes of `pcHeader`.
-const MAGIC: [u8; 8] = [0xf1, 0xff, 0xff, 0xff, 0, 0, 1, 8];
-/// The most calls that are read, and the most that are inlined in one of them.
+pub(crate) use names::is_standard;
+pub(super) use tables::Tables;
+
+use super::{SourceFrame, shorten_stack};
+use raftbox_observe::source::Waiter;
+use tables::{Func, Memory, WORD_BYTES};
+
+/// The most frames that are read, and the most calls that are inlined in one of them.
 const DEPTH_MAX: usize = 200;
-/// The offsets of `m`, `sched.sp` and `sched.pc` in a goroutine.
-const THREAD: u64 = 48;
-const SAVED_POINTER: u64 = 56;
-const SAVED_ADDRESS: u64 = 64;
-/// Those of `sched.g`, of `goid`, and of the word with `trackingSeq`, which counts how often it has stopped running.
-const ITSELF: u64 = 72;
-const ID: u64 = 152;
-const SWITCHES: u64 = 184;
-/// The offsets of fields in `_func`. Its lists follow the last one.
-const NAME: u64 = 4;
-const FRAME_SIZES: u64 = 16;
-const FILES: u64 = 20;
-const LINES: u64 = 24;
-const TABLE_COUNT: u64 = 28;
-const UNIT: u64 = 32;
-const DATA_COUNT: u64 = 43;
-const LISTS: u64 = 44;
-/// The places of the inlined calls in these lists.
-const INLINE_TABLE: u64 = 2;
-const INLINE_TREE: u64 = 3;
-/// The first parts of the paths of the standard library.
-const STANDARD: &str = "archive bufio bytes cmp compress container context crypto database debug embed encoding errors expvar flag fmt \
-    go hash html image index internal io iter log maps math mime net os path plugin reflect regexp runtime slices sort strconv strings \
-    structs sync syscall testing text time unicode unique uuid vendor weak";
+/// The functions with which a stack ends.
+const OUTERMOST_FUNCTIONS: [&str; 4] = ["runtime.goexit", "runtime.mstart", "runtime.mcall", "runtime.morestack"];
 
-/// Whether a function belongs to the standard library, by its full name.
-pub(crate) fn is_standard(name: &str) -> bool {
-    let (path, _) = name.split_at(name.find(['[', '(']).unwrap_or(name.len()));
-    STANDARD.split(' ').any(|known| known == first_part(path)) || !path.contains('.')
+/// The offsets of fields in `runtime.g`, the state of a goroutine, in Go 1.25 to 1.27.
+mod g {
+    /// Its thread, a `runtime.m`.
+    pub(super) const M: u64 = 48;
+    /// Its saved stack pointer and pc, while it does not run.
+    pub(super) const SCHED_SP: u64 = 56;
+    pub(super) const SCHED_PC: u64 = 64;
+    /// Its own address.
+    pub(super) const SCHED_G: u64 = 72;
+    pub(super) const GOID: u64 = 152;
+    /// The word with `trackingSeq`, which counts how often it has stopped running.
+    pub(super) const TRACKING_SEQ: u64 = 184;
 }
 
-/// Returns the first part of the path of a function's package.
-fn first_part(path: &str) -> &str {
-    path.split(if path.contains('/') { '/' } else { '.' }).next().unwrap_or(path)
+/// Returns the callers of a function that has just begun, so that `stack_pointer` points to its return address.
+pub(super) fn running_stack(tables: &Tables, bytes: &[u8], stack_pointer: u64, goroutine: u64) -> Vec<SourceFrame> {
+    let memory = Memory(bytes);
+    let pc_address = user_stack_pointer(tables, memory, goroutine).unwrap_or(stack_pointer);
+    let pc = memory.read_u64(pc_address).unwrap_or(0);
+    walk_stack(tables, memory, Cursor { pc, pc_address }).frames
 }
 
-/// Returns the start of the last name in a path. A major version belongs to the name before it, as in `raft/v3`.
-fn name_start(path: &str) -> usize {
-    let is_version =
-        |part: &str| part.split('.').next().and_then(|it| it.strip_prefix('v')?.parse::<u32>().ok()).is_some();
-    match path.rsplit_once('/') {
-        Some((before, last)) if is_version(last) && !last.ends_with(".go") => name_start(before),
-        Some((before, _)) => before.len() + 1,
-        None => 0,
+/// Returns the stack pointer of the goroutine that has switched to the runtime's stack, as each one does in a panic.
+///
+/// Returns `None` unless `running` is the runtime's own goroutine `g0`, the first field of its thread.
+fn user_stack_pointer(tables: &Tables, memory: Memory<'_>, running: u64) -> Option<u64> {
+    const SEARCHED_FIELDS: u64 = 64;
+
+    let thread = memory.read_pointer(running.checked_add(g::M)?)?;
+    if memory.read_u64(thread)? != running {
+        return None;
     }
+
+    // The thread has the user's goroutine in `curg`. The offset of that field depends on the version, so try each one.
+    let mut candidates = (1..SEARCHED_FIELDS).filter_map(|index| memory.read_pointer(thread + WORD_BYTES * index));
+    candidates.find_map(|goroutine| {
+        if memory.read_u64(goroutine + g::M)? != thread
+            || stopped_in(tables, memory, goroutine)? != "runtime.systemstack_switch"
+        {
+            return None;
+        }
+        memory.read_pointer(goroutine + g::SCHED_SP).filter(|pointer| *pointer > 0)
+    })
 }
 
-/// The libraries for logs and assertions. Stacks omit their calls, because the caller is the interesting line.
-const LOGGERS: [&str; 6] = ["antithesis-sdk-go", "glog", "go-hclog", "logrus", "zap", "zerolog"];
-const NO_VERSION: &str = "@v0.0.0-00010101000000-000000000000";
+/// Returns the name of the function in which a goroutine has last stopped running.
+fn stopped_in<'a>(tables: &Tables, memory: Memory<'a>, goroutine: u64) -> Option<&'a str> {
+    let pc = memory.read_u64(goroutine + g::SCHED_PC)?;
+    tables.find_func(memory, pc)?.name()
+}
 
+/// Returns the goroutines that wait. A goroutine has its own address in `sched.g`, so a scan finds them all.
+pub(super) fn parked_goroutines(tables: &Tables, bytes: &[u8]) -> Vec<Waiter> {
+    let (words, _) = bytes.as_chunks();
+    let mut waiters = Vec::new();
+    for (index, word) in (0..).zip(words) {
+        let candidate = u64::from_le_bytes(*word);
+        if candidate.wrapping_add(g::SCHED_G) == index * WORD_BYTES {
+            waiters.extend(describe_if_parked(tables, Memory(bytes), candidate));
+        }
+    }
+    waiters
+}
+
+fn describe_if_parked(tables: &Tables, memory: Memory<'_>, goroutine: u64) -> Option<Waiter> {
+    if stopped_in(tables, memory, goroutine)? != "runtime.gopark" {
+        return None;
+    }
+
+    // The saved stack pointer is the start of the frame, so the pc belongs one word before it.
+    let pc = memory.read_u64(goroutine + g::SCHED_PC)?;
+    let pc_address = memory.read_u64(goroutine + g::SCHED_SP)?.checked_sub(WORD_BYTES)?;
+    let stack = walk_stack(tables, memory, Cursor { pc, pc_address });
+
+    // These two numbers identify the wait: they stay the same until the goroutine runs again.
+    let id = memory.read_u64(goroutine + g::GOID)?;
+    let switch_count = memory.read_u64(goroutine + g::TRACKING_SEQ)?;
+    Some(Waiter {
+        wait: [id, switch_count],
+        call: stack.library_call.map(|name| name[names::last_name_start(name)..].into()),
+        frames: shorten_stack(&stack.frames),
+    })
+}
+
+/// A position in a walk: a return address, and where it belongs on the stack.
 #[derive(Clone, Copy)]
-struct Memory<'a>(&'a [u8]);
-
-impl<'a> Memory<'a> {
-    fn from(self, at: u64) -> Option<&'a [u8]> {
-        self.0.get(usize::try_from(at).ok()?..)
-    }
-
-    fn word(self, at: u64) -> Option<u64> {
-        Some(u64::from_le_bytes(*self.from(at)?.first_chunk()?))
-    }
-
-    fn half(self, at: u64) -> Option<u64> {
-        Some(u32::from_le_bytes(*self.from(at)?.first_chunk()?).into())
-    }
-
-    /// Reads a word that is an address in memory.
-    fn pointer(self, at: u64) -> Option<u64> {
-        self.word(at).filter(|address| self.from(*address).is_some())
-    }
-
-    fn text(self, at: u64) -> Option<&'a str> {
-        std::ffi::CStr::from_bytes_until_nul(self.from(at)?).ok()?.to_str().ok()
-    }
+struct Cursor {
+    pc: u64,
+    pc_address: u64,
 }
 
-/// The addresses of the tables, as `moduledata` has them.
-pub(super) struct Tables {
-    names: u64,
-    units: u64,
-    files: u64,
-    values: u64,
-    functions: u64,
-    function_count: u64,
-    /// The number of the first function.
-    first: u64,
-    /// The start of the data of functions.
-    data: u64,
-    /// The path of the main module.
-    module: String,
+/// The result of a walk.
+#[derive(Default)]
+struct Stack<'a> {
+    /// The frames that are not hidden, the innermost first.
+    frames: Vec<SourceFrame>,
+    /// The hidden function that the first frame calls, such as `sync.(*WaitGroup).Wait`.
+    library_call: Option<&'a str>,
 }
 
-/// Reads a number with seven bits in each byte.
-fn varint(bytes: &mut &[u8]) -> Option<u32> {
-    let mut reader = wasmparser::BinaryReader::new(bytes, 0);
-    let number = reader.read_var_u32().ok()?;
-    *bytes = &bytes[reader.current_position()..];
-    Some(number)
+fn walk_stack<'a>(tables: &Tables, memory: Memory<'a>, mut cursor: Cursor) -> Stack<'a> {
+    let mut stack = Stack::default();
+    for _ in 0..DEPTH_MAX {
+        let Some(caller) = read_frame(tables, memory, cursor, &mut stack) else { break };
+        cursor = caller;
+    }
+    stack
 }
 
-impl Tables {
-    pub(super) fn find(bytes: &[u8]) -> Option<Self> {
-        let memory = Memory(bytes);
-        let module_data = memmem::find_iter(bytes, &MAGIC).find_map(|header| {
-            let header = header as u64;
-            let start = [header, header.checked_add(memory.word(header + 32)?)?].map(u64::to_le_bytes).concat();
-            memmem::find(bytes, &start)
-        })? as u64;
-        let field = |place: u64| memory.word(module_data + 8 * place).filter(|word| *word <= u32::MAX.into());
-        // Go 1.27 has a length there, and two more fields.
-        let data = if field(38)? < field(37)? { field(43)? } else { field(40)? };
-        let line = memmem::find_iter(bytes, b"\nmod\t").find_map(|at| {
-            let path = bytes[at + 5..].split(|byte| *byte == b'\t').next()?;
-            str::from_utf8(path).ok().filter(|path| path.bytes().all(|byte| byte.is_ascii_graphic()))
-        });
-        Some(Self {
-            names: field(1)?,
-            units: field(4)?,
-            files: field(7)?,
-            values: field(10)?,
-            functions: field(13)?,
-            function_count: field(17)?.checked_sub(1)?,
-            first: field(22)?,
-            data,
-            module: line.unwrap_or_default().into(),
-        })
+/// Adds the frame at a cursor to a stack. Returns the cursor of its caller, or `None` at the end of the stack.
+fn read_frame<'a>(tables: &Tables, memory: Memory<'a>, cursor: Cursor, stack: &mut Stack<'a>) -> Option<Cursor> {
+    let func = tables.find_func(memory, cursor.pc)?;
+    let name = func.name()?;
+    if OUTERMOST_FUNCTIONS.contains(&name) {
+        return None;
     }
 
-    /// Returns the `_func` of an address.
-    fn function(&self, memory: Memory<'_>, address: u64) -> Option<u64> {
-        let place = (address >> 16 & u64::from(u32::MAX)).checked_sub(self.first)?;
-        let (mut low, mut high) = (0, self.function_count);
-        while high - low > 1 {
-            let middle = low.midpoint(high);
-            if memory.half(self.functions + 8 * middle)? <= place { low = middle } else { high = middle }
-        }
-        let entry = self.functions + 8 * low;
-        (memory.half(entry)? == place).then_some(self.functions + memory.half(entry + 4)?)
+    // A return address lies behind its call, and can belong to the next line.
+    let return_offset = cursor.pc & 0xffff;
+    let call_offset = return_offset.checked_sub(1)?;
+    add_source_frames(&func, call_offset, &tables.main_module, &mut stack.frames)?;
+    if stack.frames.is_empty() {
+        stack.library_call = Some(name);
     }
 
-    /// Returns the value at an offset in a function, from the table whose place is in `field`. Negative values are `None`.
-    fn value(&self, memory: Memory<'_>, field: u64, offset: u64) -> Option<u64> {
-        let mut bytes = memory.from(self.values + memory.half(field).filter(|place| *place > 0)?)?;
-        let (mut value, mut end) = (-1_i64, 0);
-        while end <= offset {
-            let change = i64::from(varint(&mut bytes).filter(|change| *change > 0 || end == 0)?);
-            value += -(change & 1) ^ change >> 1;
-            end += u64::from(varint(&mut bytes)?);
-        }
-        value.try_into().ok()
-    }
+    let pc_address = cursor.pc_address.checked_add(func.frame_size(return_offset)?)?.checked_add(WORD_BYTES)?;
+    Some(Cursor { pc: memory.read_u64(pc_address)?, pc_address })
+}
 
-    /// Returns the entry in the tree of inlined calls for an offset in a function.
-    fn inlined(&self, memory: Memory<'_>, function: u64, offset: u64) -> Option<u64> {
-        let tables = memory.half(function + TABLE_COUNT).filter(|count| *count > INLINE_TABLE)?;
-        memory.from(function + DATA_COUNT)?.first().filter(|count| u64::from(**count) > INLINE_TREE)?;
-        let tree = self.data + memory.half(function + LISTS + 4 * (tables + INLINE_TREE))?;
-        tree.checked_add(self.value(memory, function + LISTS + 4 * INLINE_TABLE, offset)?.checked_mul(16)?)
-    }
-
-    /// Adds the calls at an offset in a function, the inlined ones first.
-    fn add_frames(&self, memory: Memory<'_>, function: u64, mut offset: u64, all: &mut Vec<Found>) -> Option<()> {
-        for _ in 0..DEPTH_MAX {
-            let inlined = self.inlined(memory, function, offset);
-            let name = memory.text(self.names + memory.half(inlined.unwrap_or(function).checked_add(NAME)?)?)?;
-            let file = memory.half(function + UNIT)?
-                + u64::from(u32::try_from(self.value(memory, function + FILES, offset)?).ok()?);
-            let file = memory.text(self.files + memory.half(self.units + 4 * file)?)?;
-            all.extend(self.found(name, file, self.value(memory, function + LINES, offset)?.try_into().ok()?));
-            let Some(inlined) = inlined else { break };
-            offset = memory.half(inlined + 8)?;
-        }
-        Some(())
-    }
-
-    /// Shortens the names of a call, unless it is in the standard library or a tap, or was generated.
-    fn found(&self, name: &str, file: &str, line: u32) -> Option<Found> {
-        let is_below = |path: &str| path.strip_prefix(&self.module).is_some_and(|rest| rest.starts_with(['/', '.']));
-        let (path, _) = name.split_at(name.find(['[', '(']).unwrap_or(name.len()));
-        let is_own = !self.module.is_empty() && is_below(path) || path.starts_with("main.");
-        if !file.ends_with(".go") || super::is_added(file) || !is_own && is_standard(path) {
-            return None;
-        }
-        let file = match file.find('@') {
-            Some(version) => &file[name_start(&file[..version])..],
-            None if is_below(file) => &file[self.module.len() + 1..],
-            None => &file[name_start(file)..],
+/// Adds the frames for an offset in a function: those of inlined calls, and then that of the function itself.
+fn add_source_frames(
+    func: &Func<'_, '_>,
+    mut offset: u64,
+    main_module: &str,
+    frames: &mut Vec<SourceFrame>,
+) -> Option<()> {
+    for _ in 0..DEPTH_MAX {
+        let inlined_call = func.inlined_call(offset);
+        let name = match inlined_call {
+            Some(call) => func.inlined_name(call)?,
+            None => func.name()?,
         };
-        // A module that is replaced by a folder has no version.
-        let file = &*file.replace(NO_VERSION, "");
-        let dependency =
-            (!is_own).then(|| file.split_once(['@', '/']).map_or(first_part(path), |(name, _)| name).into());
-        if dependency.as_deref().is_some_and(|name| LOGGERS.contains(&name)) {
-            return None;
-        }
-        Some((
-            dependency,
-            Frame { function: name[name_start(path)..].into(), file: file.into(), line, in_dependency: !is_own },
-        ))
-    }
+        frames.extend(names::source_frame(main_module, name, func.file(offset)?, func.line(offset)?));
 
-    /// Returns the stack pointer of the goroutine that has switched to the stack of the runtime, as each one does in a panic.
-    fn switched(&self, memory: Memory<'_>, goroutine: u64) -> Option<u64> {
-        let thread =
-            memory.pointer(goroutine.checked_add(THREAD)?).filter(|thread| memory.word(*thread) == Some(goroutine))?;
-        // The place of `curg` in a thread depends on the version.
-        (1..64).filter_map(|place| memory.pointer(thread + 8 * place)).find_map(|other| {
-            memory.word(other + THREAD).filter(|of| *of == thread)?;
-            let function = self.function(memory, memory.word(other + SAVED_ADDRESS)?)?;
-            let name = memory.text(self.names + memory.half(function + NAME)?)?;
-            memory.pointer(other + SAVED_POINTER).filter(|pointer| *pointer > 0 && name == "runtime.systemstack_switch")
-        })
+        let Some(call) = inlined_call else { break };
+        offset = func.caller_offset(call)?;
     }
-
-    /// Returns the callers of a function that has just begun.
-    pub(super) fn stack(&self, memory: &[u8], [pointer, goroutine]: [u64; 2]) -> Vec<Found> {
-        let memory = Memory(memory);
-        let pointer = self.switched(memory, goroutine).unwrap_or(pointer);
-        self.walk(memory, memory.word(pointer).unwrap_or(0), pointer).0
-    }
-
-    /// Returns the calls from a return address on, which belongs at `pointer`. Also returns the function that the first one calls.
-    fn walk<'a>(&self, memory: Memory<'a>, mut address: u64, mut pointer: u64) -> (Vec<Found>, Option<&'a str>) {
-        let (mut all, mut called) = (Vec::new(), None);
-        let mut next = || {
-            let (function, offset) = (self.function(memory, address)?, address & 0xffff);
-            let name = memory.text(self.names + memory.half(function + NAME)?)?;
-            // A stack ends with one of these.
-            (!["runtime.goexit", "runtime.mstart", "runtime.mcall", "runtime.morestack"].contains(&name))
-                .then_some(())?;
-            self.add_frames(memory, function, offset.checked_sub(1)?, &mut all)?;
-            if all.is_empty() {
-                called = Some(name);
-            }
-            pointer = pointer.checked_add(self.value(memory, function + FRAME_SIZES, offset)?)?.checked_add(8)?;
-            address = memory.word(pointer)?;
-            Some(())
-        };
-        (0..DEPTH_MAX).try_for_each(|_| next());
-        (all, called)
-    }
-
-    /// Returns the goroutines that wait. A goroutine has its own address in `sched.g`, so a scan finds them all.
-    pub(super) fn parked(&self, bytes: &[u8]) -> Vec<Waiter> {
-        let (memory, words) = (Memory(bytes), bytes.as_chunks().0.iter().map(|word| u64::from_le_bytes(*word)));
-        let goroutines = words.zip((0..).step_by(8)).filter(|(word, at)| word.wrapping_add(ITSELF) == *at);
-        let waiter = |(goroutine, _): (u64, u64)| {
-            let address = memory.word(goroutine + SAVED_ADDRESS)?;
-            if memory.text(self.names + memory.half(self.function(memory, address)? + NAME)?)? != "runtime.gopark" {
-                return None;
-            }
-            let (all, called) = self.walk(memory, address, memory.word(goroutine + SAVED_POINTER)?.checked_sub(8)?);
-            let wait = [memory.word(goroutine + ID)?, memory.word(goroutine + SWITCHES)?];
-            Some(Waiter { wait, call: called.map(|name| name[name_start(name)..].into()), frames: super::choose(&all) })
-        };
-        goroutines.filter_map(waiter).collect()
-    }
+    Some(())
 }

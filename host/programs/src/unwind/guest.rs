@@ -2,7 +2,7 @@
 //!
 //! The gate drops the line tables and moves the code. But it keeps the order of the functions, and that of the calls in each.
 
-use super::Found;
+use super::SourceFrame;
 use crate::rewrite::line_tables::LineTables;
 use crate::rewrite::origins::{Origin, Workspace};
 use raftbox_observe::source::Frame;
@@ -24,7 +24,7 @@ fn offsets(module: &[u8]) -> impl Iterator<Item = Vec<usize>> {
 }
 
 /// Returns the lines of each call by its offset in the admitted module, or `None` if the module has none of the user's.
-pub(super) fn calls(module: &[u8], admitted: &[u8], folder: &str) -> Option<BTreeMap<usize, Vec<Found>>> {
+pub(super) fn calls(module: &[u8], admitted: &[u8], folder: &str) -> Option<BTreeMap<usize, Vec<SourceFrame>>> {
     let (tables, workspace) = (LineTables::read(module)?, Workspace { folder: folder.into(), ..Workspace::default() });
     let (mut origins, mut all) = (BTreeMap::new(), BTreeMap::new());
     let functions = offsets(module).zip(offsets(admitted)).filter(|(old, new)| old.len() == new.len());
@@ -39,11 +39,10 @@ pub(super) fn calls(module: &[u8], admitted: &[u8], folder: &str) -> Option<BTre
             let dependency = file.split('/').next().filter(|_| *origin == Origin::Dependency).map(str::to_owned);
             let function = if function.starts_with('{') { "a closure" } else { function };
             let in_dependency = dependency.is_some();
-            found.extend(
-                (line > 0).then(|| {
-                    (dependency, Frame { function: function.into(), file: file.clone(), line, in_dependency })
-                }),
-            );
+            found.extend((line > 0).then(|| {
+                let frame = Frame { function: function.into(), file: file.clone(), line, in_dependency };
+                SourceFrame { dependency, frame }
+            }));
         });
         all.extend((!found.is_empty()).then_some((new, found)));
     }
