@@ -51,8 +51,8 @@ impl Choices {
         }
     }
 
-    /// Chooses a place in a queue of threads whose last place is `last`. The usual schedule chooses 0.
-    pub(super) fn place(&mut self, last: usize) -> usize {
+    /// Chooses an index in a queue of threads whose last index is `last`. The usual schedule chooses 0.
+    pub(super) fn index_up_to(&mut self, last: usize) -> usize {
         if last == 0 { 0 } else { self.reorder(u32::try_from(last).expect("threads have numbers of 32 bits")) as usize }
     }
 }

@@ -1,12 +1,26 @@
-//! Interrupts goroutines, and threads of Rust, at *points*: before they use a lock, a channel, an atomic value or the like.
+//! Decides where *tasks* are preempted: goroutines, and the threads of Rust.
 //!
-//! An interrupted goroutine continues when all others wait, or after a delay if it is *late*. Points suffice: a program without data
-//! races has no behaviour that needs an interruption at another place.
+//! A task calls the host at each *point*: before it uses a lock, a channel, an atomic value or the like, its *object*.
+//! Points suffice: a program without data races has no behaviour that needs an interruption anywhere else. A point is
+//! one visit of a *call site* in the code. Its [`PointId`] is the task, and the count of that task's points.
+//!
+//! The seed's [`Strategy`] draws the interruptions, or the caller lists them. An interrupted task is *held* until the
+//! others wait. Or it is *late*: it continues after a delay, during which time passes.
+//!
+//! A thread of Rust goes straight to `Interrupter::decide`. Go has its points inside the standard library, so the host
+//! must first learn whether a new call site matters:
+//!
+//! ```text
+//! goroutine 7                                   host
+//! reach_go_point(site 0x4a, "Mutex.Lock")   ──▶ Name: the site is new
+//! add_frame("main.(*Store).Put")            ──▶ the site counts; one in "fmt.Fprintf" would be ignored
+//! reach_go_point(site 0x4a, "Mutex.Lock")   ──▶ Continue or Interrupt, for the point (7, 1)
+//! ```
 //!
 //! | file | contents |
 //! |---|---|
 //! | `late` | interruptions during which time passes |
-//! | `sites` | call sites by their place in the source |
+//! | `sites` | gives each call site a *key*, which stays the same when an edit moves the code |
 //! | `story` | the steps around each interruption |
 //! | `table` | a hash table whose order cannot affect a run |
 
@@ -22,17 +36,21 @@ use crate::nanos::Nanos;
 use crate::random::{Purpose, RandomStream};
 use late::Late;
 use raftbox_event::covered::Covered;
+use raftbox_scenario::schedule::SITES_EVERY;
 use sites::Sites;
 use std::collections::BTreeSet;
 use story::Story;
 use table::Table;
 
 /// The number of groups of call sites in [`Strategy::Sites`].
-const GROUPS: u64 = 4;
-/// The number of points, of all goroutines, for which one keeps a low priority. Longer starvation makes correct tests time out.
-const DEMOTION: u64 = 500;
+const SITE_GROUPS: u64 = 4;
+/// The number of points, of all tasks, for which one keeps a low priority. Longer starvation makes correct tests time
+/// out.
+const DEMOTION_POINTS: u64 = 500;
 /// The packages whose points have the line of their caller in a story.
-const HELPERS: [&str; 2] = ["context", "io"];
+const HELPER_PACKAGES: [&str; 2] = ["context", "io"];
+/// The object of a point that has none.
+const NO_OBJECT: u64 = 0;
 
 /// The action of a thread that returns to a library. A story has it only with an interruption.
 pub(crate) const RETURN: &str = "return";
@@ -46,40 +64,43 @@ pub struct Plan {
     /// The interruptions, if the seed does not choose them.
     pub choice: Option<Choice>,
     /// Whether the report lists the interruptions.
+    // RENAME: lists_points
     pub lists: bool,
     /// Whether the report has a *story*: the steps of the goroutines around each interruption.
+    // RENAME: records_story
     pub tells: bool,
     /// Whether the calls of Rust on files and sockets are points.
+    // RENAME: has_io_points
     pub at_calls: bool,
 }
 
 /// The interruptions of a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Report {
-    /// The coverage.
+    /// The call sites that were reached and interrupted, and the orders in which two tasks have used an object.
     pub covered: BTreeSet<Covered>,
-    /// The points with an interruption.
+    /// The points with an interruption, if the plan asks for them.
     pub points: Vec<PointId>,
-    /// The story.
+    /// The steps around each interruption, if the plan asks for them.
     pub story: Vec<Step>,
     /// Whether a thread has made a call on a file or a socket while another one could run.
     pub has_contended_calls: bool,
 }
 
-/// A point that a goroutine has reached.
+/// A point that a task has reached.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Point<'a> {
     pub(crate) task: u64,
     pub(crate) site: u64,
-    /// The address of the lock or channel, or 0.
+    /// The address of the lock or channel, or [`NO_OBJECT`].
     pub(crate) object: u64,
     /// Its use, such as `Mutex.Lock`.
     pub(crate) action: &'a [u8],
-    /// Whether another goroutine is ready that was not interrupted.
+    /// Whether another task is ready that was not interrupted.
     pub(crate) others_are_ready: bool,
     /// Whether an interruption would let anything else run.
     pub(crate) is_contended: bool,
-    /// The current time, or `None` if the goroutine must not be delayed here while time passes.
+    /// The current time, or `None` if the task must not be late here.
     pub(crate) now: Option<Nanos>,
 }
 
@@ -98,9 +119,9 @@ pub(crate) enum Decision {
 
 #[derive(Clone, Copy, Debug, Default)]
 struct Task {
-    points: u64,
-    /// The number of its points at which another goroutine could run.
-    contended: u64,
+    point_count: u64,
+    /// The number of draws that [`Strategy::Priorities`] has made for it.
+    draw_count: u64,
     /// The number of points of the run up to which it has a low priority.
     demoted_until: u64,
 }
@@ -110,20 +131,19 @@ struct Task {
 struct Access {
     task: u64,
     site: u64,
-    /// The key of the call site.
-    key: u64,
+    site_key: u64,
 }
 
 /// A call site whose stack the program is describing.
 #[derive(Debug)]
-struct Description {
+struct PendingSite {
     site: u64,
-    /// Whether its object is a context.
+    /// Whether its object is a `context.Context`.
     is_context: bool,
     /// Whether it is a call on a file. That is a point in basic packages too, so `os.WriteFile` has several steps.
     is_file: bool,
-    /// The line for the story.
-    place: String,
+    /// The file and the line for the story.
+    location: String,
 }
 
 /// Decides at each point of a run.
@@ -132,38 +152,42 @@ pub(crate) struct Interrupter {
     strategy: Strategy,
     seed: u64,
     rng: RandomStream,
-    wanted: BTreeSet<PointId>,
-    lists: bool,
-    at_calls: bool,
-    /// Whether a tap (raftbox's code in a Raft library) is running. Its points are skipped, so that it does not change the schedule.
+    /// The interruptions that the caller has listed. If there are any, the run has no others.
+    listed_points: BTreeSet<PointId>,
+    /// Whether the calls of Rust on files and sockets are points.
+    has_io_points: bool,
+    /// Whether a tap (raftbox's code in a Raft library) is running. Its points are skipped, so that it does not change
+    /// the schedule.
     pub(crate) is_muted: bool,
-    /// The number of points so far.
-    points: u64,
+
+    /// The number of points of all tasks so far.
+    point_count: u64,
     tasks: Table<Task>,
-    /// The interrupted goroutines.
-    held: BTreeSet<u64>,
-    /// Whether each known call site is ignored.
-    ignored: Table<bool>,
+    held_tasks: BTreeSet<u64>,
+    late: Late,
+    /// The delay that was decided at the last point, or zero if that task is not late.
+    pub(crate) delay: Nanos,
+
     pub(crate) sites: Sites,
-    /// The last use of each object.
-    objects: Table<Option<Access>>,
-    /// The objects at the start of the last garbage collection, in order.
-    collected: Vec<u64>,
-    /// Whether the report has the coverage.
-    pub(crate) covers: bool,
+    is_site_ignored: Table<bool>,
+    pending_site: Option<PendingSite>,
     /// The number of visits of each call site, or pair of them.
     visits: Table<u64>,
-    described: Option<Description>,
-    late: Late,
-    /// The time for which the last interrupted goroutine stands still.
-    pub(crate) delay: Nanos,
+
+    /// The last use of each object.
+    last_accesses: Table<Option<Access>>,
+    /// The objects at the start of the last garbage collection, in order.
+    objects_at_gc: Vec<u64>,
+
+    pub(crate) records_coverage: bool,
+    records_points: bool,
     story: Option<Story>,
     report: Report,
 }
 
 impl Interrupter {
-    pub(crate) fn new(plan: &Plan, drawn: Strategy, late: Nanos, seed: u64) -> Self {
-        let (strategy, wanted) = match &plan.choice {
+    pub(crate) fn new(plan: &Plan, drawn: Strategy, max_delay: Nanos, seed: u64) -> Self {
+        let (strategy, listed_points) = match &plan.choice {
             None => (drawn, BTreeSet::new()),
             Some(Choice::Drawn(strategy)) => (*strategy, BTreeSet::new()),
             Some(Choice::At(points)) => (Strategy::None, points.iter().copied().collect()),
@@ -172,36 +196,39 @@ impl Interrupter {
             strategy,
             seed,
             rng: RandomStream::new(seed, Purpose::Interrupt),
-            wanted,
-            lists: plan.lists,
-            at_calls: plan.at_calls,
+            listed_points,
+            has_io_points: plan.at_calls,
             is_muted: false,
-            points: 0,
+            point_count: 0,
             tasks: Table::default(),
-            held: BTreeSet::new(),
-            ignored: Table::default(),
-            sites: Sites::default(),
-            objects: Table::default(),
-            collected: Vec::new(),
-            covers: true,
-            visits: Table::default(),
-            described: None,
-            late: Late::new(late, seed),
+            held_tasks: BTreeSet::new(),
+            late: Late::new(max_delay, seed),
             delay: Nanos::ZERO,
-            story: plan.tells.then(Story::default),
+            sites: Sites::default(),
+            is_site_ignored: Table::default(),
+            pending_site: None,
+            visits: Table::default(),
+            last_accesses: Table::default(),
+            objects_at_gc: Vec::new(),
+            records_coverage: true,
+            records_points: plan.lists,
+            story: if plan.tells { Some(Story::default()) } else { None },
             report: Report::default(),
         }
     }
 
     /// Whether the program must report its points.
     pub(crate) fn is_active(&self) -> bool {
-        self.strategy != Strategy::None || !self.wanted.is_empty()
+        self.strategy != Strategy::None || !self.listed_points.is_empty()
     }
 
-    /// A thread makes a call on a file or a socket. Returns whether that is a point.
-    pub(crate) fn reach_call(&mut self, is_contended: bool) -> bool {
-        self.report.has_contended_calls |= is_contended && self.is_active();
-        self.at_calls && self.is_active()
+    /// Notes that a thread makes a call on a file or a socket. Returns whether that is a point.
+    pub(crate) fn reach_io_call(&mut self, is_contended: bool) -> bool {
+        if !self.is_active() {
+            return false;
+        }
+        self.report.has_contended_calls |= is_contended;
+        self.has_io_points
     }
 
     /// Whether the run records a story, whose steps need their file and line.
@@ -210,122 +237,220 @@ impl Interrupter {
     }
 
     /// Takes the name of a thread, for the story.
-    pub(crate) fn name(&mut self, task: u64, name: String) {
-        self.story.as_mut().map(|story| story.names.insert(task, name));
+    pub(crate) fn set_task_name(&mut self, task: u64, name: String) {
+        if let Some(story) = &mut self.story {
+            story.names.insert(task, name);
+        }
     }
 
-    /// A goroutine has reached a point.
-    pub(crate) fn reach(&mut self, point: Point<'_>) -> Decision {
+    /// Answers a goroutine at a point. It may have to describe its stack first, and then call again.
+    pub(crate) fn reach_go_point(&mut self, mut point: Point<'_>) -> Decision {
         if self.is_muted {
             return Decision::Continue;
         }
-        let place = match (self.ignored.get(point.site), self.described.take()) {
-            (Some(true), _) => return Decision::Ignore,
-            (_, Some(Description { place, .. })) => place,
-            (Some(false), None) if !self.records_story() => String::new(),
-            (_, None) => {
-                let is_context = point.action.starts_with(b"Context.");
-                let is_file = point.action.starts_with(FILE_CALL.as_bytes());
-                self.described = Some(Description { site: point.site, is_context, is_file, place: String::new() });
-                return if self.records_story() { Decision::Describe } else { Decision::Name };
-            }
+
+        let described_site = self.pending_site.take();
+        let is_known_site = match self.is_site_ignored.get(point.site) {
+            Some(true) => return Decision::Ignore,
+            Some(false) => true,
+            None => false,
         };
-        self.decide(Point { is_contended: point.is_contended || !self.held.is_empty(), ..point }, place)
+
+        // A story needs the stack at each visit, because the same site can have different callers.
+        let location = match described_site {
+            Some(site) => site.location,
+            None if is_known_site && !self.records_story() => String::new(),
+            None => return self.request_stack(&point),
+        };
+
+        // A held goroutine could run too, although Go does not count it as ready.
+        point.is_contended |= !self.held_tasks.is_empty();
+        self.decide(point, location)
     }
 
-    /// Takes a call on the stack of a goroutine, the innermost first. Returns whether its caller is wanted too.
-    pub(crate) fn frame(&mut self, function: &str, file: &str, line: u32) -> bool {
-        let Some(Description { site, is_context, is_file, place }) = &mut self.described else { return false };
-        let (package, is_quiet) = (sites::package(function), sites::is_quiet(function));
-        let is_ignored = *self.ignored.or_insert(*site, || {
-            if *is_file {
-                self.sites.is_logger(*site) == Some(true)
+    fn request_stack(&mut self, point: &Point<'_>) -> Decision {
+        let is_context = point.action.starts_with(b"Context.");
+        let is_file = point.action.starts_with(FILE_CALL.as_bytes());
+        self.pending_site = Some(PendingSite { site: point.site, is_context, is_file, location: String::new() });
+        if self.records_story() { Decision::Describe } else { Decision::Name }
+    }
+
+    /// Takes a frame of the requested stack, the innermost first. Returns whether its caller is wanted too.
+    pub(crate) fn add_frame(&mut self, function: &str, file: &str, line: u32) -> bool {
+        let Some(pending) = &mut self.pending_site else { return false };
+        let package = sites::package(function);
+        let is_basic_package = sites::is_quiet(function);
+
+        // The innermost frame decides once whether the site is ignored. The internal locks of loggers and of basic
+        // packages, such as `fmt`, are *quiet*: they would only dilute the search.
+        let is_ignored = *self.is_site_ignored.or_insert(pending.site, || {
+            if pending.is_file {
+                self.sites.is_logger(pending.site) == Some(true)
             } else {
-                self.sites.is_quiet(*site) || is_quiet || package == "context" && !*is_context
+                let is_internal_to_context = package == "context" && !pending.is_context;
+                self.sites.is_quiet(pending.site) || is_basic_package || is_internal_to_context
             }
         });
-        if !is_quiet && self.story.is_some() {
-            *place = format!("{}:{line}", file.rsplit('/').next().unwrap_or(file));
+        if self.story.is_none() {
+            return false;
         }
-        !is_ignored && self.records_story() && (is_quiet || HELPERS.contains(&package) || file == "<autogenerated>")
+
+        // A story shows the first frame outside of basic packages, helpers and generated wrappers.
+        if !is_basic_package {
+            let file_name = file.rsplit('/').next().unwrap_or(file);
+            pending.location = format!("{file_name}:{line}");
+        }
+        !is_ignored && (is_basic_package || HELPER_PACKAGES.contains(&package) || file == "<autogenerated>")
     }
 
-    /// Decides at a point that is not ignored.
-    pub(crate) fn decide(&mut self, point: Point<'_>, place: String) -> Decision {
+    /// Decides whether to interrupt a task at a point that is not ignored. `location` is its line in the story.
+    pub(crate) fn decide(&mut self, point: Point<'_>, location: String) -> Decision {
         let Point { task, site, object, .. } = point;
-        self.held.remove(&task);
-        let state = self.tasks.or_insert(task, Task::default);
-        (state.points, self.points) = (state.points + 1, self.points + 1);
-        let id = (task, state.points);
-        let keyed = Point { site: self.sites.key(site), ..point };
-        let before = (object != 0)
-            .then(|| self.objects.or_insert(object, || None).replace(Access { task, site, key: keyed.site }))
-            .flatten();
-        let last = before.map(|before| before.key);
-        let is_wanted = self.wanted.contains(&id);
-        let now = point.now.filter(|_| is_wanted || self.wanted.is_empty());
-        let late = now.and_then(|now| Some((now, self.late.draw(id, keyed.site, now)?)));
-        late.into_iter().for_each(|(now, delay)| self.late.spend(keyed.site, now, delay));
-        self.delay = late.map_or(Nanos::ZERO, |(_, delay)| delay);
-        let interrupts = late.is_some() || point.is_contended && (is_wanted || self.draw(&keyed, last));
-        if self.covers {
-            let covered = &mut self.report.covered;
-            covered.extend(before.filter(|first| first.task != task).map(|first| Covered::Order(first.site, site)));
-            covered.extend((point.is_contended || interrupts).then_some(Covered::Reached(site)));
-            covered.extend(interrupts.then_some(Covered::Interrupted(site)));
+        self.held_tasks.remove(&task);
+        let id = self.count_point(task);
+        let site_key = self.sites.key(site);
+        let previous_access = if object == NO_OBJECT {
+            None
+        } else {
+            self.last_accesses.or_insert(object, || None).replace(Access { task, site, site_key })
+        };
+
+        // A task can be late even if nothing else is ready, because timers and messages can arrive meanwhile.
+        let is_listed = self.listed_points.contains(&id);
+        let is_allowed = is_listed || self.listed_points.is_empty();
+        let delay = match point.now {
+            Some(now) if is_allowed => self.draw_delay(id, site_key, now),
+            _ => None,
+        };
+        self.delay = delay.unwrap_or(Nanos::ZERO);
+        let is_held =
+            delay.is_none() && point.is_contended && (is_listed || self.draw_hold(&point, site_key, previous_access));
+        let interrupts = delay.is_some() || is_held;
+
+        if self.records_coverage {
+            self.record_coverage(&point, previous_access, interrupts);
         }
-        if let Some(story) = self.story.as_mut().filter(|_| interrupts || point.action != RETURN.as_bytes()) {
-            story.add(&point, place, interrupts.then_some(self.delay));
+        if let Some(story) = &mut self.story {
+            if interrupts {
+                story.add(&point, location, Some(self.delay));
+            } else if point.action != RETURN.as_bytes() {
+                story.add(&point, location, None);
+            }
         }
         if !interrupts {
             return Decision::Continue;
         }
-        assert!(is_wanted || self.wanted.is_empty(), "a run with a list of interruptions has no others");
-        self.held.extend(late.is_none().then_some(task));
-        self.report.points.extend(self.lists.then_some(id));
+
+        assert!(is_allowed, "a run with a list of interruptions has no others");
+        if is_held {
+            self.held_tasks.insert(task);
+        }
+        if self.records_points {
+            self.report.points.push(id);
+        }
         Decision::Interrupt
     }
 
-    /// Draws whether to interrupt. `before` is the call site of the last use of the object.
+    fn count_point(&mut self, task: u64) -> PointId {
+        self.point_count += 1;
+        let state = self.tasks.or_insert(task, Task::default);
+        state.point_count += 1;
+        (task, state.point_count)
+    }
+
+    /// Draws whether a task is late, and for how long. The delay counts against the budget for delays.
+    fn draw_delay(&mut self, id: PointId, site_key: u64, now: Nanos) -> Option<Nanos> {
+        let delay = self.late.draw(id, site_key, now)?;
+        self.late.spend(site_key, now, delay);
+        Some(delay)
+    }
+
+    /// Draws whether to hold a task, by the strategy of the run.
     ///
-    /// The chances fall with each visit. So the first rounds of a loop get most interruptions, and the length of the run need
-    /// not be known.
-    fn draw(&mut self, point: &Point<'_>, before: Option<u64>) -> bool {
-        let mut visit = |(before, site): (u64, u64)| {
-            let count = self.visits.or_insert(u128::from(before) << 64 | u128::from(site), || 0);
-            *count += 1;
-            *count
-        };
+    /// Most chances fall with each draw. So the first rounds of a loop get most interruptions, and the length of the
+    /// run need not be known.
+    ///
+    /// ```text
+    /// strategy     counts the draws of            1st   2nd   3rd   10th
+    /// Priorities   a task                         1/4   1/6   1/8   1/22
+    /// Sites        a site in the seed's group     3/3   3/4   3/5   3/12
+    /// Pairs        two sites that use an object   2/4   2/5   2/6   2/13
+    /// ```
+    fn draw_hold(&mut self, point: &Point<'_>, site_key: u64, previous_access: Option<Access>) -> bool {
         match self.strategy {
             Strategy::None => false,
             Strategy::OneIn(count) => self.rng.below(count.into()) == 0,
             Strategy::Priorities => {
                 let task = self.tasks.or_insert(point.task, Task::default);
-                task.contended += 1;
-                let changes = self.rng.below(2 * task.contended + 2) == 0;
-                if changes {
-                    task.demoted_until = self.points + DEMOTION;
+                task.draw_count += 1;
+                if self.rng.below(2 * task.draw_count + 2) == 0 {
+                    task.demoted_until = self.point_count + DEMOTION_POINTS;
+                    return true;
                 }
-                changes || self.points < task.demoted_until && point.others_are_ready
+                // A demoted task gives way at each of its points.
+                self.point_count < task.demoted_until && point.others_are_ready
             }
             Strategy::Sites => {
-                let turn = self.seed / raftbox_scenario::schedule::SITES_EVERY;
-                let group = RandomStream::keyed(turn / GROUPS, Purpose::Interrupt, [point.site, 0, 0]).below(GROUPS);
-                group == turn % GROUPS && self.rng.below(visit((0, point.site)) + 2) < 3
+                if !self.is_in_chosen_group(site_key) {
+                    return false;
+                }
+                let visits = self.count_visit(None, site_key);
+                self.rng.below(visits + 2) < 3
             }
-            Strategy::Pairs => before.is_some_and(|before| self.rng.below(visit((before, point.site)) + 3) < 2),
+            Strategy::Pairs => {
+                let Some(previous) = previous_access else { return false };
+                let visits = self.count_visit(Some(previous.site_key), site_key);
+                self.rng.below(visits + 3) < 2
+            }
         }
     }
 
-    /// Lets Go list the objects with points at a garbage collection: returns the address after `object`, or 0 at the end.
-    /// Forgets `object` unless it `is_alive`, because a new object can get its address.
+    /// Whether [`Strategy::Sites`] interrupts a call site with this seed.
+    ///
+    /// Every 4th seed has this strategy. Four such seeds share one random partition of the sites, and each takes
+    /// another group of it. So the seeds 16 to 31, for example, choose each site exactly once.
+    fn is_in_chosen_group(&self, site_key: u64) -> bool {
+        let run_index = self.seed / SITES_EVERY;
+        let partition = run_index / SITE_GROUPS;
+        let group = RandomStream::keyed(partition, Purpose::Interrupt, [site_key, 0, 0]).below(SITE_GROUPS);
+        group == run_index % SITE_GROUPS
+    }
+
+    /// Counts a visit of a call site, or of a pair of them. Returns the number of visits, from 1.
+    fn count_visit(&mut self, previous_key: Option<u64>, site_key: u64) -> u64 {
+        let pair = u128::from(previous_key.unwrap_or(0)) << 64 | u128::from(site_key);
+        let count = self.visits.or_insert(pair, || 0);
+        *count += 1;
+        *count
+    }
+
+    fn record_coverage(&mut self, point: &Point<'_>, previous_access: Option<Access>, interrupts: bool) {
+        let covered = &mut self.report.covered;
+        if let Some(previous) = previous_access
+            && previous.task != point.task
+        {
+            covered.insert(Covered::Order(previous.site, point.site));
+        }
+        if point.is_contended || interrupts {
+            covered.insert(Covered::Reached(point.site));
+        }
+        if interrupts {
+            covered.insert(Covered::Interrupted(point.site));
+        }
+    }
+
+    /// Lets Go walk the known objects at a garbage collection. Returns the address after `object`, or [`NO_OBJECT`].
+    ///
+    /// Each call after the first says whether `object` is alive. A dead one is forgotten, because a new object can get
+    /// its address.
     pub(crate) fn next_object(&mut self, object: u64, is_first: bool, is_alive: bool) -> u64 {
         if is_first {
-            self.collected = self.objects.keys();
+            self.objects_at_gc = self.last_accesses.keys();
         } else if !is_alive {
-            self.objects.remove(object);
+            self.last_accesses.remove(object);
         }
-        self.collected.get(self.collected.partition_point(|other| *other <= object)).copied().unwrap_or(0)
+        let next_index = self.objects_at_gc.partition_point(|address| *address <= object);
+        self.objects_at_gc.get(next_index).copied().unwrap_or(NO_OBJECT)
     }
 
     /// Makes the remaining choices with another seed.
@@ -334,10 +459,12 @@ impl Interrupter {
         self.late.reseed(seed);
     }
 
-    /// An interrupted goroutine continues.
-    pub(crate) fn resumed(&mut self, task: u64) {
-        self.held.remove(&task);
-        self.story.iter_mut().for_each(|story| story.resume(task));
+    /// Notes that an interrupted task continues.
+    pub(crate) fn note_resumed(&mut self, task: u64) {
+        self.held_tasks.remove(&task);
+        if let Some(story) = &mut self.story {
+            story.resume(task);
+        }
     }
 
     pub(crate) fn finish(self) -> Report {

@@ -43,12 +43,12 @@ struct Cost {
 pub(crate) struct Pause {
     pub(crate) nanos: Nanos,
     /// Whether the caller must report the loop's source lines to the user. A process reports only its first paused loop.
-    pub(crate) wants_place: bool,
+    pub(crate) wants_location: bool,
 }
 
 /// Returns the place of a loop from its calls, the innermost first. A loop often calls a library, so each file gets a call before any
 /// file gets a second one.
-pub(crate) fn place(calls: &[String]) -> String {
+pub(crate) fn format_location(calls: &[String]) -> String {
     let file = |place: usize| calls[place].rsplit_once(':').map(|(file, _)| file);
     let mut shown = Vec::from_iter(0..calls.len().min(CALLS_MAX));
     shown.sort_by_key(|place| *place > 0 && file(*place) == file(place - 1));
@@ -88,7 +88,7 @@ impl Loops {
             let nanos = Nanos::new(work).min(if round.is_slice { SLICE_MAX } else { ROUND_MAX });
             Some(Cost { nanos, free: Nanos::new(schedule.head_start), is_reported: true })
         };
-        let Some(cost) = cost else { return Pause { nanos: Nanos::ZERO, wants_place: false } };
+        let Some(cost) = cost else { return Pause { nanos: Nanos::ZERO, wants_location: false } };
         let rest = self.debt.saturating_sub(now - self.at);
         (self.debt, self.at) = ((rest + cost.nanos).min(2 * cost.free), now);
         self.work += work;
@@ -99,7 +99,7 @@ impl Loops {
         };
         Pause {
             nanos,
-            wants_place: nanos > Nanos::ZERO && cost.is_reported && !std::mem::replace(&mut self.is_named, true),
+            wants_location: nanos > Nanos::ZERO && cost.is_reported && !std::mem::replace(&mut self.is_named, true),
         }
     }
 
@@ -126,11 +126,11 @@ impl Loops {
     }
 
     /// Returns the place of the loop, once its stack is described.
-    pub(crate) fn take_place(&mut self) -> Option<String> {
+    pub(crate) fn take_location(&mut self) -> Option<String> {
         let (calls, outermost) = (self.calls.take()?, std::mem::take(&mut self.outermost));
         // A test can return before its loop's debt is paid. Then the pause hits the package `testing`, which has no loop.
         self.is_named = !calls.is_empty() || !outermost.starts_with("testing.");
-        self.is_named.then(|| if calls.is_empty() { outermost } else { place(&calls) })
+        self.is_named.then(|| if calls.is_empty() { outermost } else { format_location(&calls) })
     }
 }
 
@@ -144,7 +144,7 @@ mod tests {
         let round = Round { is_slice: false, until_event: Nanos::from_secs(timer), reads_clock };
         for _ in 0..millions * 1_000_000 / work {
             let pause = loops.pause(round, work, Nanos::new(now), &schedule).nanos.as_nanos();
-            assert!(pause <= Nanos::new(schedule.loop_pause));
+            assert!(pause <= schedule.loop_pause);
             if pause > 0 {
                 now += pause;
                 loops.start_anew();
@@ -166,7 +166,7 @@ mod tests {
     #[test]
     fn a_library_does_not_hide_its_caller() {
         let calls = ["rpc.go:1", "rpc.go:2", "rpc.go:3", "rpc.go:4", "clerk.go:5", "clerk.go:6", "a_test.go:7"];
-        assert_eq!(place(&calls.map(String::from)), "rpc.go:1 ← rpc.go:2 ← clerk.go:5 ← a_test.go:7");
+        assert_eq!(format_location(&calls.map(String::from)), "rpc.go:1 ← rpc.go:2 ← clerk.go:5 ← a_test.go:7");
     }
 
     #[test]
@@ -175,7 +175,7 @@ mod tests {
             let mut loops = Loops::default();
             loops.expect_frames();
             loops.frame(function, "any.go", 1);
-            loops.take_place()
+            loops.take_location()
         };
         assert_eq!(named("testing.tRunner"), None);
         assert_eq!(named("net/http.(*conn).serve").as_deref(), Some("net/http.(*conn).serve"));

@@ -61,7 +61,7 @@ impl Work {
     }
 
     /// Subtracts the used part of the fuel. Returns the fuel for the engine.
-    pub(crate) fn use_part(&mut self, unused: u64) -> u64 {
+    pub(crate) fn refuel(&mut self, unused: u64) -> u64 {
         self.count_used(unused);
         self.left -= self.part.saturating_sub(unused);
         self.is_exhausted |= self.left < self.most / RESERVE;
@@ -94,9 +94,9 @@ mod tests {
     fn work_is_given_in_parts_until_it_is_used() {
         let mut work = Work::new(2 * PART + PART / 2);
         assert_eq!(work.renew(), PART);
-        assert_eq!(work.use_part(0), PART);
-        assert_eq!((work.use_part(PART / 2), work.is_exhausted()), (PART, false));
-        assert_eq!((work.use_part(PART / 10), work.is_exhausted()), (PART / 10, true));
+        assert_eq!(work.refuel(0), PART);
+        assert_eq!((work.refuel(PART / 2), work.is_exhausted()), (PART, false));
+        assert_eq!((work.refuel(PART / 10), work.is_exhausted()), (PART / 10, true));
         assert_eq!((work.renew(), work.is_exhausted()), (PART, true));
     }
 }

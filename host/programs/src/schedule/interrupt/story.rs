@@ -61,7 +61,7 @@ impl Story {
     /// Adds a step. If it is interrupted, it has a `delay`, which can be 0.
     pub(super) fn add(&mut self, point: &Point<'_>, place: String, delay: Option<Nanos>) {
         let (interrupts, late_us) =
-            (delay.is_some(), delay.filter(|delay| *delay > Nanos::ZERO).map(|delay| delay.as_micros_ceil()));
+            (delay.is_some(), delay.filter(|delay| *delay > Nanos::ZERO).map(Nanos::as_micros_ceil));
         // A task of tokio reaches its point again after an interruption.
         let kind = match (self.pending.remove(&point.task), interrupts) {
             (_, true) => StepKind::Interrupted,

@@ -50,21 +50,21 @@ impl Threads {
     pub(crate) fn waiters(&self) -> Option<Vec<Waiter>> {
         let call_sites = self.call_sites.as_ref()?;
         let waiting =
-            self.all.iter().filter(|(_, thread)| matches!(thread.state, State::Waiting { .. }) && !thread.is_paused);
+            self.by_id.iter().filter(|(_, thread)| matches!(thread.state, State::Waiting { .. }) && !thread.is_paused);
         let waiters = waiting.filter_map(|(number, thread)| {
             let (since, stack) = thread.last_wait.as_ref()?;
             let call = call_sites.own_call(stack).map(|site| call_sites.text(site.action).into());
             Some(Waiter {
                 wait: [(*number).into(), since.as_nanos()],
                 call,
-                frames: unwind::of_thread(call_sites, stack),
+                frames: unwind::thread_frames(call_sites, stack),
             })
         });
         Some(waiters.collect())
     }
 
     fn locks(&self, number: u32, memory: &Memory<'_>) -> Option<Locks> {
-        let ptr = self.all.get(&number).map(|thread| thread.locks).filter(|ptr| !ptr.is_null())?;
+        let ptr = self.by_id.get(&number).map(|thread| thread.locks).filter(|ptr| !ptr.is_null())?;
         let word =
             |place: u32| Some(u32::from_le_bytes(memory.read(ptr.checked_add(4 * place)?, 4).ok()?.try_into().ok()?));
         Some(Locks { wanted: word(0)?, itself: word(1)?, held: (0..word(2)?).map_while(|it| word(3 + it)).collect() })
@@ -73,7 +73,7 @@ impl Threads {
     /// Returns the threads that a thread waits for without a limit, each with whether it waits for its end.
     fn awaited(&self, number: u32, memory: &Memory<'_>) -> Vec<(u32, bool)> {
         let waits = self
-            .all
+            .by_id
             .get(&number)
             .is_some_and(|thread| matches!(thread.state, State::Waiting { event: WaitFor::Futex(_), until: NEVER }));
         let wanted = self.locks(number, memory).map_or(0, |locks| locks.wanted);
@@ -81,7 +81,7 @@ impl Threads {
             let Locks { itself, held, .. } = self.locks(*other, memory)?;
             (itself == wanted || held.contains(&wanted)).then_some((*other, itself == wanted))
         };
-        if waits && wanted != 0 { self.all.keys().filter_map(holds).collect() } else { Vec::new() }
+        if waits && wanted != 0 { self.by_id.keys().filter_map(holds).collect() } else { Vec::new() }
     }
 
     /// Begins a report if the running thread, which has just begun to wait, closes a cycle.
@@ -96,7 +96,9 @@ impl Threads {
                     // A thread that read-locks twice blocks only behind a waiting writer, so report that writer too.
                     let wanted = |one: u32| self.locks(one, memory).map(|locks| locks.wanted);
                     let is_rival = |one: &u32| *one != number && wanted(*one) == wanted(number);
-                    left.extend(self.all.keys().copied().filter(|one| number == self.running && is_rival(one)).take(1));
+                    left.extend(
+                        self.by_id.keys().copied().filter(|one| number == self.running && is_rival(one)).take(1),
+                    );
                     self.stuck = Some(Stuck { ending: Ending::Deadlock, is_cycle: true, left, parts: Vec::new() });
                     return;
                 }
@@ -106,8 +108,8 @@ impl Threads {
     }
 
     /// Begins a report on all threads.
-    pub(crate) fn give_up(&mut self, ending: Ending) {
-        for (number, thread) in &self.all {
+    pub(crate) fn begin_stuck_report(&mut self, ending: Ending) {
+        for (number, thread) in &self.by_id {
             let State::Waiting { event, until } = &thread.state else {
                 unreachable!("a thread that can run is not stuck")
             };
@@ -119,13 +121,13 @@ impl Threads {
             };
             assert!(can_be_woken, "no thread is stuck because the scheduler has lost it");
         }
-        let left = self.all.keys().copied().take(THREADS_MAX).collect();
+        let left = self.by_id.keys().copied().take(THREADS_MAX).collect();
         self.stuck = Some(Stuck { ending, is_cycle: false, left, parts: Vec::new() });
     }
 
     /// Returns the words for a thread.
     pub(crate) fn name(&self, number: u32) -> String {
-        match self.all.get(&number).map(|thread| &*thread.name) {
+        match self.by_id.get(&number).map(|thread| &*thread.name) {
             None | Some("") => format!("thread {number}"),
             Some(name) => format!("thread {number} '{name}'"),
         }
@@ -133,13 +135,17 @@ impl Threads {
 
     /// Returns the words for a thread, with its ancestor.
     pub(crate) fn full_name(&self, number: u32) -> String {
-        let ancestor = self.all.get(&number).map(|thread| &thread.ancestor).filter(|name| !name.is_empty());
+        let ancestor = self.by_id.get(&number).map(|thread| &thread.ancestor).filter(|name| !name.is_empty());
         self.name(number) + &ancestor.map(|name| format!(" of '{name}'")).unwrap_or_default()
     }
 
     /// Adds the running thread to the report, if that wants it. The next one that it wants becomes the running one.
     /// Returns the report and the ending of the program after the last one.
-    pub(crate) fn describe(&mut self, stack: &WasmBacktrace, memory: &Memory<'_>) -> Option<(String, Ending)> {
+    pub(crate) fn add_to_stuck_report(
+        &mut self,
+        stack: &WasmBacktrace,
+        memory: &Memory<'_>,
+    ) -> Option<(String, Ending)> {
         let call_sites = self.call_sites.clone().expect("a program with threads has places");
         let own = call_sites.own_call(stack);
         let mut text = own.map_or("waits".into(), |site| format!("waits in {}", call_sites.text(site.action)));
