@@ -1,4 +1,15 @@
-//! All that the processes of a machine share. Only a test has several processes.
+//! The state that the processes of a machine share: clock, files, sockets and output.
+//!
+//! A system call reaches the [`Kernel`] through its process. The kernel works in one of two modes:
+//!
+//! | | a test | a node of a cluster |
+//! |---|---|---|
+//! | `machine` | `None` | the link to the simulator |
+//! | processes | the test and its children | one |
+//! | files | in memory | also on a simulated disk |
+//! | sockets | reach only this machine | reach the other machines |
+//! | a wait | `sleep` lets the clock jump | `suspend` ends the node's *turn*, and `resume` begins the next one |
+//! | output | stays here until the end | becomes events of the run |
 //!
 //! | file | contents |
 //! |---|---|
@@ -37,7 +48,7 @@ use crate::schedule::interrupt::Interrupter;
 use crate::settings::Settings;
 use console::Console;
 use family::Family;
-use machine::Machine;
+use machine::{HostsChange, Machine};
 use raftbox_check::facts::RaftFacts;
 use raftbox_event::Micros;
 use raftbox_observe::host_line::HostLine;
@@ -46,23 +57,32 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The time by which `sched_yield` moves the clock. So a loop that yields until a deadline needs few iterations.
-const YIELD: Nanos = Nanos::from_micros(20);
+const YIELD_DURATION: Nanos = Nanos::from_micros(20);
+/// The machine of a test never restarts.
+const FIRST_BOOT: u32 = 1;
 
 pub(crate) struct Kernel {
     pub(crate) clock: Clock,
+    /// The timing of this run, such as the steps of the clock.
     pub(crate) schedule: Schedule,
+    /// Draws the legal but rare behaviours of this run, such as a reused port.
     pub(crate) unusual: Unusual,
+    /// Decides where goroutines and threads are preempted.
     pub(crate) interrupter: Interrupter,
     /// The time of the next draw of each failpoint.
-    cooldowns: BTreeMap<u32, Nanos>,
+    failpoint_cooldowns: BTreeMap<u32, Nanos>,
+
     pub(crate) files: Files,
     /// The files that the programs have written, if they are wanted.
     pub(crate) captured_files: Option<CapturedFiles>,
     pub(crate) console: Console,
-    /// The places of the paused loops of a test.
-    pub(crate) loops: BTreeSet<String>,
-    /// The facts of the Raft nodes of a test. A cluster has them in its events. `None` if they are not wanted.
+    /// The source lines of a test's busy loops that raftbox has paused, so that time could pass.
+    pub(crate) paused_loops: BTreeSet<String>,
+    /// The *facts* of a test: reports of its Raft nodes on their state. `None` if facts are not wanted.
+    /// It stays empty in a cluster, which has the facts in its events.
     pub(crate) facts: Option<RaftFacts>,
+
+    /// The table of processes.
     pub(crate) family: Family,
     pub(crate) executables: executables::Executables,
     /// The disk and the network, in a cluster.
@@ -70,33 +90,44 @@ pub(crate) struct Kernel {
     /// The sockets, without a cluster.
     loopback: Stack,
     shared_sockets: sharing::Sockets,
+
+    /// The caller's observer of a test, which gets its output and its reports.
     pub(crate) monitor: Option<Box<dyn Monitor>>,
     /// The virtual time at which a test is ended.
     deadline: Nanos,
-    /// Whether the user ends the run.
-    ends: Option<&'static AtomicBool>,
+    /// The flag by which the user cancels the run.
+    cancel_flag: Option<&'static AtomicBool>,
     /// The old behaviours that a saved run needs.
     pub(crate) quirks: Quirks,
 }
 
 impl Kernel {
-    pub(crate) fn new(settings: &Settings, seed: u64, schedule: Schedule) -> SyscallResult<Self> {
+    pub(crate) fn new(settings: &Settings, seed: u64, mut schedule: Schedule) -> SyscallResult<Self> {
+        // A program that an earlier release has built gets only the schedules of that release.
         let quirks = settings.quirks();
-        let schedule = if quirks.guesses_waiting_loops { schedule.with_guessed_loops() } else { schedule };
-        let schedule = Schedule { vary: quirks.supported_variations(schedule.vary), ..schedule };
-        let (unusual, mut loopback) = (Unusual::new(seed, schedule.vary), Stack::new(LOCALHOST, 1));
-        (loopback.tcp.freed.unusual, loopback.udp.freed.unusual) = (unusual.clone(), unusual.clone());
+        if quirks.guesses_waiting_loops {
+            schedule = schedule.with_guessed_loops();
+        }
+        schedule.vary = quirks.supported_variations(schedule.vary);
+
+        // TCP and UDP each draw whether a new socket gets a port that was just freed.
+        let unusual = Unusual::new(seed, schedule.vary);
+        let mut loopback = Stack::new(LOCALHOST, FIRST_BOOT);
+        loopback.tcp.freed.unusual = unusual.clone();
+        loopback.udp.freed.unusual = unusual.clone();
+
+        let facts = if quirks.no_facts || settings.ignores_facts { None } else { Some(RaftFacts::default()) };
         Ok(Self {
             clock: Clock::new(START, Skew::of_date(schedule.date_offset()), seed),
             schedule,
             unusual,
             interrupter: Interrupter::new(&settings.interrupt, schedule.interrupt, Nanos::new(schedule.late), seed),
-            cooldowns: BTreeMap::new(),
-            files: settings.files(&quirks)?,
+            failpoint_cooldowns: BTreeMap::new(),
+            files: settings.initial_files(&quirks)?,
             captured_files: settings.keeps_files.map(CapturedFiles::new),
             console: Console::new(settings.listener.clone()),
-            loops: BTreeSet::new(),
-            facts: (!quirks.no_facts && !settings.ignores_facts).then(RaftFacts::default),
+            paused_loops: BTreeSet::new(),
+            facts,
             family: Family::new(),
             executables: executables::Executables::default(),
             machine: None,
@@ -104,7 +135,7 @@ impl Kernel {
             shared_sockets: sharing::Sockets::default(),
             monitor: None,
             deadline: START.saturating_add(Nanos::new(settings.timeout)),
-            ends: settings.ends,
+            cancel_flag: settings.ends,
             quirks,
         })
     }
@@ -116,7 +147,7 @@ impl Kernel {
     }
 
     /// Returns the microseconds since the start of a test.
-    fn micros(&self) -> Micros {
+    fn elapsed_micros(&self) -> Micros {
         (self.clock.now - START).as_micros()
     }
 
@@ -128,19 +159,22 @@ impl Kernel {
         }
     }
 
-    /// Whether the user has ended the run.
-    pub(crate) fn is_interrupted(&self) -> bool {
-        self.ends.is_some_and(|ends| ends.load(Ordering::Relaxed))
+    /// Whether the user has cancelled the run.
+    pub(crate) fn is_cancelled(&self) -> bool {
+        self.cancel_flag.is_some_and(|flag| flag.load(Ordering::Relaxed))
     }
 
-    /// Returns the true time after a read of the clock, which moves it.
+    /// Moves the clock by a random step, so that code seems to take time. Returns the new time, without any skew.
     pub(crate) fn read_clock(&mut self) -> Nanos {
-        self.clock.read_within_budget(Nanos::new(self.schedule.look), Nanos::new(self.schedule.busy_look))
+        let max_step = Nanos::new(self.schedule.look);
+        let max_step_when_busy = Nanos::new(self.schedule.busy_look);
+        self.clock.read_within_budget(max_step, max_step_when_busy)
     }
 
     /// Whether the next read of the monotonic clock can show this time.
     pub(crate) fn may_be_due(&self, time: Nanos) -> bool {
-        time <= self.clock.now.saturating_add(Nanos::new(self.schedule.look))
+        let max_step = Nanos::new(self.schedule.look);
+        time <= self.clock.now.saturating_add(max_step)
     }
 
     /// Returns the date that the clock of the program shows, and does not move the clock. Files have this time.
@@ -152,21 +186,21 @@ impl Kernel {
         &self.schedule
     }
 
-    /// Reports the place of a loop that is paused. In a cluster that is a line of the machine, so a replay has it too.
-    pub(crate) fn warn_of_loop(&mut self, place: String) -> SyscallResult {
-        match &mut self.machine {
-            Some(machine) => machine.say(&HostLine::Loop(&place).to_string())?,
-            None => drop(self.loops.insert(place)),
+    /// Reports the source lines of a paused loop. In a cluster that is a printed line, so a replay has it too.
+    pub(crate) fn warn_of_loop(&mut self, location: String) -> SyscallResult {
+        if let Some(machine) = &mut self.machine {
+            return machine.print_host_line(&HostLine::Loop(&location).to_string());
         }
+        self.paused_loops.insert(location);
         Ok(())
     }
 
     /// Lets the time of a `sched_yield` pass.
     pub(crate) fn yield_now(&mut self) {
-        self.clock.now += YIELD;
+        self.clock.now += YIELD_DURATION;
     }
 
-    /// Sleeps until a time. Nothing else can happen, so the clock jumps.
+    /// Lets a test sleep until a time. All its processes wait, and no input can arrive, so the clock jumps.
     pub(crate) fn sleep(&mut self, until: Nanos) -> SyscallResult {
         if until == NEVER {
             return Err(SyscallError::Ended(Ending::Deadlock));
@@ -184,59 +218,77 @@ impl Kernel {
         machine.suspend(self.clock.now, until, self.console.take())
     }
 
-    /// Begins a turn in a cluster, after a wait until a time at most. Returns the seed for the remaining choices, if there is a new one.
+    /// Begins the turn after a call of [`Self::suspend`] with the same `until`.
+    ///
+    /// The simulator can give a run a new seed for its remaining choices. This returns that seed, for the process.
     pub(crate) fn resume(&mut self, until: Nanos) -> SyscallResult<Option<u64>> {
         let machine = self.machine.as_mut().expect("only a cluster has turns");
         let now = machine.resume(&mut self.clock)?;
+
+        // A sleep that runs to its end can last a little longer. An input ends it at once.
         if now >= until {
             self.clock.sleep(until, Nanos::new(self.schedule.oversleep));
         }
         self.clock.now = self.clock.now.max(now);
-        if let Some([old, new]) = machine.take_hosts_change() {
+
+        if let Some(HostsChange { old, new }) = machine.take_hosts_change() {
             self.files.replace_provided("/etc/hosts", &old, &new, self.clock.now);
         }
-        Ok(machine.take_seed().inspect(|seed| {
-            self.clock.reseed(*seed);
-            self.interrupter.reseed(*seed);
-        }))
+
+        let new_seed = machine.take_seed();
+        if let Some(seed) = new_seed {
+            self.clock.reseed(seed);
+            self.interrupter.reseed(seed);
+        }
+        Ok(new_seed)
     }
 
     /// Whether a read or a write of a descriptor returns at once.
     pub(crate) fn is_ready(&mut self, descriptors: &mut Descriptors, Interest { fd, writes }: Interest) -> bool {
         match descriptors.get(fd) {
             Ok(Descriptor::Pipe(end)) => end.is_ready(writes),
-            Ok(Descriptor::Socket(socket)) => self.network().0.is_ready(*socket, writes),
-            Ok(Descriptor::Sync(number)) => self.is_synced(*number),
+            Ok(Descriptor::Socket(socket)) => {
+                let (network, _clock) = self.network();
+                network.is_ready(*socket, writes)
+            }
+            Ok(Descriptor::Sync(sync_id)) => self.is_synced(*sync_id),
+            // Files and the console never wait, and a call on a bad descriptor fails at once.
             _ => true,
         }
     }
 
     /// Prints bytes of a process.
     pub(crate) fn print(&mut self, pid: u32, bytes: &[u8]) -> SyscallResult {
-        if let Some(machine) = &mut self.machine
-            && machine.print(bytes)?
-        {
-            return Ok(());
+        if let Some(machine) = &mut self.machine {
+            let is_recorded = machine.print(bytes)?;
+            if is_recorded {
+                return Ok(());
+            }
         }
+
         self.console.print(bytes)?;
-        let now = self.micros();
-        self.monitor.iter_mut().for_each(|monitor| monitor.printed(now, pid, bytes));
+        let now = self.elapsed_micros();
+        if let Some(monitor) = &mut self.monitor {
+            monitor.printed(now, pid, bytes);
+        }
         Ok(())
     }
 
-    /// Records a fact of a Raft node in a process.
-    pub(crate) fn fact(&mut self, pid: u32, text: &str) {
-        let now = self.micros();
-        match (&mut self.facts, &mut self.machine) {
-            (Some(_), Some(machine)) => machine.fact(text),
-            (Some(facts), None) => facts.add(now, pid, text),
-            (None, _) => {}
+    /// Records a fact of a Raft node in a process, if facts are wanted.
+    pub(crate) fn record_fact(&mut self, pid: u32, text: &str) {
+        let now = self.elapsed_micros();
+        let Some(facts) = &mut self.facts else { return };
+        match &mut self.machine {
+            Some(machine) => machine.record_fact(text),
+            None => facts.add(now, pid, text),
         }
     }
 
-    /// Passes a report of a process to the monitor, and returns its answer. Without a monitor, that is yes.
+    /// Passes a report of a process to the monitor, and returns its answer, or `true` without a monitor.
+    ///
+    /// Only the program and the monitor know what the bytes and the answer mean. The monitor can also end the program.
     pub(crate) fn report(&mut self, pid: u32, report: &[u8], attachment: &[u8]) -> SyscallResult<bool> {
-        let now = self.micros();
+        let now = self.elapsed_micros();
         let Some(monitor) = &mut self.monitor else { return Ok(true) };
         let answer = monitor.report(now, pid, report, attachment);
         if monitor.stops() { Err(SyscallError::Ended(Ending::WrongStep)) } else { Ok(answer) }

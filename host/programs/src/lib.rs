@@ -1,7 +1,17 @@
-//! A deterministic host for WASI commands: programs for `wasm32-wasip1`, such as Go tests.
+//! A simulated Linux for *programs*: ordinary servers and tests in Go or Rust, compiled to `wasm32-wasip1`.
 //!
-//! The host answers every call of a program: time, random numbers, files and waiting. So a run is fully determined by
-//! the module, the [`Settings`], the seed and the [`Schedule`]. Time is virtual, and jumps when the program waits.
+//! This crate answers every system call of a program: time, random numbers, files, sockets and waiting. So a run is
+//! fully determined by the module, the [`Settings`], the seed and the [`Schedule`]. Time is virtual, and jumps when the
+//! program waits.
+//!
+//! A program runs in one of two ways:
+//!
+//! - As a *test*, alone on one machine, through [`Program::run`]. Its files are only in memory, and its sockets reach
+//!   only this machine. It can start child processes.
+//! - As a node of a *cluster*, through [`engine`]. The simulator then provides a disk and a network that can fail.
+//!
+//! To learn the crate, follow a `write` of a server: `calls::fd_write`, `calls::read_write`, `Kernel::write`, and then
+//! `engine::storage` for the disk and `files` for the page cache.
 //!
 //! A module uses only those before it in this table.
 //!

@@ -1,4 +1,10 @@
-//! The environment of a program when it starts.
+//! The environment of a program when it starts: its arguments, its files, and the limits of its run.
+//!
+//! A caller begins with [`Settings::new`], and changes the fields that it needs. The kernel builds its first files from
+//! them. Run files store the settings, so each field without `serde(skip)` must keep its name.
+//!
+//! Four fields say which release has built the program or saved the run. `Settings::quirks` turns them into the old
+//! behaviours that such a run needs to repeat.
 
 use crate::clock;
 use crate::compat::{Quirks, StoredVersions, Version};
@@ -21,9 +27,9 @@ pub struct Settings {
     pub args: Vec<String>,
     /// The environment: names and values.
     pub environment: Vec<(String, String)>,
-    /// The folders and files of the machine that the program sees, by their path in the program.
+    /// The real folders and files that the program sees: the path in the program, and the path on the user's machine.
     pub mounts: Vec<(String, PathBuf)>,
-    /// The source of these folders and files.
+    /// The source of the mounts: the user's machine, or a recording of it.
     #[serde(skip)]
     pub disk: Disk,
     /// The names of other machines, in the form of `/etc/hosts`.
@@ -31,43 +37,49 @@ pub struct Settings {
     /// The name of the machine.
     #[serde(default)]
     pub host_name: String,
+
     /// Whether the program sees what release 0.1.1 showed it. Replays of its runs need that.
-    #[serde(default = "yes")]
+    #[serde(default = "missing_key_means_0_1_1")]
     pub is_released_0_1_1: bool,
-    /// The version of the machine. A run file stores it once for all programs.
+    /// The version of the simulated machine. A run file stores it once for all programs.
     #[serde(skip)]
     pub version: Version,
-    /// Whether the program runs on version 5 of the schedule. Earlier run files and packs lack this key.
+    /// Whether the program has at least version 5 of the rules of schedules. Earlier run files and packs lack this key.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_5: bool,
     /// The same for version 6.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub has_schedule_6: bool,
-    /// Whether the facts of its Raft nodes are dropped, and its lines with `@raft` stay lines.
+
+    /// Whether the *facts* of its Raft nodes, their reports of state, are dropped. Lines with `@raft` then stay output.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub ignores_facts: bool,
     /// The most instructions that the program may run without waiting. A program that runs more is in an endless loop.
     pub work: u64,
     /// The virtual time after which the program is ended, in nanoseconds.
     pub timeout: u64,
-    /// The interruptions, if the schedule does not choose them, and the report on them.
+    /// Where goroutines are preempted, if the schedule does not choose that, and which details the result has on it.
     #[serde(skip)]
     pub interrupt: interrupt::Plan,
-    /// Whether the memory at the end is hashed.
+    /// Whether the result has a hash of the program's memory at its end.
     pub hashes: bool,
-    /// Ends the program at its next call of the host when this is true. The run then has no meaningful result.
+
+    /// Cancels the run: the program ends at its next system call after this flag is set, without a meaningful result.
     #[serde(skip)]
+    // RENAME: cancel_flag
     pub ends: Option<&'static AtomicBool>,
     /// Gets the output of a program without a cluster, while it runs.
     #[serde(skip)]
+    // RENAME: output_listener
     pub listener: Option<Sender<Vec<u8>>>,
-    /// Whether the result has the files that the program wrote. The number is the room for those that it removed, in bytes.
+    /// With `Some`, the result has the files that the program wrote. The number limits the bytes of those that it
+    /// removed.
     #[serde(skip)]
     pub keeps_files: Option<usize>,
 }
 
 /// The default of `is_released_0_1_1`: only run files of release 0.1.1 lack that key.
-fn yes() -> bool {
+fn missing_key_means_0_1_1() -> bool {
     true
 }
 
@@ -88,28 +100,15 @@ const DEVICES: [(&str, Device); 8] = [
     ("urandom", Device::Random),
     ("zero", Device::Zero),
 ];
+
 /// The most instructions that a program may run without waiting, unless the settings have another limit.
-const WORK_MAX: u64 = 100_000_000_000;
-/// The virtual time after which a program is ended, unless the settings have another limit: 10 minutes, as in `go test`.
-const TIMEOUT: u64 = 600_000_000_000;
+const DEFAULT_WORK: u64 = 100_000_000_000;
+/// The default virtual time after which a program is ended: 10 minutes, as in `go test`.
+const DEFAULT_TIMEOUT: Nanos = Nanos::from_secs(600);
+/// The age of the files that are there before the run. Their real times would change a run.
+const INITIAL_FILE_AGE: Nanos = Nanos::from_secs(3_600);
 
 impl Settings {
-    /// Returns those of some variations that its version of the schedule has.
-    #[must_use]
-    pub fn supported(&self, vary: Variations) -> Variations {
-        self.quirks().supported_variations(vary)
-    }
-
-    /// Returns the old behaviours that the stored versions stand for.
-    pub(crate) fn quirks(&self) -> Quirks {
-        Quirks::new(StoredVersions {
-            version: self.version,
-            is_0_1_1: self.is_released_0_1_1,
-            has_schedule_5: self.has_schedule_5,
-            has_schedule_6: self.has_schedule_6,
-        })
-    }
-
     /// The home folder of a program.
     pub const HOME: &str = "/home/user";
 
@@ -123,6 +122,7 @@ impl Settings {
         const PATH: &str = "/usr/local/bin:/usr/bin:/bin";
         let environment = [("HOME", Self::HOME), ("PATH", PATH), ("TMPDIR", "/tmp"), ("USER", "user"), ("TZ", "UTC")];
         let environment = environment.map(|(name, value)| (name.to_owned(), value.to_owned())).to_vec();
+
         Self {
             args: vec![name],
             environment,
@@ -135,8 +135,8 @@ impl Settings {
             has_schedule_5: true,
             has_schedule_6: true,
             ignores_facts: false,
-            work: WORK_MAX,
-            timeout: TIMEOUT,
+            work: DEFAULT_WORK,
+            timeout: DEFAULT_TIMEOUT.as_nanos(),
             interrupt: interrupt::Plan::default(),
             hashes: false,
             ends: None,
@@ -145,39 +145,59 @@ impl Settings {
         }
     }
 
-    /// Returns the files at the start of a run.
-    pub(crate) fn files(&self, quirks: &Quirks) -> SyscallResult<Files> {
-        /// The age of the files that are there before the run. Their real times would change a run.
-        const AGE: Nanos = Nanos::from_secs(3_600);
-        let now = clock::START - if quirks.initial_files_are_new { Nanos::ZERO } else { AGE };
-        let mut files = Files::new(self.disk.clone(), now);
+    /// Returns the wanted variations (legal but rare behaviours) that the program's version of the schedule has.
+    #[must_use]
+    // RENAME: supported_variations
+    pub fn supported(&self, wanted: Variations) -> Variations {
+        self.quirks().supported_variations(wanted)
+    }
+
+    /// Returns the old behaviours that the stored versions stand for.
+    pub(crate) fn quirks(&self) -> Quirks {
+        Quirks::new(StoredVersions {
+            version: self.version,
+            is_0_1_1: self.is_released_0_1_1,
+            has_schedule_5: self.has_schedule_5,
+            has_schedule_6: self.has_schedule_6,
+        })
+    }
+
+    /// Builds the file system at the start of a run.
+    ///
+    /// The order of the steps must stay, because it decides the inode numbers that a program sees.
+    pub(crate) fn initial_files(&self, quirks: &Quirks) -> SyscallResult<Files> {
+        let created_at = if quirks.initial_files_are_new { clock::START } else { clock::START - INITIAL_FILE_AGE };
+        let mut files = Files::new(self.disk.clone(), created_at);
         files.watches.are_like_linux = !quirks.basic_inotify;
+
         for (path, source) in &self.mounts {
-            files.mount(path, source, now)?;
+            files.mount(path, source, created_at)?;
         }
         for folder in ["/tmp", Self::HOME] {
-            files.folders(folder, now)?;
+            files.create_folders(folder, created_at)?;
         }
-        files.provide("/etc/hosts", format!("127.0.0.1 localhost\n{}", self.hosts).as_bytes(), now)?;
+        files.provide("/etc/hosts", format!("127.0.0.1 localhost\n{}", self.hosts).as_bytes(), created_at)?;
         if !quirks.no_system_files {
-            let texts = [
-                ("group", GROUPS.into()),
-                ("hostname", format!("{}\n", self.host_name)),
-                // There is no server for other names, so they are unknown at once.
-                ("nsswitch.conf", "hosts: files\n".into()),
-                ("passwd", USERS.into()),
-            ];
-            for (name, text) in texts {
-                files.provide(&format!("/etc/{name}"), text.as_bytes(), now)?;
-            }
-            for (name, device) in DEVICES {
-                files.provide_device(name, device, now)?;
-            }
-            if !quirks.fewer_system_files {
-                files.provide("/etc/services", SERVICES.as_bytes(), now)?;
-            }
+            self.add_system_files(&mut files, quirks, created_at)?;
         }
         Ok(files)
+    }
+
+    /// Adds the files of `/etc` and `/dev` that libraries expect on Linux.
+    fn add_system_files(&self, files: &mut Files, quirks: &Quirks, created_at: Nanos) -> SyscallResult {
+        files.provide("/etc/group", GROUPS.as_bytes(), created_at)?;
+        files.provide("/etc/hostname", format!("{}\n", self.host_name).as_bytes(), created_at)?;
+        // There is no DNS server, so a name that `/etc/hosts` lacks is unknown at once.
+        files.provide("/etc/nsswitch.conf", b"hosts: files\n", created_at)?;
+        files.provide("/etc/passwd", USERS.as_bytes(), created_at)?;
+
+        for (name, device) in DEVICES {
+            files.provide_device(name, device, created_at)?;
+        }
+        if !quirks.fewer_system_files {
+            files.provide("/etc/services", SERVICES.as_bytes(), created_at)?;
+        }
+        Ok(())
     }
 }
 

@@ -1,8 +1,11 @@
 //! Explains why the replay of an old run differs from its file.
 //!
-//! A saved cluster runs with the quirks of the version that saved it, so it repeats. Only a [`Correction`] applies to
-//! every version, because it replaces a result that no real machine gives. It can change a saved run, and [`explain`]
-//! then names it.
+//! A saved cluster runs with the *quirks* of the version that saved it: its old behaviours. So the run repeats. Only a
+//! [`Correction`] applies to every version, because it replaces a result that no real machine gives.
+//!
+//! A correction can therefore change a saved run. The caller of such a replay asks [`explain`], which finds the first
+//! differing event, and looks for the symptom of each correction there. An event is a *cause*, such as an arriving
+//! datagram, or an *effect*, a node's response. The replay gets the saved causes, so it first differs in an effect.
 
 pub use super::version::Version;
 
@@ -15,8 +18,10 @@ use std::fmt;
 pub struct Correction {
     /// The first version with the right result.
     since: Version,
+    /// The right behaviour, in words for the user.
     text: &'static str,
-    causes: fn(&Difference<'_>) -> bool,
+    /// Whether a difference has the symptom of this correction.
+    explains: fn(&Difference<'_>) -> bool,
 }
 
 impl fmt::Display for Correction {
@@ -25,18 +30,18 @@ impl fmt::Display for Correction {
     }
 }
 
-/// Corrections that show in the differing event itself come first.
+/// The first match wins. So corrections that show in the differing event itself come first.
 const CORRECTIONS: [Correction; 3] = [
-    Correction { since: Version::V0_1_3, text: "a file can shrink on a full disk", causes: truncates_on_a_full_disk },
+    Correction { since: Version::V0_1_3, text: "a file can shrink on a full disk", explains: truncates_on_a_full_disk },
     Correction {
         since: Version::V0_1_3,
         text: "the built-in client does not take `false` or the status 202 for a success",
-        causes: judges_a_refusal,
+        explains: judges_a_refusal,
     },
     Correction {
         since: Version::V0_1_3,
         text: "a failed sync loses no names, and no data in a page that is written again",
-        causes: has_restarted_after_a_failed_sync,
+        explains: has_restarted_after_a_failed_sync,
     },
 ];
 
@@ -50,52 +55,70 @@ struct Difference<'a> {
 }
 
 impl Difference<'_> {
-    /// The server that acts differently. Both runs have the same causes, so one of the two events is its effect.
-    fn server(&self) -> Option<NodeId> {
+    /// Returns the node that acts differently. Both runs have the same causes, so one of the two events is its effect.
+    fn diverging_node(&self) -> Option<NodeId> {
         self.recorded.iter().chain(&self.replayed).find(|event| matches!(event, Event::Effect(_)))?.node()
     }
 
-    /// The datagram whose arrival began the turn, and the one before it on that link. A reply can end with an empty segment.
-    fn arrived(&self) -> impl Iterator<Item = &[u8]> {
-        let delivered = match self.common.iter().rfind(|event| matches!(event, Event::Cause(_))) {
-            Some(Event::Cause(Cause::Deliver { message, .. })) => Some(message),
-            _ => None,
-        };
-        let sent = self.common.iter().rev().filter_map(move |event| match (event, delivered?) {
-            (Event::Effect(Effect::Sent { message, bytes, .. }), last)
-                if (message.from, message.to) == (last.from, last.to) =>
-            {
-                (message <= last).then_some(*bytes)
+    /// Returns the datagram that the last cause has delivered, and the one before it on that link.
+    ///
+    /// One datagram is not enough, because a reply can end with an empty segment.
+    fn last_delivered_datagrams(&self) -> Vec<&[u8]> {
+        let last_cause = self.common.iter().rfind(|event| matches!(event, Event::Cause(_)));
+        let Some(Event::Cause(Cause::Deliver { message: delivered, .. })) = last_cause else { return Vec::new() };
+
+        // A delivery has only the id of its message. The bytes are in the event that has sent it.
+        let mut datagrams = Vec::new();
+        for event in self.common.iter().rev() {
+            let Event::Effect(Effect::Sent { message, bytes, .. }) = event else { continue };
+            let is_same_link = message.from == delivered.from && message.to == delivered.to;
+            if is_same_link && message <= delivered {
+                datagrams.push(*bytes);
             }
-            _ => None,
-        });
-        sent.take(2)
+            if datagrams.len() == 2 {
+                break;
+            }
+        }
+        datagrams
     }
 }
 
+/// Whether the replay truncates a file right after the simulator has decided that the disk is full.
 fn truncates_on_a_full_disk(difference: &Difference<'_>) -> bool {
     let full = Decision::Failed { status: status::FULL };
     matches!(difference.common.last(), Some(Event::Cause(Cause::Decide { decision, .. })) if *decision == full)
         && matches!(difference.replayed, Some(Event::Effect(Effect::Truncate { .. })))
 }
 
-/// Whether a client prints another result when it gets one of these replies.
+/// Whether a client prints another result after an HTTP reply with the body `false` or the status 202.
 fn judges_a_refusal(difference: &Difference<'_>) -> bool {
-    let is_result = |event: &Option<Event<'_>>| match event {
-        Some(Event::Effect(Effect::Printed { node, .. })) => matches!(Endpoint::of_node(*node), Endpoint::Client(_)),
-        _ => false,
-    };
-    let is_refusal =
-        |reply: &[u8]| ["\r\nfalse", " 202 "].iter().any(|sign| memchr::memmem::find(reply, sign.as_bytes()).is_some());
-    is_result(&difference.recorded) && is_result(&difference.replayed) && difference.arrived().any(is_refusal)
+    is_client_output(difference.recorded.as_ref())
+        && is_client_output(difference.replayed.as_ref())
+        && difference.last_delivered_datagrams().into_iter().any(is_refusal)
 }
 
-/// A program reads its disk only when it starts, and no event shows the bytes. So any later effect of this server can differ.
+fn is_client_output(event: Option<&Event<'_>>) -> bool {
+    match event {
+        Some(Event::Effect(Effect::Printed { node, .. })) => matches!(Endpoint::of_node(*node), Endpoint::Client(_)),
+        _ => false,
+    }
+}
+
+fn is_refusal(reply: &[u8]) -> bool {
+    ["\r\nfalse", " 202 "].iter().any(|pattern| memchr::memmem::find(reply, pattern.as_bytes()).is_some())
+}
+
+/// Whether the diverging server has had a failed sync, and a boot after it.
+///
+/// A program reads its disk only when it starts, and no event shows the bytes. So any later effect of this server can
+/// differ.
 fn has_restarted_after_a_failed_sync(difference: &Difference<'_>) -> bool {
-    let Some(server) = difference.server() else { return false };
-    let mut own = difference.common.iter().filter(|event| event.node() == Some(server));
-    own.any(|event| matches!(event, Event::Cause(Cause::Synced { status: ..status::OK, .. })))
-        && own.any(|event| matches!(event, Event::Cause(Cause::Boot { .. })))
+    let Some(server) = difference.diverging_node() else { return false };
+    let is_failed_sync = |event: &Event<'_>| matches!(event, Event::Cause(Cause::Synced { status: ..status::OK, .. }));
+
+    let server_events = difference.common.iter().filter(|event| event.node() == Some(server));
+    let mut since_failure = server_events.skip_while(|event| !is_failed_sync(event));
+    since_failure.any(|event| matches!(event, Event::Cause(Cause::Boot { .. })))
 }
 
 /// Returns the correction that causes the first difference between a run that a version saved and its replay.
@@ -104,13 +127,16 @@ pub fn explain<'a>(
     recorded: impl Iterator<Item = Event<'a>>,
     replayed: impl Iterator<Item = Event<'a>>,
 ) -> Option<Correction> {
-    let (mut recorded, mut replayed) = (recorded.peekable(), replayed.peekable());
+    let mut recorded = recorded.peekable();
+    let mut replayed = replayed.peekable();
     let mut common = Vec::new();
     while recorded.next_if(|event| replayed.peek() == Some(event)).is_some() {
         common.extend(replayed.next());
     }
     let difference = Difference { common, recorded: recorded.next(), replayed: replayed.next() };
-    CORRECTIONS.into_iter().find(|correction| correction.since > version && (correction.causes)(&difference))
+
+    // A correction that the saving version already had cannot be the reason.
+    CORRECTIONS.into_iter().find(|correction| correction.since > version && (correction.explains)(&difference))
 }
 
 #[cfg(test)]

@@ -1,7 +1,7 @@
 //! The programs that a test can start. Each has a small file, which names it. So a copy of that file starts the same program.
 
 use super::Kernel;
-use super::family::{CHILDREN_MAX, FIRST};
+use super::family::{CHILDREN_MAX, FIRST_PID};
 use crate::errno::{Errno, SyscallResult};
 use crate::files::{InodeId, ROOT, ResolvedPath};
 use crate::settings::Settings;
@@ -57,7 +57,7 @@ impl Kernel {
             self.files.set_mode(file, 0o755);
         }
         if has_files {
-            self.files.provide_executable(FIRST, path, now)?;
+            self.files.provide_executable(FIRST_PID, path, now)?;
         }
         self.executables = Executables { all, has_files, unknown: BTreeSet::new() };
         Ok(())
@@ -73,7 +73,7 @@ impl Kernel {
 
     /// Returns the number of a program that can start now, and the path of its file if it has one. If it never can, this prints the
     /// reason once.
-    pub(crate) fn admit(&mut self, folder: InodeId, path: &str) -> SyscallResult<(usize, Option<String>)> {
+    pub(crate) fn check_executable(&mut self, folder: InodeId, path: &str) -> SyscallResult<(usize, Option<String>)> {
         let place = self.files.find(folder, path, true).ok();
         let (in_file, inode) = place.as_ref().map_or((None, None), |place| (self.program_in(place), place.inode));
         let file = place.map(|place| self.files.path_of(&place));

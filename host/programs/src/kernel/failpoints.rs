@@ -24,12 +24,12 @@ impl Kernel {
     /// A goroutine has reached a failpoint. Returns the time for which it stands still.
     pub(crate) fn reach_failpoint(&mut self, pid: u32, name: &str, seed: u64) -> SyscallResult<Nanos> {
         let (site, now) = ((raftbox_abi::hash(name.as_bytes()) >> 32) as u32, self.clock.now);
-        if self.cooldowns.get(&site).is_some_and(|until| now < *until) {
+        if self.failpoint_cooldowns.get(&site).is_some_and(|until| now < *until) {
             return Ok(Nanos::ZERO);
         }
         let mut rng = RandomStream::keyed(seed, Purpose::Failpoint, [site.into(), now.as_nanos(), 0]);
-        self.cooldowns.insert(site, now + rng.duration_below(COOLDOWN));
-        if !self.machine.as_mut().is_some_and(|machine| machine.fires(site)) {
+        self.failpoint_cooldowns.insert(site, now + rng.duration_below(COOLDOWN));
+        if !self.machine.as_mut().is_some_and(|machine| machine.failpoint_fires(site)) {
             return Ok(Nanos::ZERO);
         }
         let most = DELAY >> (2 * rng.below(4));

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// The number of the first process.
-pub(crate) const FIRST: u32 = 3;
+pub(crate) const FIRST_PID: u32 = 3;
 /// The process that takes over the children of one that has ended.
 const INIT: u32 = 1;
 /// The most children that run at once.
@@ -88,7 +88,7 @@ pub(crate) struct Family {
 impl Family {
     /// Creates a family of one process.
     pub(crate) fn new() -> Self {
-        let members = [(FIRST, Member::new(FIRST - 1, FIRST))].into();
+        let members = [(FIRST_PID, Member::new(FIRST_PID - 1, FIRST_PID))].into();
         Self { members, spawned: 0, running: 0, round: Round::default(), unix: BTreeMap::new() }
     }
 
@@ -127,7 +127,7 @@ impl Family {
     pub(crate) fn spawn(&mut self, parent: u32, program: usize, arguments: Arguments, descriptors: Descriptors) -> u32 {
         self.spawned += 1;
         self.running += 1;
-        let pid = FIRST + self.spawned;
+        let pid = FIRST_PID + self.spawned;
         self.members.insert(pid, Member::new(parent, self.members[&parent].group));
         self.round.spawns.push(Spawn { pid, program, arguments, descriptors });
         pid

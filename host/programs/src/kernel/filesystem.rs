@@ -1,6 +1,7 @@
 //! Changes of files. Each goes to the files in memory, and to the disk if the machine has one.
 
 use super::Kernel;
+use super::machine::DiskSpace;
 use crate::errno::SyscallResult;
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, InodeId, ResolvedPath, SyncRequest, event};
@@ -11,7 +12,7 @@ impl Kernel {
     /// Reports to the machine that the program reads or maps some bytes of a file, or lists a folder.
     pub(crate) fn note_read(&mut self, inode: InodeId, bytes: Range<u64>) {
         if let Some(machine) = &mut self.machine {
-            machine.read(&self.files, inode, bytes);
+            machine.note_read(&self.files, inode, bytes);
         }
     }
 
@@ -23,9 +24,9 @@ impl Kernel {
         };
         self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
         assert!(count <= bytes.len() && (count > 0 || bytes.is_empty()), "a write makes progress, or fails");
-        self.files.report(inode, event::MODIFY);
+        self.files.notify_watchers(inode, event::MODIFY);
         self.files.write(inode, offset, &bytes[..count], self.date())?;
-        self.touch(inode, self.date());
+        self.set_mtime(inode, self.date());
         Ok(count)
     }
 
@@ -37,7 +38,7 @@ impl Kernel {
         }
         self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
         self.files.write_page(inode, offset, bytes, self.date())?;
-        self.touch(inode, self.date());
+        self.set_mtime(inode, self.date());
         Ok(())
     }
 
@@ -47,7 +48,7 @@ impl Kernel {
     }
 
     /// Returns the bytes of the machine's disk, and those that are free.
-    pub(crate) fn disk_space(&mut self) -> Option<[u64; 2]> {
+    pub(crate) fn disk_space(&mut self) -> Option<DiskSpace> {
         self.machine.as_mut()?.disk_space(&mut self.files)
     }
 
@@ -70,13 +71,13 @@ impl Kernel {
     fn resized(&mut self, inode: InodeId, len: u64) -> SyscallResult {
         self.captured_files.iter_mut().for_each(|captured_files| captured_files.written(inode));
         self.files.resize(inode, len, self.date())?;
-        self.touch(inode, self.date());
+        self.set_mtime(inode, self.date());
         Ok(())
     }
 
     /// Sets the time of the last change, also on the disk of the machine.
-    pub(crate) fn touch(&mut self, inode: InodeId, time: Nanos) {
-        self.files.touch(inode, time);
+    pub(crate) fn set_mtime(&mut self, inode: InodeId, time: Nanos) {
+        self.files.set_mtime(inode, time);
         self.machine.iter_mut().for_each(|machine| machine.record_mtime(&self.files, inode));
     }
 
@@ -120,8 +121,8 @@ impl Kernel {
     }
 
     /// Creates a symbolic link.
-    pub(crate) fn create_link(&mut self, resolved: &ResolvedPath, target: &str) -> SyscallResult {
-        self.files.create_link(resolved, target, self.date())?;
+    pub(crate) fn create_symlink(&mut self, resolved: &ResolvedPath, target: &str) -> SyscallResult {
+        self.files.create_symlink(resolved, target, self.date())?;
         self.record_directory_change(DirectoryChange::Link(self.files.path_of(resolved), target.to_owned()))
     }
 
@@ -133,8 +134,8 @@ impl Kernel {
     }
 
     /// Gives a file a second name.
-    pub(crate) fn create_name(&mut self, old: &ResolvedPath, new: &ResolvedPath) -> SyscallResult {
-        self.files.create_name(old, new, self.date())?;
+    pub(crate) fn create_hard_link(&mut self, old: &ResolvedPath, new: &ResolvedPath) -> SyscallResult {
+        self.files.create_hard_link(old, new, self.date())?;
         self.record_directory_change(DirectoryChange::Name(self.files.path_of(old), self.files.path_of(new)))
     }
 
@@ -153,9 +154,9 @@ impl Kernel {
     }
 
     /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-    pub(crate) fn sync(&mut self, syncer: SyncRequest) -> SyscallResult<Option<u64>> {
+    pub(crate) fn sync(&mut self, request: SyncRequest) -> SyscallResult<Option<u64>> {
         match &mut self.machine {
-            Some(machine) => machine.sync(&mut self.files, syncer, &mut self.clock),
+            Some(machine) => machine.sync(&mut self.files, request, &mut self.clock),
             None => Ok(None),
         }
     }

@@ -1,9 +1,15 @@
-//! The machine of a program in a cluster, as the calls of the program use it.
+//! The interface from a program's kernel to its cluster: turns, output, disk and network.
+//!
+//! The machines of a cluster run one at a time, each for a *turn*: from an input until its program waits again. The
+//! kernel keeps its files in memory, and reports each use to the machine, which has the disk. A test has no machine.
 //!
 //! | implementation | use |
 //! |---|---|
 //! | `engine::simulated` | all runs of clusters |
 //! | `compat::v0_1_1::context` | saved runs of release 0.1.1 |
+//!
+//! The default methods mostly serve release 0.1.1, which lacks those features. A method that returns a
+//! [`SyscallResult`] can also end the program, because the machine can crash during the call.
 
 use crate::clock::Clock;
 use crate::errno::SyscallResult;
@@ -16,35 +22,61 @@ use raftbox_observe::roster::Roster;
 use std::any::Any;
 use std::ops::Range;
 
+/// The size of a disk and its free space, in bytes.
+pub(crate) struct DiskSpace {
+    pub(crate) total: u64,
+    pub(crate) free: u64,
+}
+
+/// The lines of `/etc/hosts` for the cluster, before and after a change of addresses.
+pub(crate) struct HostsChange {
+    pub(crate) old: String,
+    pub(crate) new: String,
+}
+
 /// The machine of a program.
 pub(crate) trait Machine: Any + Send {
+    // Turns.
+
     /// Ends a turn. The program continues at `until`, or at the next input.
+    ///
+    /// `printed` is the output that the kernel's console has collected during the turn.
     fn suspend(&mut self, now: Nanos, until: Nanos, printed: Vec<u8>) -> SyscallResult;
+
     /// Begins a turn, and returns its time.
     fn resume(&mut self, clock: &mut Clock) -> SyscallResult<Nanos>;
+
     /// Whether the program has worked so long that others must have their turn.
     fn is_turn_over(&self, _clock: &Clock) -> bool {
         false
     }
-    /// Returns the number of events in the current step.
-    fn events(&self) -> usize {
+
+    /// Returns the number of events in the simulator's current step. It ties a recorded call stack to its event.
+    fn event_count(&self) -> usize {
         0
     }
-    /// Prints bytes now. Returns `false` if the output is passed on at the end of the turn.
+
+    // Output.
+
+    /// Records printed bytes at once. Returns `false` if the kernel must keep them for [`Self::suspend`] instead.
     fn print(&mut self, _bytes: &[u8]) -> SyscallResult<bool> {
         Ok(false)
     }
+
     /// Prints a line of raftbox, also while the program is in the middle of one.
-    fn say(&mut self, _line: &str) -> SyscallResult {
+    fn print_host_line(&mut self, _line: &str) -> SyscallResult {
         Ok(())
     }
 
-    /// Records a fact of a Raft node.
-    fn fact(&mut self, _text: &str) {}
+    /// Records a *fact*: a report of a Raft node on its state, for the checkers.
+    fn record_fact(&mut self, _text: &str) {}
 
-    /// The program reads or maps some bytes of a file, or lists a folder.
-    fn read(&mut self, _files: &Files, _node: InodeId, _bytes: Range<u64>) {}
-    /// Writes to a file, before it changes in memory. Returns the number of bytes that had room.
+    // The disk. A change of contents comes here before it happens in `files`, so the disk can reject it.
+
+    /// Notes that the program reads or maps some bytes of a file, or lists a folder. A fault can have damaged them.
+    fn note_read(&mut self, _files: &Files, _inode: InodeId, _bytes: Range<u64>) {}
+
+    /// Writes to a file. Returns the number of written bytes, which is lower than requested if the disk fills up.
     fn write(
         &mut self,
         files: &mut Files,
@@ -53,67 +85,86 @@ pub(crate) trait Machine: Any + Send {
         bytes: &[u8],
         clock: &mut Clock,
     ) -> SyscallResult<usize>;
-    /// Does the same for a part of a dirty page of a mapping.
-    fn write_page(&mut self, _files: &mut Files, _node: InodeId, _offset: u64, _bytes: &[u8]) -> SyscallResult {
+
+    /// Writes back a part of a dirty page of a mapping. This write is never short.
+    fn write_page(&mut self, _files: &mut Files, _inode: InodeId, _offset: u64, _bytes: &[u8]) -> SyscallResult {
         Ok(())
     }
-    /// The program may have stored to a part of a mapping, even if no byte has changed.
+
+    /// Notes that the program may have stored to a part of a mapping, even if no byte has changed.
     fn may_be_dirty(&mut self, _files: &Files, _part: &Mapping) {}
-    /// Returns the bytes of the disk, and those that are free.
-    fn disk_space(&mut self, _files: &mut Files) -> Option<[u64; 2]> {
+
+    /// Returns the figures for `statfs`, if the machine counts its space.
+    fn disk_space(&mut self, _files: &mut Files) -> Option<DiskSpace> {
         None
     }
-    /// Sets the length of a file, before it changes in memory.
-    fn resize(&mut self, _files: &mut Files, _node: InodeId, _len: u64) -> SyscallResult {
+
+    /// Sets the length of a file, as `ftruncate` does.
+    fn resize(&mut self, _files: &mut Files, _inode: InodeId, _len: u64) -> SyscallResult {
         Ok(())
     }
-    /// Takes room for some bytes of a file, before it grows in memory.
-    fn reserve(&mut self, _files: &mut Files, _node: InodeId, _bytes: Range<u64>) -> SyscallResult {
+
+    /// Allocates space for some bytes of a file, as `fallocate` does.
+    fn reserve(&mut self, _files: &mut Files, _inode: InodeId, _bytes: Range<u64>) -> SyscallResult {
         Ok(())
     }
-    /// The time of a file or folder has changed.
-    fn record_mtime(&mut self, _files: &Files, _node: InodeId) {}
-    /// A name is about to change.
+
+    /// Stores the modification time that a file or folder has in `files`, for later boots.
+    fn record_mtime(&mut self, _files: &Files, _inode: InodeId) {}
+
+    /// Announces a `rename` or `unlink`, before its paths are checked. Only release 0.1.1 acts on it.
     fn before_rename_or_unlink(&mut self, _clock: &mut Clock) -> SyscallResult {
         Ok(())
     }
-    /// Names have changed.
+
+    /// Stores a change of a name or a mode, after it has happened in `files`.
     fn record_directory_change(&mut self, _files: &mut Files, _change: DirectoryChange) -> SyscallResult {
         Ok(())
     }
-    /// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-    fn sync(&mut self, files: &mut Files, syncer: SyncRequest, clock: &mut Clock) -> SyscallResult<Option<u64>>;
-    /// Takes the answer with this number, if it is there.
-    fn take_sync_result(&mut self, _number: u64) -> Option<SyscallResult> {
+
+    /// Starts to make a file durable. Returns the id of the sync to wait for, or `None` if it is done already.
+    fn sync(&mut self, files: &mut Files, request: SyncRequest, clock: &mut Clock) -> SyscallResult<Option<u64>>;
+
+    /// Takes the result of a sync, if the disk has answered.
+    fn take_sync_result(&mut self, _sync_id: u64) -> Option<SyscallResult> {
         None
     }
-    /// Whether the answer with this number is there.
-    fn is_synced(&self, _number: u64) -> bool {
+
+    /// Whether the result of a sync is ready to take. That result can be a failure.
+    fn is_synced(&self, _sync_id: u64) -> bool {
         true
     }
+
     /// Whether writes to a file that was opened with `O_SYNC` wait for the disk.
     fn has_synchronous_writes(&self) -> bool {
         true
     }
 
+    // The network, and other inputs of the cluster.
+
     /// Returns the sockets of the machine.
     fn network(&mut self) -> &mut dyn Network;
+
     /// Returns the members of the cluster.
     fn roster(&self) -> Option<&Roster> {
         None
     }
-    /// Returns the old and the new lines of `/etc/hosts`, if an address has changed since the last call.
-    fn take_hosts_change(&mut self) -> Option<[String; 2]> {
+
+    /// Returns the update for `/etc/hosts`, if an address has changed since the last call.
+    fn take_hosts_change(&mut self) -> Option<HostsChange> {
         None
     }
-    /// Returns the seed for the remaining choices, if it has changed since the last call.
+
+    /// Returns the seed for the program's remaining random choices, if the run has got a new one since the last call.
     fn take_seed(&mut self) -> Option<u64> {
         None
     }
-    /// Whether a failpoint fires now.
-    fn fires(&mut self, _site: u32) -> bool {
+
+    /// Decides whether a failpoint fires now. That is a line which the program has marked for faults, with gofail.
+    fn failpoint_fires(&mut self, _site: u32) -> bool {
         false
     }
+
     /// Returns the signal that has arrived since the last call.
     fn take_signal(&mut self) -> Option<Signal> {
         None

@@ -21,7 +21,7 @@ impl Kernel {
     /// Returns a copy of a descriptor.
     pub(crate) fn copy(&mut self, descriptor: &Descriptor) -> Descriptor {
         match descriptor {
-            Descriptor::Open(open) => self.files.opened(open.inode),
+            Descriptor::File(open) => self.files.add_reference(open.inode),
             Descriptor::Socket(socket) => *self.shared_sockets.copies.entry(*socket).or_default() += 1,
             Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
         }
@@ -31,15 +31,15 @@ impl Kernel {
     /// Closes a descriptor of a process. As in POSIX, that process loses its `F_SETLK` locks on the file.
     pub(crate) fn close(&mut self, pid: u32, descriptor: Descriptor) {
         match descriptor {
-            Descriptor::Open(open) => {
+            Descriptor::File(open) => {
                 self.files.locks.release(Owner::Process(pid), open.inode);
                 if open.is_last() {
-                    self.files.locks.release(Owner::Whole(open.opening), open.inode);
-                    self.files.locks.release(Owner::Opening(open.opening), open.inode);
+                    self.files.locks.release(Owner::Flock(open.open_id), open.inode);
+                    self.files.locks.release(Owner::Opening(open.open_id), open.inode);
                     let event = if open.can_write { event::CLOSE_WRITE } else { event::CLOSE_NOWRITE };
-                    self.files.report(open.inode, event);
+                    self.files.notify_watchers(open.inode, event);
                 }
-                self.files.closed(open.inode);
+                self.files.drop_reference(open.inode);
             }
             Descriptor::Socket(socket) => match self.shared_sockets.copies.remove(&socket) {
                 Some(copies @ 2..) => _ = self.shared_sockets.copies.insert(socket, copies - 1),
@@ -48,7 +48,7 @@ impl Kernel {
                     self.shared_sockets.blocking.remove(&socket);
                     let (network, clock) = self.network();
                     network.close(socket, clock.now);
-                    self.drop_parcels();
+                    self.close_undelivered_descriptors();
                 }
             },
             Descriptor::Input | Descriptor::Output | Descriptor::Sync(_) | Descriptor::Pipe(_) => {}
@@ -74,7 +74,7 @@ impl Kernel {
     }
 
     /// Closes the descriptors of messages that were dropped, or read without room for them.
-    pub(crate) fn drop_parcels(&mut self) {
+    pub(crate) fn close_undelivered_descriptors(&mut self) {
         while let Some(parcel) = self.network().0.stack().ok().and_then(Stack::take_parcel) {
             let descriptors = self.unpack(parcel);
             self.discard(descriptors);
@@ -87,7 +87,7 @@ impl Kernel {
             Descriptor::Pipe(end) => end.blocks.load(Relaxed),
             Descriptor::Socket(socket) => self.shared_sockets.blocking.contains(socket),
             Descriptor::Input | Descriptor::Output => true,
-            Descriptor::Open(_) | Descriptor::Sync(_) => false,
+            Descriptor::File(_) | Descriptor::Sync(_) => false,
         }
     }
 
@@ -96,7 +96,7 @@ impl Kernel {
             Descriptor::Pipe(end) => end.blocks.store(blocks, Relaxed),
             Descriptor::Socket(socket) if blocks => _ = self.shared_sockets.blocking.insert(*socket),
             Descriptor::Socket(socket) => _ = self.shared_sockets.blocking.remove(socket),
-            Descriptor::Input | Descriptor::Output | Descriptor::Open(_) | Descriptor::Sync(_) => {}
+            Descriptor::Input | Descriptor::Output | Descriptor::File(_) | Descriptor::Sync(_) => {}
         }
     }
 }

@@ -10,14 +10,14 @@ pub(crate) struct Ended {
     pub(crate) ending: Ending,
     pub(crate) kernel: Lease,
     /// A hash of its memory, if one was wanted.
-    pub(crate) memory: u64,
+    pub(crate) memory_hash: u64,
     pub(crate) memory_bytes: u64,
 }
 
 impl Ended {
     /// Creates an end without a memory.
     pub(crate) fn new(ending: Ending, kernel: Lease) -> Self {
-        Self { ending, kernel, memory: 0, memory_bytes: 0 }
+        Self { ending, kernel, memory_hash: 0, memory_bytes: 0 }
     }
 }
 

@@ -67,7 +67,7 @@ pub(crate) async fn switch(caller: &mut Caller<'_, Process>, own: u32) -> Result
 
 /// The result of the call that has ended a process, and the store that has the process.
 pub(crate) struct LastCall {
-    pub(crate) called: Result<()>,
+    pub(crate) result: Result<()>,
     pub(crate) store: Store<Process>,
 }
 
@@ -80,8 +80,8 @@ async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, numbe
     let memory = instance.get_memory(&mut store, "memory").ok_or_else(|| Error::msg("the program has no memory"))?;
     baton.take(&mut store, memory)?;
     if number == MAIN {
-        let called = instance.get_typed_func::<(), ()>(&mut store, "_start")?.call_async(&mut store, ()).await;
-        return Ok(Some(LastCall { called, store }));
+        let result = instance.get_typed_func::<(), ()>(&mut store, "_start")?.call_async(&mut store, ()).await;
+        return Ok(Some(LastCall { result, store }));
     }
     // The argument begins with the top of the stack.
     let (Start { argument, stack }, mut top) = (store.data_mut().threads.current_mut().start, [0; 4]);
@@ -91,11 +91,11 @@ async fn thread(ready: InstancePre<Process>, shared: Shared, baton: Baton, numbe
     instance.get_global(&mut store, STACK_END).map_or(Ok(()), |global| global.set(&mut store, end.into()))?;
     let run = instance.get_typed_func::<(u32, u32), ()>(&mut store, "wasi_thread_start")?;
     let leave = instance.get_typed_func::<(), ()>(&mut store, "raftbox_leave")?;
-    let called = match run.call_async(&mut store, (number, argument)).await {
+    let result = match run.call_async(&mut store, (number, argument)).await {
         Ok(()) => leave.call_async(&mut store, ()).await,
         failed => failed,
     };
-    if called.is_err() { Ok(Some(LastCall { called, store })) } else { baton.give(&mut store, memory).map(|()| None) }
+    if result.is_err() { Ok(Some(LastCall { result, store })) } else { baton.give(&mut store, memory).map(|()| None) }
 }
 
 /// Runs a process to its end.

@@ -117,8 +117,8 @@ impl Process {
     ) -> SyscallResult {
         let MapOptions { offset, is_cut, writes, is_shared } = options;
         memory.read(buffer.ptr, buffer.len)?;
-        let open = self.descriptors.open(fd)?;
-        let (inode, opening) = (open.inode, open.opening);
+        let open = self.descriptors.file(fd)?;
+        let (inode, open_id) = (open.inode, open.open_id);
         if !open.can_read || writes && is_shared && !open.can_write {
             return Err(Errno::Access.into());
         } else if !matches!(self.kernel.files.inode(inode).content, Content::File { .. }) {
@@ -129,7 +129,7 @@ impl Process {
         self.write_back(memory, MappedRange::File(inode, offset as u64, offset as u64 + u64::from(buffer.len)))?;
         self.add_mapping(
             memory,
-            Mapping { pid: self.pid, inode, opening, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
+            Mapping { pid: self.pid, inode, open_id, addresses, offset, is_cut, writes, is_shared, stale: Vec::new() },
         )
     }
 
@@ -187,27 +187,27 @@ impl Process {
     pub(crate) fn sync_mapped(&mut self, memory: &mut Memory<'_>, buffer: Buffer) -> SyscallResult<Option<u64>> {
         self.write_back(memory, buffer.into())?;
         let shared = Vec::from_iter(self.mapped(buffer.into()).into_iter().filter(|mapping| mapping.is_shared));
-        let Some(&Mapping { inode, opening, .. }) = shared.first() else { return Ok(None) };
+        let Some(&Mapping { inode, open_id, .. }) = shared.first() else { return Ok(None) };
         let hull = |all: SyncedBytes, one: Range<usize>| SyncedBytes {
             start: all.start.min(one.start as u64),
             end: all.end.max(one.end as u64),
         };
         let bytes = shared.iter().map(Mapping::bytes).fold(SyncedBytes { start: u64::MAX, end: 0 }, hull);
         if !self.kernel.quirks.range_sync_covers_file {
-            self.sync(memory, SyncRequest { inode, opening, bytes })
+            self.sync(memory, SyncRequest { inode, open_id, bytes })
         } else {
-            self.kernel.sync(SyncRequest { inode, opening, bytes: SyncedBytes::ALL })
+            self.kernel.sync(SyncRequest { inode, open_id, bytes: SyncedBytes::ALL })
         }
     }
 
     /// Begins to make some pages of a file durable, with the stores of all their mappings. Returns the same as [`Self::sync_mapped`].
-    pub(crate) fn sync(&mut self, memory: &mut Memory<'_>, syncer: SyncRequest) -> SyscallResult<Option<u64>> {
-        let (SyncedBytes { start, end }, page) = (syncer.bytes, PAGE as u64);
+    pub(crate) fn sync(&mut self, memory: &mut Memory<'_>, request: SyncRequest) -> SyscallResult<Option<u64>> {
+        let (SyncedBytes { start, end }, page) = (request.bytes, PAGE as u64);
         let bytes = match end.checked_next_multiple_of(page) {
             Some(end) if !self.kernel.quirks.range_sync_covers_file => SyncedBytes { start: start / page * page, end },
             _ => SyncedBytes::ALL,
         };
-        self.write_back(memory, MappedRange::File(syncer.inode, bytes.start, bytes.end))?;
-        self.kernel.sync(SyncRequest { bytes, ..syncer })
+        self.write_back(memory, MappedRange::File(request.inode, bytes.start, bytes.end))?;
+        self.kernel.sync(SyncRequest { bytes, ..request })
     }
 }

@@ -35,7 +35,7 @@ impl Poller {
     /// Adds a descriptor. As on Linux, a file is always ready, and is refused.
     pub(crate) fn add(&mut self, descriptors: &mut Descriptors, fd: u32) -> SyscallResult {
         match descriptors.get(fd)? {
-            Descriptor::Open(_) | Descriptor::Input => Err(Errno::NotPermitted.into()),
+            Descriptor::File(_) | Descriptor::Input => Err(Errno::NotPermitted.into()),
             _ => Ok(self.added.insert(fd).then_some(()).ok_or(Errno::Exists)?),
         }
     }

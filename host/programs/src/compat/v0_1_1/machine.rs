@@ -156,7 +156,7 @@ impl Machine {
 
     /// Keeps the state of the machine after the program has ended.
     fn end(&mut self, ended: Ended, now: u64) -> TurnResult {
-        let Ended { ending, kernel, memory, memory_bytes } = ended;
+        let Ended { ending, kernel, memory_hash: memory, memory_bytes } = ended;
         let mut kernel = kernel.into_inner();
         self.execution = None;
         self.missed = None;
