@@ -57,7 +57,7 @@ pub(super) fn record_stack(caller: &mut Caller<'_>, kind: CallKind) {
     #[cold]
     fn record(caller: &mut Caller<'_>, kind: CallKind) {
         let Process { witness: Some(witness), kernel, .. } = caller.data() else { return };
-        let (witness, before) = (witness.clone(), kernel.machine.as_ref().map_or(0, |machine| machine.events()));
+        let (witness, before) = (witness.clone(), kernel.machine.as_ref().map_or(0, |machine| machine.event_count()));
         witness.record(caller, before, kind);
     }
     if caller.data().witness.as_ref().is_some_and(|witness| witness.stacks.are_wanted()) {
@@ -79,9 +79,9 @@ pub(crate) fn memory_and_process<'a>(caller: &'a mut Caller<'_>) -> (Memory<'a>,
 
 /// Returns the error code of a call, or the trap that ends the program.
 pub(super) fn to_errno(result: SyscallResult, process: &mut Process) -> wasmtime::Result<u32> {
-    process.threads.is_stale = true;
+    process.threads.needs_poll = true;
     let ending = match result {
-        _ if process.kernel.is_interrupted() => Ending::Interrupted,
+        _ if process.kernel.is_cancelled() => Ending::Interrupted,
         Ok(()) => {
             assert!(
                 process.kernel.files.mappings.are_fresh(process.pid),

@@ -1,10 +1,14 @@
-//! Descriptors: reading, writing, and listing folders.
+//! WASI's calls on descriptors, except reads and writes: status, size, times, offset, syncs and listings of folders.
+//!
+//! Each function `fd_*` implements the call of that name. `calls` passes the program's memory to all of them, also if
+//! they do not use it. A parameter `*_ptr` points into that memory, usually to the room for a result.
+//!
+//! Saved runs must repeat exactly. So the order of the checks must stay, because it decides the errno. A *quirk* is a
+//! behaviour of an earlier release that its saved runs need. All quirks are off in a new run.
 
-use super::sockets;
 use crate::errno::{Errno, SyscallResult};
-use crate::files::mappings::MappedRange;
-use crate::files::{Content, Descriptor, Device, InodeId, Open, SyncRequest};
-use crate::memory::{Buffer, GuestPtr, Memory};
+use crate::files::{Content, Descriptor, Device, InodeId, OpenFile, STANDARD_STREAMS, SyncRequest, fdflags};
+use crate::memory::{GuestPtr, Memory};
 use crate::nanos::Nanos;
 use crate::process::Process;
 use raftbox_event::SyncedBytes;
@@ -19,17 +23,84 @@ mod file_type {
     pub(super) const LINK: u8 = 7;
 }
 
-/// The rights of every descriptor: all of them.
-const RIGHTS: u64 = 0x1fff_ffff;
+/// WASI's rights of every descriptor. Only the access mode of a file limits its use.
+const ALL_RIGHTS: u64 = 0x1fff_ffff;
 /// The size of a folder, as on most file systems.
 const FOLDER_BYTES: u64 = 4096;
-/// The size of an entry of `fd_readdir` without its name.
-const ENTRY_BYTES: usize = 24;
-/// The kinds of `lseek` that only Linux has.
+/// The size of WASI's `dirent`: an entry of `fd_readdir` without its name.
+const DIRENT_BYTES: usize = 24;
+
+/// The values of `whence` in `lseek`. WASI lacks the last two.
+const SEEK_SET: u32 = 0;
+const SEEK_CUR: u32 = 1;
+const SEEK_END: u32 = 2;
 const SEEK_DATA: u32 = 3;
 const SEEK_HOLE: u32 = 4;
 
-fn type_of(process: &Process, inode: InodeId) -> u8 {
+/// WASI's `filestat`, the result of `stat`.
+#[derive(Default)]
+pub(super) struct Filestat {
+    inode_number: u64,
+    file_type: u8,
+    link_count: u64,
+    size: u64,
+    atime: Nanos,
+    mtime: Nanos,
+    ctime: Nanos,
+}
+
+impl Filestat {
+    /// Reads the status of an inode. If it mirrors a real file of the user, the run then depends on that file.
+    pub(super) fn for_inode(process: &Process, id: InodeId) -> Self {
+        let files = &process.kernel.files;
+        let quirks = &process.kernel.quirks;
+        let inode = files.inode(id);
+        files.record_dependency(id);
+
+        let mut stat = Self {
+            inode_number: inode_number(id),
+            file_type: inode_type(process, id),
+            link_count: inode.link_count,
+            size: if files.is_folder(id) && !quirks.folders_have_no_size { FOLDER_BYTES } else { files.size(id) },
+            atime: inode.accessed,
+            mtime: inode.modified,
+            ctime: inode.attributes_set.unwrap_or(inode.modified),
+        };
+        if quirks.stat_has_only_mtime {
+            stat.atime = stat.mtime;
+            stat.ctime = stat.mtime;
+        }
+        stat
+    }
+
+    /// Returns the status of a descriptor without an inode, such as a socket.
+    fn for_stream(file_type: u8) -> Self {
+        Self { file_type, ..Self::default() }
+    }
+
+    /// Writes the status in WASI's layout, where each field takes 8 bytes.
+    pub(super) fn write_to(&self, memory: &mut Memory<'_>, stat_ptr: GuestPtr) -> SyscallResult {
+        const DEVICE_ID: u64 = 1;
+        let fields = [
+            DEVICE_ID,
+            self.inode_number,
+            self.file_type.into(),
+            self.link_count,
+            self.size,
+            self.atime.as_nanos(),
+            self.mtime.as_nanos(),
+            self.ctime.as_nanos(),
+        ];
+        memory.write(stat_ptr, fields.map(u64::to_le_bytes).as_flattened())
+    }
+}
+
+/// Returns the number that programs see for an inode. Those numbers begin at 1.
+fn inode_number(inode: InodeId) -> u64 {
+    inode as u64 + 1
+}
+
+fn inode_type(process: &Process, inode: InodeId) -> u8 {
     match process.kernel.files.inode(inode).content {
         Content::Folder { .. } => file_type::FOLDER,
         Content::File { .. } if process.kernel.files.inode(inode).is_socket() => file_type::STREAM,
@@ -40,9 +111,10 @@ fn type_of(process: &Process, inode: InodeId) -> u8 {
     }
 }
 
-/// Returns the type of a descriptor that is no file. As in `go test`, the outputs are pipes, for which WASI has no type. A
-/// terminal would be a device.
-fn type_of_stream(process: &mut Process, fd: u32) -> SyscallResult<u8> {
+/// Returns the type of a descriptor that is no file.
+///
+/// As in `go test`, the outputs are pipes, for which WASI has no type. A terminal would be a device.
+fn stream_type(process: &mut Process, fd: u32) -> SyscallResult<u8> {
     let streams_are_devices = process.kernel.quirks.streams_are_devices;
     Ok(match process.descriptors.get(fd)? {
         Descriptor::Input => file_type::DEVICE,
@@ -50,55 +122,29 @@ fn type_of_stream(process: &mut Process, fd: u32) -> SyscallResult<u8> {
         Descriptor::Output | Descriptor::Pipe(_) => file_type::UNKNOWN,
         Descriptor::Socket(_) | Descriptor::Sync(_) if streams_are_devices => file_type::DEVICE,
         Descriptor::Socket(_) | Descriptor::Sync(_) => file_type::STREAM,
-        Descriptor::Open(_) => file_type::FILE,
+        Descriptor::File(_) => file_type::FILE,
     })
 }
 
-/// Writes what is known about an inode, or about a stream of a type.
-pub(super) fn put_status(
-    process: &Process,
-    memory: &mut Memory<'_>,
-    inode: Result<InodeId, u8>,
-    stat_ptr: GuestPtr,
-) -> SyscallResult {
-    let mut status = [0; 64];
-    let mut put = |at: usize, value: u64| status[at..at + 8].copy_from_slice(&value.to_le_bytes());
-    put(0, 1);
-    match inode {
-        Ok(id) => {
-            let inode = process.kernel.files.inode(id);
-            process.kernel.files.note_use(id);
-            put(8, id as u64 + 1);
-            put(16, u64::from(type_of(process, id)));
-            put(24, inode.names);
-            let is_folder =
-                matches!(inode.content, Content::Folder { .. }) && !process.kernel.quirks.folders_have_no_size;
-            put(32, if is_folder { FOLDER_BYTES } else { process.kernel.files.size(id) });
-            let times = [inode.accessed, inode.modified, inode.attributes_set.unwrap_or(inode.modified)];
-            for (at, time) in [40, 48, 56].into_iter().zip(times) {
-                let time = if process.kernel.quirks.stat_has_only_mtime { inode.modified } else { time };
-                put(at, time.as_nanos());
-            }
-        }
-        Err(kind) => put(16, u64::from(kind)),
+/// Returns the inode of a descriptor that was opened for writing.
+pub(super) fn writable_inode(process: &mut Process, fd: u32, read_only_error: Errno) -> SyscallResult<InodeId> {
+    let file = process.descriptors.file(fd)?;
+    if !file.can_write && !process.kernel.quirks.ignores_access_mode {
+        return Err(read_only_error.into());
     }
-    memory.write(stat_ptr, &status)
+    Ok(file.inode)
 }
 
-/// Returns an open file that the program may write to.
-fn writable(process: &mut Process, fd: u32, otherwise: Errno) -> SyscallResult<InodeId> {
-    let ignores_access_mode = process.kernel.quirks.ignores_access_mode;
-    let open = process.descriptors.open(fd)?;
-    if open.can_write || ignores_access_mode { Ok(open.inode) } else { Err(otherwise.into()) }
-}
-
+/// Implements `posix_fadvise`. It checks the descriptor, and ignores the advice.
 pub(super) fn fd_advise(process: &mut Process, _: &mut Memory<'_>, fd: u32, _: u64, _: u64, _: u32) -> SyscallResult {
-    process.descriptors.open(fd).map(drop)
+    process.descriptors.file(fd).map(drop)
 }
 
+/// Implements `posix_fallocate`.
 pub(super) fn fd_allocate(process: &mut Process, _: &mut Memory<'_>, fd: u32, offset: u64, len: u64) -> SyscallResult {
-    let inode = writable(process, fd, Errno::BadDescriptor)?;
-    process.kernel.reserve(inode, offset..offset.checked_add(len).ok_or(Errno::Invalid)?)
+    let inode = writable_inode(process, fd, Errno::BadDescriptor)?;
+    let end = offset.checked_add(len).ok_or(Errno::Invalid)?;
+    process.kernel.reserve(inode, offset..end)
 }
 
 pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> SyscallResult {
@@ -108,49 +154,56 @@ pub(super) fn fd_close(process: &mut Process, _: &mut Memory<'_>, fd: u32) -> Sy
     Ok(())
 }
 
+/// Moves a descriptor to another number, like `dup2` followed by `close`.
 pub(super) fn fd_renumber(process: &mut Process, _: &mut Memory<'_>, from: u32, to: u32) -> SyscallResult {
     let moved = process.descriptors.remove(from)?;
     process.poller.closed(from);
     process.poller.closed(to);
-    if let Some(replaced) = process.descriptors.put(to, moved) {
+    if let Some(replaced) = process.descriptors.insert(to, moved) {
         process.kernel.close(process.pid, replaced);
     }
     Ok(())
 }
 
-/// Begins to make a file durable. Returns the number of the answer, or `None` if it is done.
-pub(super) fn sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> SyscallResult<Option<u64>> {
-    let Open { inode, opening, .. } = *process.descriptors.open(fd)?;
-    process.sync(memory, SyncRequest { inode, opening, bytes: SyncedBytes::ALL })
+/// Starts an `fsync`. Returns the id of the sync to wait for, or `None` if it is done already.
+pub(super) fn start_sync(process: &mut Process, memory: &mut Memory<'_>, fd: u32) -> SyscallResult<Option<u64>> {
+    let OpenFile { inode, open_id, .. } = *process.descriptors.file(fd)?;
+    process.sync(memory, SyncRequest { inode, open_id, bytes: SyncedBytes::ALL })
 }
 
-/// Does the same after a write to a file that was opened with `O_SYNC`, for its bytes. `offset` is the offset of `pwrite`, and `nwritten_ptr` has the count.
+/// Starts a sync of the bytes that were just written, if the file has `O_SYNC`. Returns the same as [`start_sync`].
+///
+/// The write has left its number of bytes at `nwritten_ptr`.
 pub(super) fn start_sync_if_o_sync(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    offset: Option<u64>,
+    pwrite_offset: Option<u64>,
     nwritten_ptr: GuestPtr,
 ) -> SyscallResult<Option<u64>> {
-    let waits = process.kernel.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
-    match process.descriptors.get(fd)? {
-        Descriptor::Open(open) if waits && open.is_synchronous() => {
-            let (inode, opening) = (open.inode, open.opening);
-            let count = u64::from(u32::from_le_bytes(memory.read(nwritten_ptr, 4)?.try_into().unwrap_or_default()));
-            let end = match offset {
-                _ if open.appends() => process.kernel.files.size(inode),
-                Some(offset) => offset.saturating_add(count),
-                None => open.offset(),
-            };
-            process.sync(
-                memory,
-                SyncRequest { inode, opening, bytes: SyncedBytes { start: end.saturating_sub(count), end } },
-            )
-        }
-        _ => Ok(None),
+    let supports_o_sync = process.kernel.machine.as_ref().is_some_and(|machine| machine.has_synchronous_writes());
+    let Descriptor::File(file) = process.descriptors.get(fd)? else { return Ok(None) };
+    if !supports_o_sync || !file.is_synchronous() {
+        return Ok(None);
     }
+
+    // The write has moved the offset and the size already, so its range follows from its end.
+    let nwritten = memory.read(nwritten_ptr, 4)?.try_into().unwrap_or_default();
+    let byte_count = u64::from(u32::from_le_bytes(nwritten));
+    let end = if file.appends() {
+        process.kernel.files.size(file.inode)
+    } else if let Some(offset) = pwrite_offset {
+        offset.saturating_add(byte_count)
+    } else {
+        file.offset()
+    };
+
+    let bytes = SyncedBytes { start: end.saturating_sub(byte_count), end };
+    let request = SyncRequest { inode: file.inode, open_id: file.open_id, bytes };
+    process.sync(memory, request)
 }
 
+/// Writes the type and the flags of a descriptor, like `fcntl(F_GETFL)`.
 pub(super) fn fd_fdstat_get(
     process: &mut Process,
     memory: &mut Memory<'_>,
@@ -158,30 +211,37 @@ pub(super) fn fd_fdstat_get(
     stat_ptr: GuestPtr,
 ) -> SyscallResult {
     let (kind, flags) = match process.descriptors.get(fd)? {
-        Descriptor::Open(open) => {
-            let (inode, flags) = (open.inode, open.flags());
-            (type_of(process, inode), flags)
+        Descriptor::File(file) => {
+            let inode = file.inode;
+            let flags = file.flags();
+            (inode_type(process, inode), flags)
         }
-        Descriptor::Socket(_) | Descriptor::Sync(_) => (file_type::STREAM, 0),
-        // A child must know that its input and outputs do not block, and Go must know it of a watcher.
-        Descriptor::Pipe(end) if fd <= 2 || process.kernel.files.watches.is_watcher(end) => (file_type::UNKNOWN, 4),
-        _ => (type_of_stream(process, fd)?, 0),
+        Descriptor::Socket(_) | Descriptor::Sync(_) => (file_type::STREAM, fdflags::NONE),
+        // A child must know that its standard streams do not block, and Go must know it of an inotify descriptor.
+        Descriptor::Pipe(end) if fd < STANDARD_STREAMS || process.kernel.files.watches.is_watcher(end) => {
+            (file_type::UNKNOWN, fdflags::NONBLOCK)
+        }
+        _ => (stream_type(process, fd)?, fdflags::NONE),
     };
-    let mut status = [0; 24];
-    status[0] = kind;
-    status[2..4].copy_from_slice(&flags.to_le_bytes());
-    status[8..16].copy_from_slice(&RIGHTS.to_le_bytes());
-    status[16..].copy_from_slice(&RIGHTS.to_le_bytes());
-    memory.write(stat_ptr, &status)
+
+    // WASI's `fdstat` ends with the descriptor's own rights, and those that it passes on.
+    let mut fdstat = [0; 24];
+    fdstat[0] = kind;
+    fdstat[2..4].copy_from_slice(&flags.to_le_bytes());
+    fdstat[8..16].copy_from_slice(&ALL_RIGHTS.to_le_bytes());
+    fdstat[16..].copy_from_slice(&ALL_RIGHTS.to_le_bytes());
+    memory.write(stat_ptr, &fdstat)
 }
 
+/// Sets the flags of a file, like `fcntl(F_SETFL)`. Other descriptors ignore the call.
 pub(super) fn fd_fdstat_set_flags(process: &mut Process, _: &mut Memory<'_>, fd: u32, flags: u32) -> SyscallResult {
-    if let Descriptor::Open(open) = process.descriptors.get(fd)? {
-        open.set_flags(u16::try_from(flags).map_err(|_| Errno::Invalid)?);
+    if let Descriptor::File(file) = process.descriptors.get(fd)? {
+        file.set_flags(u16::try_from(flags).map_err(|_| Errno::Invalid)?);
     }
     Ok(())
 }
 
+/// Only checks the descriptor, which keeps [`ALL_RIGHTS`].
 pub(super) fn fd_fdstat_set_rights(
     process: &mut Process,
     _: &mut Memory<'_>,
@@ -192,6 +252,7 @@ pub(super) fn fd_fdstat_set_rights(
     process.descriptors.get(fd).map(drop)
 }
 
+/// Implements `fstat`.
 pub(super) fn fd_filestat_get(
     process: &mut Process,
     memory: &mut Memory<'_>,
@@ -199,18 +260,25 @@ pub(super) fn fd_filestat_get(
     stat_ptr: GuestPtr,
 ) -> SyscallResult {
     let inode = match process.descriptors.get(fd)? {
-        Descriptor::Open(open) => Ok(open.inode),
-        Descriptor::Pipe(end) => end.inode.ok_or(file_type::UNKNOWN),
-        _ => Err(type_of_stream(process, fd)?),
+        Descriptor::File(file) => Some(file.inode),
+        // Only a named pipe has an inode.
+        Descriptor::Pipe(end) => end.inode,
+        _ => None,
     };
-    put_status(process, memory, inode, stat_ptr)
+    let stat = match inode {
+        Some(inode) => Filestat::for_inode(process, inode),
+        None => Filestat::for_stream(stream_type(process, fd)?),
+    };
+    stat.write_to(memory, stat_ptr)
 }
 
+/// Implements `ftruncate`.
 pub(super) fn fd_filestat_set_size(process: &mut Process, _: &mut Memory<'_>, fd: u32, size: u64) -> SyscallResult {
-    let inode = writable(process, fd, Errno::Invalid)?;
+    let inode = writable_inode(process, fd, Errno::Invalid)?;
     process.kernel.resize(inode, size)
 }
 
+/// Implements `futimens`.
 pub(super) fn fd_filestat_set_times(
     process: &mut Process,
     _: &mut Memory<'_>,
@@ -219,45 +287,69 @@ pub(super) fn fd_filestat_set_times(
     modified: Nanos,
     flags: u32,
 ) -> SyscallResult {
-    let inode = process.descriptors.open(fd)?.inode;
-    set_times(process, inode, [accessed, modified], flags)
+    let inode = process.descriptors.file(fd)?.inode;
+    set_times(process, inode, accessed, modified, flags)
 }
 
-/// Sets the times of the last access and of the last change. For each, two flags say whether it stays, is given, or is now.
-pub(super) fn set_times(process: &mut Process, inode: InodeId, times: [Nanos; 2], flags: u32) -> SyscallResult {
+/// Sets the times of the last access and of the last modification. `flags` has two bits for each, in that order.
+pub(super) fn set_times(
+    process: &mut Process,
+    inode: InodeId,
+    accessed: Nanos,
+    modified: Nanos,
+    flags: u32,
+) -> SyscallResult {
     let now = process.kernel.date();
-    let chosen = |place: usize| match flags >> (2 * place) & 0b11 {
-        0 => Ok(None),
-        1 => Ok(Some(times[place])),
-        2 => Ok(Some(now)),
-        _ => Err(Errno::Invalid),
-    };
-    let (accessed, modified) = (chosen(0)?, chosen(1)?);
-    modified.into_iter().for_each(|time| process.kernel.touch(inode, time));
-    if accessed.or(modified).is_some() {
-        process.kernel.files.set_attributes(inode, accessed, now);
+    let new_atime = requested_time(flags, accessed, now)?;
+    let new_mtime = requested_time(flags >> 2, modified, now)?;
+
+    if let Some(mtime) = new_mtime {
+        process.kernel.set_mtime(inode, mtime);
+    }
+    if new_atime.is_some() || new_mtime.is_some() {
+        process.kernel.files.set_attributes(inode, new_atime, now);
     }
     Ok(())
 }
 
-/// Fails unless a descriptor is the root folder. A WASI program looks for it from descriptor 3 upward, until it gets `BadDescriptor`.
-fn check_root(process: &Process, fd: u32) -> SyscallResult {
-    match process.descriptors.root {
-        root if fd == root => Ok(()),
-        root if (3..root).contains(&fd) => Err(Errno::NotFolder.into()),
-        _ => Err(Errno::BadDescriptor.into()),
+/// Returns the time that the two lowest bits of WASI's `fstflags` select, or `None` to keep the old one.
+fn requested_time(flags: u32, given: Nanos, now: Nanos) -> SyscallResult<Option<Nanos>> {
+    match flags & 0b11 {
+        0b00 => Ok(None),
+        0b01 => Ok(Some(given)),
+        0b10 => Ok(Some(now)),
+        _ => Err(Errno::Invalid.into()),
     }
 }
 
+/// Fails unless a descriptor is the root folder, the only folder that is open when a program starts.
+///
+/// A WASI program looks for such folders from descriptor 3 upward, until it gets `EBADF`. So the inherited descriptors
+/// before the root must give another error.
+fn check_root(process: &Process, fd: u32) -> SyscallResult {
+    let root_fd = process.descriptors.root;
+    if fd == root_fd {
+        Ok(())
+    } else if (STANDARD_STREAMS..root_fd).contains(&fd) {
+        Err(Errno::NotFolder.into())
+    } else {
+        Err(Errno::BadDescriptor.into())
+    }
+}
+
+/// Describes the root folder: its kind, and the length of its name `/`.
 pub(super) fn fd_prestat_get(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
     prestat_ptr: GuestPtr,
 ) -> SyscallResult {
+    const PREOPENTYPE_DIR: u32 = 0;
+    const NAME_LEN: u32 = 1;
+
     check_root(process, fd)?;
-    memory.write_u32(prestat_ptr, 0)?;
-    memory.write_u32(prestat_ptr.wrapping_add(4), 1)
+    memory.write_u32(prestat_ptr, PREOPENTYPE_DIR)?;
+    memory.write_u32(prestat_ptr.wrapping_add(4), NAME_LEN)
 }
 
 pub(super) fn fd_prestat_dir_name(
@@ -271,187 +363,7 @@ pub(super) fn fd_prestat_dir_name(
     if path_len == 0 { Err(Errno::NameTooLong.into()) } else { memory.write(path_ptr, b"/") }
 }
 
-/// Reads from a device. Returns the number of bytes.
-fn read_device(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    device: Device,
-    buffers: &[Buffer],
-) -> SyscallResult<u32> {
-    let mut bytes = match device {
-        Device::Null | Device::Output | Device::Terminal | Device::Pipe => Vec::new(),
-        Device::Zero | Device::Full | Device::Random => vec![0; Buffer::total_len(buffers)],
-    };
-    if device == Device::Random {
-        process.choices.fill(&mut bytes);
-    }
-    memory.scatter(buffers, &bytes)
-}
-
-fn write_device(process: &mut Process, device: Device, bytes: &[u8]) -> SyscallResult {
-    match device {
-        Device::Full => Err(Errno::NoSpace.into()),
-        Device::Output => process.print(bytes),
-        Device::Null | Device::Zero | Device::Random | Device::Terminal | Device::Pipe => Ok(()),
-    }
-}
-
-/// Reads from a file at a place. Returns the number of bytes.
-fn read(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    inode: InodeId,
-    offset: u64,
-    buffers: &[Buffer],
-) -> SyscallResult<u32> {
-    if let Content::Device(device) = process.kernel.files.inode(inode).content {
-        return read_device(process, memory, device, buffers);
-    }
-    let len = Buffer::total_len(buffers) as u64;
-    process.write_back(memory, MappedRange::File(inode, offset, offset.saturating_add(len)))?;
-    let now = process.kernel.date();
-    process.kernel.files.note_access(inode, now);
-    process.note_read(inode, offset..offset.saturating_add(len));
-    let bytes = process.kernel.files.bytes(inode)?;
-    let rest = usize::try_from(offset).ok().and_then(|offset| bytes.get(offset..)).unwrap_or_default();
-    let count = memory.scatter(buffers, rest)?;
-    if count > 0 {
-        process.kernel.files.report(inode, crate::files::event::ACCESS);
-    }
-    Ok(count)
-}
-
-pub(super) fn fd_read(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    fd: u32,
-    iovs_ptr: GuestPtr,
-    iovs_len: u32,
-    nread_ptr: GuestPtr,
-) -> SyscallResult {
-    let (buffers, ignores_access_mode) =
-        (memory.read_iovecs(iovs_ptr, iovs_len)?, process.kernel.quirks.ignores_access_mode);
-    let (inode, offset) = match process.descriptors.get(fd)? {
-        Descriptor::Input => return memory.write_u32(nread_ptr, 0),
-        Descriptor::Output | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) if !open.can_read && !ignores_access_mode => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Open(open) => open.check_direct(open.offset(), &buffers).map(|()| (open.inode, open.offset()))?,
-        Descriptor::Pipe(end) => {
-            let bytes = process.kernel.files.watches.read(end, Buffer::total_len(&buffers))?;
-            let read = memory.scatter(&buffers, &bytes)?;
-            return memory.write_u32(nread_ptr, read);
-        }
-        Descriptor::Socket(socket) => {
-            let socket = *socket;
-            let read = sockets::read(process, memory, socket, &buffers)?;
-            return memory.write_u32(nread_ptr, read);
-        }
-    };
-    let read = read(process, memory, inode, offset, &buffers)?;
-    process.descriptors.open(fd)?.seek(offset.saturating_add(read.into()));
-    memory.write_u32(nread_ptr, read)
-}
-
-pub(super) fn fd_pread(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    fd: u32,
-    iovs_ptr: GuestPtr,
-    iovs_len: u32,
-    offset: u64,
-    nread_ptr: GuestPtr,
-) -> SyscallResult {
-    let (ignores_access_mode, buffers) =
-        (process.kernel.quirks.ignores_access_mode, memory.read_iovecs(iovs_ptr, iovs_len)?);
-    let open = process.descriptors.open(fd)?;
-    if !open.can_read && !ignores_access_mode {
-        return Err(Errno::BadDescriptor.into());
-    }
-    open.check_direct(offset, &buffers)?;
-    let inode = open.inode;
-    let read = read(process, memory, inode, offset, &buffers)?;
-    memory.write_u32(nread_ptr, read)
-}
-
-/// Returns the bytes of several buffers.
-pub(super) fn gather(memory: &Memory<'_>, iovs_ptr: GuestPtr, iovs_len: u32) -> SyscallResult<Vec<u8>> {
-    let mut bytes = Vec::new();
-    for Buffer { ptr, len } in memory.read_iovecs(iovs_ptr, iovs_len)? {
-        bytes.extend_from_slice(memory.read(ptr, len)?);
-    }
-    Ok(bytes)
-}
-
-/// Writes to an open file or device at its place.
-fn write_file(process: &mut Process, fd: u32, bytes: &[u8]) -> SyscallResult<usize> {
-    let inode = writable(process, fd, Errno::BadDescriptor)?;
-    if let Content::Device(device) = process.kernel.files.inode(inode).content {
-        return write_device(process, device, bytes).map(|()| bytes.len());
-    }
-    if bytes.is_empty() && !process.kernel.quirks.empty_writes_reach_disk {
-        return Ok(0);
-    }
-    let open = process.descriptors.open(fd)?;
-    let (inode, offset) =
-        (open.inode, if open.appends() { process.kernel.files.size(open.inode) } else { open.offset() });
-    let count = process.kernel.write(inode, offset, bytes)?;
-    process.descriptors.open(fd)?.seek(offset + count as u64);
-    Ok(count)
-}
-
-pub(super) fn fd_write(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    fd: u32,
-    iovs_ptr: GuestPtr,
-    iovs_len: u32,
-    nwritten_ptr: GuestPtr,
-) -> SyscallResult {
-    let bytes = gather(memory, iovs_ptr, iovs_len)?;
-    let written = match process.descriptors.get(fd)? {
-        Descriptor::Input | Descriptor::Sync(_) => return Err(Errno::BadDescriptor.into()),
-        Descriptor::Output => {
-            process.print(&bytes)?;
-            bytes.len()
-        }
-        Descriptor::Open(open) => {
-            open.check_direct(open.offset(), &memory.read_iovecs(iovs_ptr, iovs_len)?)?;
-            write_file(process, fd, &bytes)?
-        }
-        Descriptor::Pipe(end) => end.write(&bytes)?,
-        Descriptor::Socket(socket) => {
-            let socket = *socket;
-            sockets::write(process, socket, &bytes)?
-        }
-    };
-    memory.write_u32(nwritten_ptr, u32::try_from(written).map_err(|_| Errno::Invalid)?)
-}
-
-pub(super) fn fd_pwrite(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    fd: u32,
-    iovs_ptr: GuestPtr,
-    iovs_len: u32,
-    offset: u64,
-    nwritten_ptr: GuestPtr,
-) -> SyscallResult {
-    let bytes = gather(memory, iovs_ptr, iovs_len)?;
-    if !process.kernel.quirks.ignores_access_mode {
-        writable(process, fd, Errno::BadDescriptor)?;
-    }
-    let open = process.descriptors.open(fd)?;
-    open.check_direct(offset, &memory.read_iovecs(iovs_ptr, iovs_len)?)?;
-    // With `O_APPEND`, Linux ignores the offset of `pwrite`, although POSIX does not.
-    let (inode, appends) = (open.inode, open.appends() && !process.kernel.quirks.pwrite_ignores_append);
-    let offset = if appends { process.kernel.files.size(inode) } else { offset };
-    let written = match process.kernel.files.inode(inode).content {
-        Content::Device(device) => write_device(process, device, &bytes).map(|()| bytes.len())?,
-        _ => process.kernel.write(inode, offset, &bytes)?,
-    };
-    memory.write_u32(nwritten_ptr, u32::try_from(written).map_err(|_| Errno::Invalid)?)
-}
-
+/// Implements `lseek`.
 pub(super) fn fd_seek(
     process: &mut Process,
     memory: &mut Memory<'_>,
@@ -460,37 +372,41 @@ pub(super) fn fd_seek(
     whence: u32,
     offset_ptr: GuestPtr,
 ) -> SyscallResult {
-    match process.descriptors.get(fd)? {
-        _ if process.kernel.quirks.no_stream_seek_rules => {}
-        Descriptor::Open(_) => {}
-        Descriptor::Input => return memory.write_u64(offset_ptr, 0),
-        _ => return Err(Errno::IllegalSeek.into()),
+    if !process.kernel.quirks.no_stream_seek_rules {
+        match process.descriptors.get(fd)? {
+            Descriptor::File(_) => {}
+            // The empty input behaves like `/dev/null`.
+            Descriptor::Input => return memory.write_u64(offset_ptr, 0),
+            _ => return Err(Errno::IllegalSeek.into()),
+        }
     }
-    let open = process.descriptors.open(fd)?;
-    let size = process.kernel.files.size(open.inode);
+
+    let file = process.descriptors.file(fd)?;
+    let size = process.kernel.files.size(file.inode);
     let target = match whence {
-        0 => 0_u64.checked_add_signed(delta),
-        1 => open.offset().checked_add_signed(delta),
-        2 => size.checked_add_signed(delta),
+        SEEK_SET => 0_u64.checked_add_signed(delta),
+        SEEK_CUR => file.offset().checked_add_signed(delta),
+        SEEK_END => size.checked_add_signed(delta),
         // As on some file systems of Linux, the only hole that these find is the end.
         SEEK_DATA | SEEK_HOLE => {
-            match u64::try_from(delta).ok().filter(|offset| *offset < size).ok_or(Errno::NoAddress)? {
-                offset if whence == SEEK_DATA => Some(offset),
-                _ => Some(size),
-            }
+            let start = u64::try_from(delta).ok().filter(|start| *start < size).ok_or(Errno::NoAddress)?;
+            Some(if whence == SEEK_DATA { start } else { size })
         }
         _ => None,
     };
-    open.seek(target.filter(|offset| i64::try_from(*offset).is_ok()).ok_or(Errno::Invalid)?);
-    memory.write_u64(offset_ptr, open.offset())
-}
 
-pub(super) fn fd_tell(process: &mut Process, memory: &mut Memory<'_>, fd: u32, offset_ptr: GuestPtr) -> SyscallResult {
-    let offset = process.descriptors.open(fd)?.offset();
+    // The offset must fit into the signed `off_t`.
+    let offset = target.filter(|offset| i64::try_from(*offset).is_ok()).ok_or(Errno::Invalid)?;
+    file.seek(offset);
     memory.write_u64(offset_ptr, offset)
 }
 
-/// Lists a folder from an entry on. The last entry is cut off if the buffer is full, as WASI demands.
+pub(super) fn fd_tell(process: &mut Process, memory: &mut Memory<'_>, fd: u32, offset_ptr: GuestPtr) -> SyscallResult {
+    let offset = process.descriptors.file(fd)?.offset();
+    memory.write_u64(offset_ptr, offset)
+}
+
+/// Lists a folder, like `getdents`. `cookie` is the index of the first entry to return.
 pub(super) fn fd_readdir(
     process: &mut Process,
     memory: &mut Memory<'_>,
@@ -500,30 +416,37 @@ pub(super) fn fd_readdir(
     cookie: u64,
     bufused_ptr: GuestPtr,
 ) -> SyscallResult {
-    let open = process.descriptors.open(fd)?;
+    // A listing starts with a snapshot of the folder, so its indexes stay valid while names come and go. Linux
+    // promises no order, so some seeds shuffle it.
+    let folder = process.descriptors.file(fd)?;
     if cookie == 0 {
-        open.names = process.kernel.files.names(open.inode)?;
-        process.kernel.unusual.shuffle(&mut open.names);
-        let folder = open.inode;
-        process.note_read(folder, 0..0);
+        let inode = folder.inode;
+        folder.listing = process.kernel.files.list_entries(inode)?;
+        process.kernel.unusual.shuffle(&mut folder.listing);
+        process.note_read(inode, 0..0);
     }
-    let open = process.descriptors.open(fd)?;
-    let names = std::mem::take(&mut open.names);
+
+    // The loop borrows the whole process, so the snapshot leaves its descriptor meanwhile.
+    let listing = std::mem::take(&mut process.descriptors.file(fd)?.listing);
+    let first_index = usize::try_from(cookie).map_err(|_| Errno::Invalid)?;
     let mut bytes = Vec::new();
-    for (number, (name, inode)) in (1_u64..).zip(&names).skip(usize::try_from(cookie).map_err(|_| Errno::Invalid)?) {
+    for (next_cookie, (name, inode)) in (1_u64..).zip(&listing).skip(first_index) {
         if bytes.len() >= buf_len as usize {
             break;
         }
-        let mut entry = [0; ENTRY_BYTES];
-        entry[..8].copy_from_slice(&number.to_le_bytes());
-        entry[8..16].copy_from_slice(&(*inode as u64 + 1).to_le_bytes());
-        entry[16..20].copy_from_slice(&u32::try_from(name.len()).map_err(|_| Errno::NameTooLong)?.to_le_bytes());
-        entry[20] = type_of(process, *inode);
-        bytes.extend_from_slice(&entry);
+        let name_len = u32::try_from(name.len()).map_err(|_| Errno::NameTooLong)?;
+        let mut dirent = [0; DIRENT_BYTES];
+        dirent[..8].copy_from_slice(&next_cookie.to_le_bytes());
+        dirent[8..16].copy_from_slice(&inode_number(*inode).to_le_bytes());
+        dirent[16..20].copy_from_slice(&name_len.to_le_bytes());
+        dirent[20] = inode_type(process, *inode);
+        bytes.extend_from_slice(&dirent);
         bytes.extend_from_slice(name.as_bytes());
     }
-    process.descriptors.open(fd)?.names = names;
+    process.descriptors.file(fd)?.listing = listing;
+
+    // WASI demands that the last entry is cut off: a buffer that is not full means the end of the folder.
     bytes.truncate(buf_len as usize);
     memory.write(buf_ptr, &bytes)?;
-    memory.write_u32(bufused_ptr, u32::try_from(bytes.len()).map_err(|_| Errno::Invalid)?)
+    memory.write_len(bufused_ptr, bytes.len())
 }

@@ -2,8 +2,8 @@
 //! adds points only at atomic instructions, and these calls have none.
 
 use super::abi::{Argument, Caller, Raw, WASI, memory_and_process, to_errno};
-use super::{files, paths, sockets, threads};
-use crate::errno::SyscallResult;
+use super::{files, paths, read_write, sockets, threads};
+use crate::errno::SyscallError;
 use crate::files::Descriptor;
 use crate::memory::GuestPtr;
 use crate::process::Process;
@@ -20,7 +20,7 @@ const FILES: u64 = 1;
 fn interrupts(caller: &mut Caller<'_>, action: &'static str) -> bool {
     let process = caller.data_mut();
     let Some(call_sites) = process.threads.call_sites.clone() else { return false };
-    if !process.kernel.interrupter.reach_call(process.threads.is_contended()) {
+    if !process.kernel.interrupter.reach_io_call(process.threads.is_contended()) {
         return false;
     }
     process.wake_threads();
@@ -37,47 +37,60 @@ fn interrupts(caller: &mut Caller<'_>, action: &'static str) -> bool {
     let mut place = None;
     if process.kernel.interrupter.records_story() {
         let name = process.threads.current_mut().name.clone();
-        process.kernel.interrupter.name(task, name);
+        process.kernel.interrupter.set_task_name(task, name);
         place = call_sites.own_call(&WasmBacktrace::force_capture(&*caller)).map(|site| call_sites.line(site));
     }
     caller.data_mut().kernel.interrupter.decide(point, place.unwrap_or_default()) == Decision::Interrupt
 }
 
-/// Passes the point of a call.
-pub(super) async fn pass(caller: &mut Caller<'_>, action: &'static str) -> Result<()> {
+/// Lets the scheduler interrupt the running thread before a call.
+pub(super) async fn allow_preemption(caller: &mut Caller<'_>, action: &'static str) -> Result<()> {
     if interrupts(caller, action) { threads::interrupt(caller).await } else { Ok(()) }
 }
 
-/// Lets the scheduler interrupt a write. A long write to a stream socket then sends one segment before the interruption, and the rest
-/// after it, and this returns the number of bytes. `None` means that the caller must still do the write.
-pub(super) async fn write(
+/// The state of a write after its point.
+pub(super) enum WriteState {
+    /// The caller must still do the write.
+    NotStarted,
+    /// The write is done, with this number of bytes.
+    Sent(usize),
+    Failed(SyscallError),
+}
+
+/// Lets the scheduler interrupt a write.
+///
+/// A long write to a stream socket then sends one segment before the interruption, and the rest after it.
+pub(super) async fn preempt_write(
     caller: &mut Caller<'_>,
     fd: u32,
     iovs_ptr: GuestPtr,
     iovs_len: u32,
-) -> Result<Option<SyscallResult<usize>>> {
+) -> Result<WriteState> {
     let Process { descriptors, threads, .. } = caller.data_mut();
     let socket = match descriptors.get(fd) {
-        _ if !threads.are_used() => return Ok(None),
+        _ if !threads.are_used() => return Ok(WriteState::NotStarted),
         // A print is no point, so that added logging does not change the schedule of a seed.
-        Err(_) | Ok(Descriptor::Output) => return Ok(None),
+        Err(_) | Ok(Descriptor::Output) => return Ok(WriteState::NotStarted),
         Ok(Descriptor::Socket(socket)) => Some(*socket),
         Ok(_) => None,
     };
     if !interrupts(caller, "write") {
-        return Ok(None);
+        return Ok(WriteState::NotStarted);
     }
     let (memory, process) = memory_and_process(caller);
-    let bytes = files::gather(&memory, iovs_ptr, iovs_len).ok().filter(|bytes| bytes.len() > SEGMENT);
+    let bytes = read_write::gather(&memory, iovs_ptr, iovs_len).ok().filter(|bytes| bytes.len() > SEGMENT);
     let stream = socket.filter(|socket| process.kernel.network().0.is_stream(*socket));
     let (Some(socket), Some(bytes)) = (stream, bytes) else {
-        return threads::interrupt(caller).await.map(|()| None);
+        return threads::interrupt(caller).await.map(|()| WriteState::NotStarted);
     };
     let first = sockets::write(process, socket, &bytes[..SEGMENT]);
-    process.threads.is_stale = true;
+    process.threads.needs_poll = true;
     threads::interrupt(caller).await?;
     // As on Linux, an error after some bytes is left to the next call.
-    Ok(Some(first.map(|sent| sent + sockets::write(caller.data_mut(), socket, &bytes[sent..]).unwrap_or(0))))
+    Ok(match first {
+        Ok(sent) => WriteState::Sent(sent + sockets::write(caller.data_mut(), socket, &bytes[sent..]).unwrap_or(0)),
+        Err(error) => WriteState::Failed(error),
+    })
 }
 
 /// Defines functions of WASI, each with a point before it.
@@ -86,7 +99,7 @@ macro_rules! define {
         $linker.func_wrap_async(WASI, stringify!($name), |mut caller: Caller<'_>, ($($arg,)*): ($(Raw<$kind>,)*)| {
             $(let $arg: $kind = Argument::from_raw($arg);)*
             Box::new(async move {
-                pass(&mut caller, $action).await?;
+                allow_preemption(&mut caller, $action).await?;
                 let (mut memory, process) = memory_and_process(&mut caller);
                 to_errno($file::$name(process, &mut memory, $($arg),*), process)
             })
@@ -97,14 +110,16 @@ macro_rules! define {
 /// Defines the functions. They take the place of those for a program without threads.
 pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
     define!(linker,
-        "read" files::fd_read(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, nread_ptr: GuestPtr);
-        "read" files::fd_pread(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, offset: u64, nread_ptr: GuestPtr);
+        "read" read_write::fd_read(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, nread_ptr: GuestPtr);
+        "read" read_write::fd_pread(fd: u32, iovs_ptr: GuestPtr, iovs_len: u32, offset: u64, nread_ptr: GuestPtr);
         "truncate" files::fd_filestat_set_size(fd: u32, size: u64);
         "open" paths::path_open(
-            fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, how: u32, rights: u64, more: u64, flags: u32,
-            fd_ptr: GuestPtr
+            fd: u32, lookup_flags: u32, path_ptr: GuestPtr, path_len: u32, oflags: u32, rights: u64, inheriting: u64,
+            fdflags: u32, fd_ptr: GuestPtr
         );
-        "stat" paths::path_filestat_get(fd: u32, lookup: u32, path_ptr: GuestPtr, path_len: u32, stat_ptr: GuestPtr);
+        "stat" paths::path_filestat_get(
+            fd: u32, lookup_flags: u32, path_ptr: GuestPtr, path_len: u32, stat_ptr: GuestPtr
+        );
         "mkdir" paths::path_create_directory(fd: u32, path_ptr: GuestPtr, path_len: u32);
         "rmdir" paths::path_remove_directory(fd: u32, path_ptr: GuestPtr, path_len: u32);
         "rename" paths::path_rename(

@@ -1,126 +1,138 @@
-//! Calls that Linux has and WASI lacks, for Go and Rust: rights of files, signals, locks, mappings and watches.
+//! Calls that Linux has and WASI lacks: modes of files, locks, mappings, inotify and signals.
+//!
+//! raftbox's copies of the libraries of Go and Rust (`host/toolchain`) build Linux's system calls from these imports.
+//! Saved runs contain their modules, so the name and the signature of an import must stay.
+//!
+//! A line `to_errno name(arguments) => result;` in a macro defines the import `name`. Its first word converts the
+//! result for the program: to an errno, to a value or a negative errno, or to the descriptor of a pending sync.
 
 use super::abi::{
     Caller, RAFTBOX, memory_and_process, running_test, to_errno, to_sync_fd, to_value_or_errno, with_memory,
     with_process,
 };
+use super::locks;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::pipes::PipeEnd;
-use crate::files::{Descriptor, InodeId, Lock, Owner, SOCKET, event};
-use crate::memory::{Buffer, GuestPtr, Memory};
+use crate::files::{Descriptor, InodeId, R_OK, S_IFSOCK, event};
+use crate::memory::{Buffer, GuestPtr};
 use crate::process::{Disposition, MapOptions, Process};
 use std::sync::Arc;
 use wasmtime::Linker;
 
 /// The bits that `chmod` can set.
-const MODE: u32 = 0o7777;
+const PERMISSION_MASK: u32 = 0o7777;
+/// The mode of a descriptor without an inode, such as a pipe.
+const STREAM_MODE: u32 = 0o600;
+/// The size of the disk that a test sees. All of it is always free.
+const TEST_DISK_BYTES: u64 = 64 << 30;
 
-/// Returns the inode with a number, as programs see it.
-fn find_inode(process: &Process, inode: u64) -> SyscallResult<InodeId> {
-    let inode = usize::try_from(inode).ok().and_then(|inode| inode.checked_sub(1));
-    Ok(inode.filter(|inode| process.kernel.files.has(*inode)).ok_or(Errno::NoEntry)?)
+pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    with_memory!(linker, |process, memory| to_errno as_linux() => act_as_linux(process););
+    linker.func_wrap(RAFTBOX, "unknown_call", report_unknown_call)?;
+    define_file_calls(linker)?;
+    define_mapping_calls(linker)?;
+    define_inotify_calls(linker)?;
+    define_signal_calls(linker)
 }
 
-fn bits(mode: u32) -> u16 {
-    u16::try_from(mode & MODE).expect("the mask has 12 bits")
+/// Gives a process the error numbers and the system files of Linux.
+fn act_as_linux(process: &mut Process) -> SyscallResult {
+    process.runtime.has_linux_errors = true;
+    let now = process.kernel.date();
+    let has_all_files = !process.kernel.quirks.fewer_system_files;
+    process.kernel.files.provide_system(process.pid, &process.arguments.args, has_all_files, now)
 }
 
-fn set_mode(process: &mut Process, inode: u64, mode: u32) -> SyscallResult {
-    let inode = find_inode(process, inode)?;
-    process.kernel.files.report(inode, event::ATTRIB);
+/// Prints a warning about a system call that the program's library cannot emulate.
+fn report_unknown_call(mut caller: Caller<'_>, name_ptr: u32, name_len: u32, number: u32) {
+    let test = running_test(&caller);
+    let (memory, process) = memory_and_process(&mut caller);
+    let name = match memory.read_str(GuestPtr::new(name_ptr), name_len) {
+        Ok("") | Err(_) => format!("system call {number}"),
+        Ok(name) => name.to_owned(),
+    };
+    // The library returns the error to its caller by itself.
+    drop(process.kernel.console.refuse(&name, test.as_deref()));
+}
+
+/// Defines the calls behind `fcntl`, `flock`, `statfs` and `chmod`.
+fn define_file_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    with_memory!(linker, |process, memory|
+        to_value_or_errno access(fd: u32) => access_mode(process, fd);
+        to_errno lock(fd: u32, owner_kind: u32, is_query: u32, flock_ptr: GuestPtr) =>
+            locks::lock(process, memory, fd, owner_kind, is_query != 0, flock_ptr);
+    );
+    linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, wants_free: u32| {
+        match caller.data_mut().kernel.disk_space() {
+            Some(space) if wants_free != 0 => space.free,
+            Some(space) => space.total,
+            None => TEST_DISK_BYTES,
+        }
+    })?;
+
+    // WASI knows no modes. So a program asks for the mode after a `stat`, and announces it before it creates a file.
+    linker.func_wrap(RAFTBOX, "mode", |caller: Caller<'_>, inode_number: u64| {
+        let process = caller.data();
+        match find_inode(process, inode_number) {
+            Ok(inode) => u32::from(process.kernel.files.inode(inode).mode),
+            Err(_) => STREAM_MODE,
+        }
+    })?;
+    linker.func_wrap(RAFTBOX, "create_mode", |mut caller: Caller<'_>, mode: u32| {
+        caller.data_mut().runtime.create_mode = Some(permission_bits(mode));
+    })?;
+    with_process!(linker, |process|
+        to_errno set_mode(inode_number: u64, mode: u32) => chmod(process, inode_number, mode);
+    );
+    Ok(())
+}
+
+/// Returns the inode with a number from `stat`. Those numbers begin at 1.
+fn find_inode(process: &Process, inode_number: u64) -> SyscallResult<InodeId> {
+    match usize::try_from(inode_number).ok().and_then(|number| number.checked_sub(1)) {
+        Some(inode) if process.kernel.files.has_inode(inode) => Ok(inode),
+        _ => Err(Errno::NoEntry.into()),
+    }
+}
+
+fn permission_bits(mode: u32) -> u16 {
+    u16::try_from(mode & PERMISSION_MASK).expect("the mask has 12 bits")
+}
+
+fn chmod(process: &mut Process, inode_number: u64, mode: u32) -> SyscallResult {
+    let inode = find_inode(process, inode_number)?;
+    process.kernel.files.notify_watchers(inode, event::ATTRIB);
     let now = process.kernel.date();
     process.kernel.files.set_attributes(inode, None, now);
-    let kind = process.kernel.files.inode(inode).mode & SOCKET;
-    process.kernel.set_mode(inode, None, kind | bits(mode))
+
+    // Only its mode marks a file as a Unix socket, so those bits must stay.
+    let socket_bits = process.kernel.files.inode(inode).mode & S_IFSOCK;
+    process.kernel.set_mode(inode, None, socket_bits | permission_bits(mode))
 }
 
-fn add_watch(process: &mut Process, fd: u32, inode: u64, mask: u32) -> SyscallResult<u32> {
-    const READ: u16 = 4;
-    let (inode, end) = (find_inode(process, inode)?, watcher(process, fd)?);
-    if !process.kernel.quirks.inotify_ignores_rights {
-        process.kernel.files.check_access(inode, READ)?;
-    }
-    process.kernel.files.watches.add(&end, inode, mask)
-}
+/// Returns the access mode with which a file was opened.
+fn access_mode(process: &mut Process, fd: u32) -> SyscallResult<u32> {
+    const O_RDONLY: u32 = 0;
+    const O_WRONLY: u32 = 1;
+    const O_RDWR: u32 = 2;
 
-/// Returns `O_RDONLY`, `O_WRONLY` or `O_RDWR`.
-fn access(process: &mut Process, fd: u32) -> SyscallResult<u32> {
     match process.descriptors.get(fd)? {
-        Descriptor::Open(open) => Ok(u32::from(open.can_write) << u32::from(open.can_read)),
+        Descriptor::File(file) if file.can_read && file.can_write => Ok(O_RDWR),
+        Descriptor::File(file) if file.can_write => Ok(O_WRONLY),
+        Descriptor::File(_) => Ok(O_RDONLY),
         _ => Err(Errno::IllegalSeek.into()),
     }
 }
 
-/// Sets the lock that the `struct flock` at `flock_ptr` describes. With `only_asks` (`F_GETLK`), writes the conflicting lock there instead.
-fn lock(
-    process: &mut Process,
-    memory: &mut Memory<'_>,
-    fd: u32,
-    owner: u32,
-    only_asks: bool,
-    flock_ptr: GuestPtr,
-) -> SyscallResult {
-    const READ: u8 = 0;
-    const WRITE: u8 = 1;
-    const NONE: u8 = 2;
-    let gives_up = !process.kernel.quirks.failed_flock_keeps_lock;
-    let (open, fields) = (process.descriptors.open(fd)?, memory.slice_mut(flock_ptr, 28)?);
-    let number =
-        |offset: usize| u64::try_from(i64::from_le_bytes(fields[offset..offset + 8].try_into().unwrap_or_default()));
-    let (Ok(start), Ok(len), kind @ READ..=NONE) = (number(8), number(16), fields[0]) else {
-        return Err(Errno::Invalid.into());
-    };
-    let owner =
-        [Owner::Whole(open.opening), Owner::Process(process.pid), Owner::Opening(open.opening)][owner.min(2) as usize];
-    let is_whole = matches!(owner, Owner::Whole(_));
-    let bytes = start..if len == 0 { u64::MAX } else { start + len };
-    let (wanted, locks) =
-        (Lock { inode: open.inode, owner, bytes, is_exclusive: kind == WRITE }, &mut process.kernel.files.locks);
-    let is_allowed = if kind == WRITE { open.can_write } else { open.can_read };
-    match (locks.conflict(&wanted), kind) {
-        (None, _) if only_asks => fields[0] = NONE,
-        (Some(Lock { owner, bytes, is_exclusive, .. }), _) if only_asks => {
-            let len = if bytes.end == u64::MAX { 0 } else { bytes.end - bytes.start };
-            fields[0] = u8::from(*is_exclusive);
-            fields[8..24].copy_from_slice(&[bytes.start, len].map(u64::to_le_bytes).concat());
-            fields[24..].copy_from_slice(&if let Owner::Process(pid) = owner { *pid } else { u32::MAX }.to_le_bytes());
-        }
-        (_, NONE) => locks.clear(&wanted),
-        _ if !is_whole && !is_allowed => return Err(Errno::BadDescriptor.into()),
-        (Some(_), _) => {
-            // `flock` removes the old lock first. Otherwise two readers that upgrade would wait for each other.
-            if gives_up && is_whole {
-                locks.clear(&wanted);
-            }
-            return Err(Errno::Again.into());
-        }
-        (None, _) => locks.set(wanted),
-    }
-    Ok(())
-}
-
-fn watcher(process: &mut Process, fd: u32) -> SyscallResult<Arc<PipeEnd>> {
-    match process.descriptors.get(fd)? {
-        Descriptor::Pipe(end) => Ok(Arc::clone(end)),
-        _ => Err(Errno::Invalid.into()),
-    }
-}
-
-/// Defines the functions that raftbox's table of Linux system calls for Go is built on.
-fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    /// The bytes of the disk of a test, all of which are free.
-    const DISK: u64 = 64 << 30;
+/// Defines the calls behind `mmap`, `munmap`, `mremap`, `mprotect`, `madvise` and `msync`, in that order.
+///
+/// The program allocates the memory of a mapping, and the host copies the file into it.
+fn define_mapping_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     with_memory!(linker, |process, memory|
-        to_errno as_linux() => {
-            process.runtime.has_linux_errors = true;
-            let (now, has_more) = (process.kernel.date(), !process.kernel.quirks.fewer_system_files);
-            process.kernel.files.provide_system(process.pid, &process.arguments.args, has_more, now)
-        };
-        to_value_or_errno access(fd: u32) => access(process, fd);
-        to_errno lock(fd: u32, owner: u32, only_asks: u32, flock_ptr: GuestPtr) =>
-            lock(process, memory, fd, owner, only_asks != 0, flock_ptr);
         to_errno map(fd: u32, ptr: GuestPtr, buf_len: u32, len: u64, offset: u64, writes: u32, is_shared: u32) => {
-            let options = MapOptions { offset, is_cut: len > buf_len.into(), writes: writes != 0, is_shared: is_shared != 0 };
+            // A mapping of 4 GiB or more does not fit into WebAssembly's memory, so it has a shorter buffer.
+            let is_cut = len > buf_len.into();
+            let options = MapOptions { offset, is_cut, writes: writes != 0, is_shared: is_shared != 0 };
             process.map(memory, fd, Buffer::new(ptr, buf_len), options)
         };
         to_errno unmap(ptr: GuestPtr, len: u32) => process.unmap(memory, Buffer::new(ptr, len));
@@ -130,53 +142,56 @@ fn define_for_table(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             memory.read(ptr, len).map(|_| process.allow_writes(Buffer::new(ptr, len)));
         to_errno drop_pages(ptr: GuestPtr, len: u32) => process.drop_pages(memory, Buffer::new(ptr, len));
         to_sync_fd sync_mapped(ptr: GuestPtr, len: u32) => process.sync_mapped(memory, Buffer::new(ptr, len));
-        to_value_or_errno open_watcher() =>
-            Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
-        to_value_or_errno add_watch(fd: u32, number: u64, mask: u32) => add_watch(process, fd, number, mask);
-        to_errno remove_watch(fd: u32, number: u32) =>
-            watcher(process, fd).and_then(|end| process.kernel.files.watches.remove(&end, number));
     );
-    linker.func_wrap(RAFTBOX, "room", |mut caller: Caller<'_>, is_free: u32| {
-        caller.data_mut().kernel.disk_space().map_or(DISK, |room| room[usize::from(is_free != 0)])
-    })?;
-    linker.func_wrap(
-        RAFTBOX,
-        "unknown_call",
-        |mut caller: Caller<'_>, name_ptr: u32, name_len: u32, number: u32| {
-            let test = running_test(&caller);
-            let (memory, process) = memory_and_process(&mut caller);
-            let name = memory.read_str(GuestPtr::new(name_ptr), name_len).ok().filter(|name| !name.is_empty());
-            drop(
-                process
-                    .kernel
-                    .console
-                    .refuse(&name.map_or_else(|| format!("system call {number}"), str::to_owned), test.as_deref()),
-            );
-        },
-    )?;
     Ok(())
 }
 
-pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
-    define_for_table(linker)?;
-    linker.func_wrap(RAFTBOX, "mode", |caller: Caller<'_>, inode: u64| {
-        let process = caller.data();
-        find_inode(process, inode).map_or(0o600, |inode| u32::from(process.kernel.files.inode(inode).mode))
-    })?;
-    with_process!(linker, |process| to_errno set_mode(inode: u64, mode: u32) => set_mode(process, inode, mode););
-    linker.func_wrap(RAFTBOX, "create_mode", |mut caller: Caller<'_>, mode: u32| {
-        caller.data_mut().runtime.create_mode = Some(bits(mode));
-    })?;
+/// Defines the calls of inotify. Its descriptor, a *watcher*, is a pipe to which the file system writes events.
+fn define_inotify_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    with_memory!(linker, |process, memory|
+        to_value_or_errno open_watcher() =>
+            Ok(process.descriptors.add(Descriptor::Pipe(process.kernel.files.watches.open())));
+        to_value_or_errno add_watch(fd: u32, inode_number: u64, mask: u32) =>
+            add_watch(process, fd, inode_number, mask);
+        to_errno remove_watch(fd: u32, watch_id: u32) =>
+            watcher_pipe(process, fd).and_then(|watcher| process.kernel.files.watches.remove(&watcher, watch_id));
+    );
+    Ok(())
+}
+
+/// Implements `inotify_add_watch`, and returns the id of the watch.
+fn add_watch(process: &mut Process, fd: u32, inode_number: u64, mask: u32) -> SyscallResult<u32> {
+    let inode = find_inode(process, inode_number)?;
+    let watcher = watcher_pipe(process, fd)?;
+    if !process.kernel.quirks.inotify_ignores_rights {
+        process.kernel.files.check_access(inode, R_OK)?;
+    }
+    process.kernel.files.watches.add(&watcher, inode, mask)
+}
+
+fn watcher_pipe(process: &mut Process, fd: u32) -> SyscallResult<Arc<PipeEnd>> {
+    match process.descriptors.get(fd)? {
+        Descriptor::Pipe(end) => Ok(Arc::clone(end)),
+        _ => Err(Errno::Invalid.into()),
+    }
+}
+
+/// Defines the calls behind `sigaction`. In place of a handler, a program names a pipe that receives its signals.
+fn define_signal_calls(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
+    const SIG_DFL: u32 = 0;
+    const SIG_IGN: u32 = 1;
+
     linker.func_wrap(RAFTBOX, "on_signals", |mut caller: Caller<'_>, fd: u32| {
         caller.data_mut().signals.on_others = Disposition::Write(fd);
     })?;
     linker.func_wrap(RAFTBOX, "ignore_signal", |mut caller: Caller<'_>, signal: u32, ignores: u32| {
-        caller.data_mut().signals.ignore(signal.to_le_bytes()[0], ignores != 0);
+        let [low_byte, ..] = signal.to_le_bytes();
+        caller.data_mut().signals.ignore(low_byte, ignores != 0);
     })?;
-    linker.func_wrap(RAFTBOX, "on_sigterm", |mut caller: Caller<'_>, how: u32| {
-        caller.data_mut().signals.on_sigterm = match how {
-            0 => Disposition::Default,
-            1 => Disposition::Ignore,
+    linker.func_wrap(RAFTBOX, "on_sigterm", |mut caller: Caller<'_>, handler: u32| {
+        caller.data_mut().signals.on_sigterm = match handler {
+            SIG_DFL => Disposition::Default,
+            SIG_IGN => Disposition::Ignore,
             fd => Disposition::Write(fd),
         };
     })?;

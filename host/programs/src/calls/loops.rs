@@ -15,7 +15,7 @@ pub(crate) fn is_used_by(module: &[u8]) -> bool {
 }
 
 /// Returns the pause after a *round*, which is one counted step of a loop that never waits.
-pub(super) fn pause(caller: &mut Caller<'_>, round: Round) -> wasmtime::Result<Pause> {
+pub(super) fn pause_after_round(caller: &mut Caller<'_>, round: Round) -> wasmtime::Result<Pause> {
     let unused = caller.get_fuel()?;
     let Process { kernel, loops, work, .. } = caller.data_mut();
     // Only schedule 4 uses this time. It is 0 in a cluster, because a message can arrive at any moment.
@@ -35,15 +35,15 @@ pub(super) fn resume(caller: &mut Caller<'_>) -> wasmtime::Result<()> {
 pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     linker.func_wrap(RAFTBOX, "loop_round", |mut caller: Caller<'_>, until_event: u64, reads_clock: u32| {
         let round = Round { is_slice: false, until_event: Nanos::new(until_event), reads_clock: reads_clock != 0 };
-        let Pause { nanos, wants_place } = pause(&mut caller, round)?;
+        let Pause { nanos, wants_location } = pause_after_round(&mut caller, round)?;
         let process = caller.data_mut();
-        let warned = process.loops.take_place().map_or(Ok(()), |place| process.kernel.warn_of_loop(place));
-        if wants_place {
+        let warned = process.loops.take_location().map_or(Ok(()), |place| process.kernel.warn_of_loop(place));
+        if wants_location {
             process.loops.expect_frames();
         } else if nanos > Nanos::ZERO {
             process.loops.start_anew();
         }
-        to_errno(warned, process).map(|_| if wants_place { DESCRIBE } else { nanos.as_nanos().cast_signed() })
+        to_errno(warned, process).map(|_| if wants_location { DESCRIBE } else { nanos.as_nanos().cast_signed() })
     })?;
     linker.func_wrap(RAFTBOX, "loop_resumed", |mut caller: Caller<'_>| resume(&mut caller))?;
     Ok(())

@@ -1,34 +1,47 @@
-//! Names: opening, creating, renaming and removing files and folders.
+//! WASI's calls on paths: opening, creating, renaming and removing files and folders.
+//!
+//! Each function `path_*` implements the call of that name. As in `openat`, a relative path begins at the open folder
+//! `fd`. A call resolves its paths and checks the permissions here, and then lets the kernel make the change.
+//!
+//! Saved runs must repeat exactly. So the order of the checks must stay, because it decides the errno. A *quirk* is a
+//! behaviour of an earlier release that its saved runs need. All quirks are off in a new run.
 
-use super::files::{put_status, set_times};
+use super::files::{Filestat, set_times};
 use crate::errno::{Errno, SyscallResult};
-use crate::files::{Content, Descriptor, Device, InodeId, LastComponent, PathLookup, ResolvedPath};
+use crate::files::{
+    AccessMode, Content, Descriptor, Device, InodeId, LastComponent, PathLookup, R_OK, ResolvedPath, W_OK,
+};
 use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::nanos::Nanos;
 use crate::process::Process;
 use raftbox_observe::source::FileRead;
 
-/// The flag of a lookup that follows a symbolic link at the end of a path.
-const FOLLOW: u32 = 1;
-/// The rights to read a file or a folder, and to write to a file.
-const RIGHTS: [u64; 2] = [1 << 1 | 1 << 14, 1 << 6];
+/// The values of WASI's `lookupflags`: whether a symbolic link at the end of a path is followed.
+const SYMLINK_NOFOLLOW: u32 = 0;
+const SYMLINK_FOLLOW: u32 = 1;
+
+/// WASI's rights, by which `path_open` gets the access mode.
+const RIGHT_FD_READ: u64 = 1 << 1;
+const RIGHT_FD_WRITE: u64 = 1 << 6;
+const RIGHT_FD_READDIR: u64 = 1 << 14;
+
+/// The bits of WASI's `oflags`.
+const O_CREAT: u32 = 1;
+const O_DIRECTORY: u32 = 2;
+const O_EXCL: u32 = 4;
+const O_TRUNC: u32 = 8;
 
 /// The bytes of the longest path, with its final 0.
-const PATH_BYTES: usize = 4096;
-/// The right to read a file, or to list a folder.
-const READ: u16 = 4;
-/// The right to write to a file, or to change the names in a folder.
-pub(super) const WRITE: u16 = 2;
+const PATH_MAX: usize = 4096;
 
-/// The flags of `path_open`.
-mod how {
-    pub(super) const CREATE: u32 = 1;
-    pub(super) const FOLDER: u32 = 2;
-    pub(super) const NEW: u32 = 4;
-    pub(super) const EMPTY: u32 = 8;
+/// The kind of entry that a call creates or removes. Only the path of a folder may end with a slash.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum EntryKind {
+    Folder,
+    NonFolder,
 }
 
-/// Follows a path of the program.
+/// Reads a path from the program's memory, and resolves it. Its last component need not exist.
 fn look_up(
     process: &mut Process,
     memory: &Memory<'_>,
@@ -36,25 +49,27 @@ fn look_up(
     path: Buffer,
     last: LastComponent,
 ) -> SyscallResult<PathLookup> {
-    let base = process.descriptors.open(fd)?.inode;
+    let base = process.descriptors.file(fd)?.inode;
     let path = memory.read_str(path.ptr, path.len)?;
     if path.is_empty() {
         return Err(Errno::NoEntry.into());
     }
+
     if process.kernel.quirks.lax_path_lookup {
         let follows = matches!(last, LastComponent::Inode { follows: true } | LastComponent::File { follows: true });
-        return Ok(PathLookup { resolved: process.kernel.files.find(base, path, follows)?, has_slash: false });
+        return Ok(PathLookup { resolved: process.kernel.files.find(base, path, follows)?, has_trailing_slash: false });
     }
+
     if path.contains('\0') {
         return Err(Errno::Invalid.into());
     }
-    if path.len() >= PATH_BYTES && !process.kernel.quirks.unlimited_path_length {
+    if path.len() >= PATH_MAX && !process.kernel.quirks.unlimited_path_length {
         return Err(Errno::NameTooLong.into());
     }
     process.kernel.files.look_up(base, path, last)
 }
 
-/// Notes that the program looks for a file, if the explanation of a failure needs that.
+/// Records that the program looks for a file. Only a replay that explains a failure has a `witness` for that.
 fn note_lookup(process: &Process, memory: &Memory<'_>, path: Buffer) {
     if let Some(witness) = &process.witness
         && let Ok(path) = memory.read_str(path.ptr, path.len)
@@ -63,45 +78,61 @@ fn note_lookup(process: &Process, memory: &Memory<'_>, path: Buffer) {
     }
 }
 
-/// Returns the place of an inode that must exist. `lookup` has the flags of WASI.
-fn find(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, lookup: u32) -> SyscallResult<ResolvedPath> {
-    let resolved = look_up(process, memory, fd, path, LastComponent::Inode { follows: lookup & FOLLOW != 0 })?.resolved;
-    resolved.inode().map(|_| resolved)
-}
-
-/// Returns the place of a name that the program may create.
-fn find_free(
+/// Resolves a path that must exist.
+fn resolve_existing(
     process: &mut Process,
     memory: &Memory<'_>,
     fd: u32,
     path: Buffer,
-    is_folder: bool,
+    lookup_flags: u32,
 ) -> SyscallResult<ResolvedPath> {
-    match look_up(process, memory, fd, path, LastComponent::Name)? {
-        PathLookup { resolved: ResolvedPath { inode: Some(_), .. }, .. } => Err(Errno::Exists.into()),
-        PathLookup { has_slash: true, .. } if !is_folder => Err(Errno::NoEntry.into()),
-        PathLookup { resolved, .. } => process.kernel.files.check_access(resolved.folder, WRITE).map(|()| resolved),
+    let last = LastComponent::Inode { follows: lookup_flags & SYMLINK_FOLLOW != 0 };
+    let resolved = look_up(process, memory, fd, path, last)?.resolved;
+    if resolved.inode.is_none() {
+        return Err(Errno::NoEntry.into());
     }
+    Ok(resolved)
 }
 
-/// Removes a name.
-fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, is_folder: bool) -> SyscallResult {
-    let end = look_up(process, memory, fd, path, LastComponent::Name)?;
-    if !process.kernel.files.is_folder(end.resolved.inode()?) && end.has_slash {
+/// Resolves a path that must not exist yet, and checks that the program may create it.
+fn resolve_new(
+    process: &mut Process,
+    memory: &Memory<'_>,
+    fd: u32,
+    path: Buffer,
+    kind: EntryKind,
+) -> SyscallResult<ResolvedPath> {
+    let PathLookup { resolved, has_trailing_slash } = look_up(process, memory, fd, path, LastComponent::Name)?;
+    if resolved.inode.is_some() {
+        return Err(Errno::Exists.into());
+    }
+    if has_trailing_slash && kind != EntryKind::Folder {
+        return Err(Errno::NoEntry.into());
+    }
+    process.kernel.files.check_access(resolved.folder, W_OK)?;
+    Ok(resolved)
+}
+
+/// Implements `rmdir` for a folder, and `unlink` for anything else.
+fn remove(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer, kind: EntryKind) -> SyscallResult {
+    let PathLookup { resolved, has_trailing_slash } = look_up(process, memory, fd, path, LastComponent::Name)?;
+    let inode = resolved.inode()?;
+    if has_trailing_slash && !process.kernel.files.is_folder(inode) {
         return Err(Errno::NotFolder.into());
     }
-    process.kernel.files.check_access(end.resolved.folder, WRITE)?;
-    process.kernel.remove(&end.resolved, is_folder)
+    process.kernel.files.check_access(resolved.folder, W_OK)?;
+    process.kernel.remove(&resolved, kind == EntryKind::Folder)
 }
 
-/// Gives a new inode the rights that the program has asked for.
-fn created(process: &mut Process, resolved: &ResolvedPath, inode: InodeId) -> SyscallResult<InodeId> {
+/// Gives a new inode its mode. WASI's calls have no such argument, so a program announces it in an earlier call.
+fn apply_create_mode(process: &mut Process, resolved: &ResolvedPath, inode: InodeId) -> SyscallResult {
     if let Some(mode) = process.runtime.create_mode.take() {
         process.kernel.set_mode(inode, Some(resolved), mode)?;
     }
-    Ok(inode)
+    Ok(())
 }
 
+/// Implements `mkdirat`.
 pub(super) fn path_create_directory(
     process: &mut Process,
     memory: &mut Memory<'_>,
@@ -109,142 +140,165 @@ pub(super) fn path_create_directory(
     path_ptr: GuestPtr,
     path_len: u32,
 ) -> SyscallResult {
-    let resolved = find_free(process, memory, fd, Buffer::new(path_ptr, path_len), true)?;
+    let resolved = resolve_new(process, memory, fd, Buffer::new(path_ptr, path_len), EntryKind::Folder)?;
     let folder = process.kernel.create_folder(&resolved)?;
-    created(process, &resolved, folder).map(drop)
+    apply_create_mode(process, &resolved, folder)
 }
 
-/// Creates a pipe with a name.
+/// Implements `mkfifoat`, which WASI lacks.
 pub(super) fn create_pipe(process: &mut Process, memory: &Memory<'_>, fd: u32, path: Buffer) -> SyscallResult {
-    let resolved = find_free(process, memory, fd, path, false)?;
+    let resolved = resolve_new(process, memory, fd, path, EntryKind::NonFolder)?;
     let pipe = process.kernel.create_pipe(&resolved)?;
-    created(process, &resolved, pipe).map(drop)
+    apply_create_mode(process, &resolved, pipe)
 }
 
+/// Implements `fstatat`.
 pub(super) fn path_filestat_get(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    lookup: u32,
+    lookup_flags: u32,
     path_ptr: GuestPtr,
     path_len: u32,
     stat_ptr: GuestPtr,
 ) -> SyscallResult {
-    note_lookup(process, memory, Buffer::new(path_ptr, path_len));
-    let inode = find(process, memory, fd, Buffer::new(path_ptr, path_len), lookup)?.inode()?;
-    put_status(process, memory, Ok(inode), stat_ptr)
+    let path = Buffer::new(path_ptr, path_len);
+    note_lookup(process, memory, path);
+    let inode = resolve_existing(process, memory, fd, path, lookup_flags)?.inode()?;
+    Filestat::for_inode(process, inode).write_to(memory, stat_ptr)
 }
 
+/// Implements `utimensat`.
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
 pub(super) fn path_filestat_set_times(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    lookup: u32,
+    lookup_flags: u32,
     path_ptr: GuestPtr,
     path_len: u32,
     accessed: Nanos,
     modified: Nanos,
     flags: u32,
 ) -> SyscallResult {
-    let inode = find(process, memory, fd, Buffer::new(path_ptr, path_len), lookup)?.inode()?;
-    set_times(process, inode, [accessed, modified], flags)
+    let inode = resolve_existing(process, memory, fd, Buffer::new(path_ptr, path_len), lookup_flags)?.inode()?;
+    set_times(process, inode, accessed, modified, flags)
 }
 
+/// Implements `linkat`.
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
 pub(super) fn path_link(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    lookup: u32,
+    lookup_flags: u32,
     path_ptr: GuestPtr,
     path_len: u32,
     new_fd: u32,
     new_path_ptr: GuestPtr,
     new_path_len: u32,
 ) -> SyscallResult {
-    let old = find(process, memory, fd, Buffer::new(path_ptr, path_len), lookup)?;
-    let new = find_free(process, memory, new_fd, Buffer::new(new_path_ptr, new_path_len), false)?;
-    process.kernel.create_name(&old, &new)
+    let old = resolve_existing(process, memory, fd, Buffer::new(path_ptr, path_len), lookup_flags)?;
+    let new = resolve_new(process, memory, new_fd, Buffer::new(new_path_ptr, new_path_len), EntryKind::NonFolder)?;
+    process.kernel.create_hard_link(&old, &new)
 }
 
-/// Returns the inode to open, and creates it if the flags say so.
-fn inode_to_open(
-    process: &mut Process,
-    resolved: &ResolvedPath,
-    how: u32,
-    reads: bool,
-    writes: bool,
-) -> SyscallResult<InodeId> {
-    let Some(inode) = resolved.inode else {
-        if how & how::CREATE == 0 {
-            return Err(Errno::NoEntry.into());
-        }
-        process.kernel.files.check_access(resolved.folder, WRITE)?;
-        let file = process.kernel.create_file(resolved)?;
-        return created(process, resolved, file);
-    };
-    let content = &process.kernel.files.inode(inode).content;
-    match content {
-        _ if how & how::CREATE != 0 && how & how::NEW != 0 => Err(Errno::Exists.into()),
-        Content::Link(_) => Err(Errno::TooManyLinks.into()),
-        Content::Device(Device::Terminal) => Err(Errno::NoAddress.into()),
-        Content::File { .. } | Content::Device(Device::Pipe) if how & how::FOLDER != 0 => Err(Errno::NotFolder.into()),
-        Content::File { .. } if process.kernel.files.inode(inode).is_socket() => Err(Errno::NoAddress.into()),
-        Content::Folder { .. }
-            if how & (how::CREATE | how::EMPTY) != 0 && !process.kernel.quirks.folders_accept_create =>
-        {
-            Err(Errno::IsFolder.into())
-        }
-        Content::Folder { .. } if writes && how & how::FOLDER == 0 => Err(Errno::IsFolder.into()),
-        _ => {
-            let is_emptied = how & how::EMPTY != 0 && matches!(content, Content::File { .. });
-            let right = if reads { READ } else { 0 } | if writes || is_emptied { WRITE } else { 0 };
-            process.kernel.files.check_access(inode, right)?;
-            if is_emptied {
-                process.kernel.resize(inode, 0)?;
-            }
-            Ok(inode)
-        }
-    }
-}
-
+/// Implements `openat`, and writes the new descriptor to `fd_ptr`.
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
 pub(super) fn path_open(
     process: &mut Process,
     memory: &mut Memory<'_>,
     fd: u32,
-    lookup: u32,
+    lookup_flags: u32,
     path_ptr: GuestPtr,
     path_len: u32,
-    how: u32,
+    oflags: u32,
     rights: u64,
     _inheriting: u64,
-    flags: u32,
+    fdflags: u32,
     fd_ptr: GuestPtr,
 ) -> SyscallResult {
-    let (follows, is_exclusive) =
-        (lookup & FOLLOW != 0, how & how::NEW != 0 && !process.kernel.quirks.exclusive_create_follows_links);
-    let last = if how & how::CREATE == 0 {
+    let path = Buffer::new(path_ptr, path_len);
+    let access = AccessMode {
+        can_read: rights & (RIGHT_FD_READ | RIGHT_FD_READDIR) != 0,
+        can_write: rights & RIGHT_FD_WRITE != 0,
+    };
+    let can_see_old_content = access.can_read && oflags & O_TRUNC == 0;
+    if can_see_old_content {
+        note_lookup(process, memory, path);
+    }
+
+    let follows = lookup_flags & SYMLINK_FOLLOW != 0;
+    let last = if oflags & O_CREAT == 0 {
         LastComponent::Inode { follows }
     } else {
+        // With `O_EXCL`, a symbolic link counts as an existing file, wherever it leads.
+        let is_exclusive = oflags & O_EXCL != 0 && !process.kernel.quirks.exclusive_create_follows_links;
         LastComponent::File { follows: follows && !is_exclusive }
     };
-    let [can_read, can_write] = RIGHTS.map(|right| rights & right != 0);
-    if can_read && how & how::EMPTY == 0 {
-        note_lookup(process, memory, Buffer::new(path_ptr, path_len));
-    }
-    let resolved = look_up(process, memory, fd, Buffer::new(path_ptr, path_len), last)?.resolved;
-    let inode = inode_to_open(process, &resolved, how, can_read, can_write)?;
-    if let Content::Device(Device::Pipe) = process.kernel.files.inode(inode).content {
-        let end = process.kernel.files.pipes.open(inode, can_read, can_write);
-        return memory.write_u32(fd_ptr, process.descriptors.add(Descriptor::Pipe(end.into())));
-    }
-    let flags = u16::try_from(flags).map_err(|_| Errno::Invalid)?;
-    let open = process.kernel.files.open(inode, [can_read, can_write], flags);
-    memory.write_u32(fd_ptr, process.descriptors.add(Descriptor::Open(open)))
+    let resolved = look_up(process, memory, fd, path, last)?.resolved;
+    let inode = match resolved.inode {
+        Some(inode) => {
+            check_and_truncate(process, inode, oflags, access)?;
+            inode
+        }
+        None if oflags & O_CREAT != 0 => create_file(process, &resolved)?,
+        None => return Err(Errno::NoEntry.into()),
+    };
+
+    let descriptor = if let Content::Device(Device::Pipe) = process.kernel.files.inode(inode).content {
+        let end = process.kernel.files.pipes.open(inode, access.can_read, access.can_write);
+        Descriptor::Pipe(end.into())
+    } else {
+        let fdflags = u16::try_from(fdflags).map_err(|_| Errno::Invalid)?;
+        Descriptor::File(process.kernel.files.open(inode, access, fdflags))
+    };
+    memory.write_u32(fd_ptr, process.descriptors.add(descriptor))
 }
 
+fn create_file(process: &mut Process, resolved: &ResolvedPath) -> SyscallResult<InodeId> {
+    process.kernel.files.check_access(resolved.folder, W_OK)?;
+    let inode = process.kernel.create_file(resolved)?;
+    apply_create_mode(process, resolved, inode)?;
+    Ok(inode)
+}
+
+/// Checks that the program can open an existing inode, and applies `O_TRUNC`.
+fn check_and_truncate(process: &mut Process, id: InodeId, oflags: u32, access: AccessMode) -> SyscallResult {
+    if oflags & O_CREAT != 0 && oflags & O_EXCL != 0 {
+        return Err(Errno::Exists.into());
+    }
+
+    // The kind of the inode must fit the flags.
+    let inode = process.kernel.files.inode(id);
+    let wants_folder = oflags & O_DIRECTORY != 0;
+    let wants_file = oflags & (O_CREAT | O_TRUNC) != 0 && !process.kernel.quirks.folders_accept_create;
+    match inode.content {
+        // A lookup ends at a symbolic link only with `O_NOFOLLOW`, for which Linux returns `ELOOP`.
+        Content::Link(_) => return Err(Errno::TooManyLinks.into()),
+        Content::Device(Device::Terminal) => return Err(Errno::NoAddress.into()),
+        Content::File { .. } | Content::Device(Device::Pipe) if wants_folder => return Err(Errno::NotFolder.into()),
+        Content::File { .. } if inode.is_socket() => return Err(Errno::NoAddress.into()),
+        Content::Folder { .. } if wants_file || (access.can_write && !wants_folder) => {
+            return Err(Errno::IsFolder.into());
+        }
+        _ => {}
+    }
+
+    let truncates = oflags & O_TRUNC != 0 && matches!(inode.content, Content::File { .. });
+    if access.can_read {
+        process.kernel.files.check_access(id, R_OK)?;
+    }
+    if access.can_write || truncates {
+        process.kernel.files.check_access(id, W_OK)?;
+    }
+    if truncates {
+        process.kernel.resize(id, 0)?;
+    }
+    Ok(())
+}
+
+/// Implements `readlinkat`. A target that exceeds the buffer is cut off.
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
 pub(super) fn path_readlink(
     process: &mut Process,
@@ -256,11 +310,12 @@ pub(super) fn path_readlink(
     buf_len: u32,
     bufused_ptr: GuestPtr,
 ) -> SyscallResult {
-    let inode = find(process, memory, fd, Buffer::new(path_ptr, path_len), 0)?.inode()?;
+    let inode = resolve_existing(process, memory, fd, Buffer::new(path_ptr, path_len), SYMLINK_NOFOLLOW)?.inode()?;
     let Content::Link(target) = &process.kernel.files.inode(inode).content else { return Err(Errno::Invalid.into()) };
-    let part = &target.as_bytes()[..target.len().min(buf_len as usize)];
-    memory.write(buf_ptr, part)?;
-    memory.write_u32(bufused_ptr, u32::try_from(part.len()).map_err(|_| Errno::Invalid)?)
+
+    let len = target.len().min(buf_len as usize);
+    memory.write(buf_ptr, &target.as_bytes()[..len])?;
+    memory.write_len(bufused_ptr, len)
 }
 
 pub(super) fn path_remove_directory(
@@ -270,9 +325,10 @@ pub(super) fn path_remove_directory(
     path_ptr: GuestPtr,
     path_len: u32,
 ) -> SyscallResult {
-    remove(process, memory, fd, Buffer::new(path_ptr, path_len), true)
+    remove(process, memory, fd, Buffer::new(path_ptr, path_len), EntryKind::Folder)
 }
 
+/// Implements `renameat`.
 #[allow(clippy::too_many_arguments, reason = "WASI defines the arguments")]
 pub(super) fn path_rename(
     process: &mut Process,
@@ -287,17 +343,21 @@ pub(super) fn path_rename(
     process.kernel.before_rename_or_unlink()?;
     let old = look_up(process, memory, fd, Buffer::new(path_ptr, path_len), LastComponent::Name)?;
     let new = look_up(process, memory, new_fd, Buffer::new(new_path_ptr, new_path_len), LastComponent::Name)?;
-    if old.is_dots() || new.is_dots() {
+
+    if old.ends_in_dots() || new.ends_in_dots() {
         return Err(Errno::Busy.into());
     }
-    if !process.kernel.files.is_folder(old.resolved.inode()?) && (old.has_slash || new.has_slash) {
+    let is_folder = process.kernel.files.is_folder(old.resolved.inode()?);
+    if !is_folder && (old.has_trailing_slash || new.has_trailing_slash) {
         return Err(Errno::NotFolder.into());
     }
-    process.kernel.files.check_access(old.resolved.folder, WRITE)?;
-    process.kernel.files.check_access(new.resolved.folder, WRITE)?;
+    process.kernel.files.check_access(old.resolved.folder, W_OK)?;
+    process.kernel.files.check_access(new.resolved.folder, W_OK)?;
+
     process.kernel.rename(&old.resolved, &new.resolved)
 }
 
+/// Implements `symlinkat`.
 pub(super) fn path_symlink(
     process: &mut Process,
     memory: &mut Memory<'_>,
@@ -307,9 +367,9 @@ pub(super) fn path_symlink(
     path_ptr: GuestPtr,
     path_len: u32,
 ) -> SyscallResult {
-    let resolved = find_free(process, memory, fd, Buffer::new(path_ptr, path_len), false)?;
+    let resolved = resolve_new(process, memory, fd, Buffer::new(path_ptr, path_len), EntryKind::NonFolder)?;
     let target = memory.read_str(target_ptr, target_len)?;
-    process.kernel.create_link(&resolved, target)
+    process.kernel.create_symlink(&resolved, target)
 }
 
 pub(super) fn path_unlink_file(
@@ -320,5 +380,5 @@ pub(super) fn path_unlink_file(
     path_len: u32,
 ) -> SyscallResult {
     process.kernel.before_rename_or_unlink()?;
-    remove(process, memory, fd, Buffer::new(path_ptr, path_len), false)
+    remove(process, memory, fd, Buffer::new(path_ptr, path_len), EntryKind::NonFolder)
 }

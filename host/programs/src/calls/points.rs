@@ -26,14 +26,14 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
          ready: u32,
          timer: u64| {
             let (memory, process) = memory_and_process(&mut caller);
-            let (task, site) = (process.id_prefix() | task, process.site(site));
+            let (task, site) = (process.id_prefix() | task, process.unique_site(site));
             let object = if object == 0 { 0 } else { process.id_prefix() | object };
             let (action, others_are_ready) =
                 (memory.read(GuestPtr::new(action_ptr), action_len).unwrap_or_default(), ready != 0);
             let is_due = timer != 0 && process.kernel.may_be_due(Nanos::new(timer));
             let is_contended = others_are_ready || is_due;
             let now = process.kernel.clock.has_peeks.then_some(process.kernel.clock.now);
-            let decision = process.kernel.interrupter.reach(Point {
+            let decision = process.kernel.interrupter.reach_go_point(Point {
                 task,
                 site,
                 object,
@@ -58,13 +58,13 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
             ]
             .map(Result::unwrap_or_default);
             let of_loop = process.loops.frame(name, file, line);
-            u32::from(of_loop.unwrap_or_else(|| process.kernel.interrupter.frame(name, file, line)))
+            u32::from(of_loop.unwrap_or_else(|| process.kernel.interrupter.add_frame(name, file, line)))
         },
     )?;
     linker.func_wrap(RAFTBOX, "resumed", |mut caller: Caller<'_>, task: u64| {
         let process = caller.data_mut();
         let task = process.id_prefix() | task;
-        process.kernel.interrupter.resumed(task);
+        process.kernel.interrupter.note_resumed(task);
     })?;
     linker.func_wrap(RAFTBOX, "delay", |caller: Caller<'_>| caller.data().kernel.interrupter.delay.as_nanos())?;
     Ok(())

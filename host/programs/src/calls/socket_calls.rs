@@ -1,9 +1,8 @@
 //! The system calls of `linux/arm64` on sockets, with its numbers and structures. None of them waits: `calls_sockets.go` repeats a call.
 
 use super::abi::{Caller, RAFTBOX, memory_and_process, running_test, to_value_or_errno};
-use super::paths::WRITE;
 use crate::errno::{Errno, SyscallResult};
-use crate::files::{CURRENT, Descriptor, LastComponent, ROOT, SOCKET};
+use crate::files::{AT_FDCWD, Descriptor, LastComponent, ROOT, S_IFSOCK, W_OK};
 use crate::memory::{Buffer, GuestPtr, Memory};
 use crate::net::Stack;
 use crate::net::sockets::{Family, Kind, Name, Path, TIMEOUTS};
@@ -131,7 +130,7 @@ impl Call<'_> {
         if text.first().is_none_or(|first| *first == 0) {
             return Ok(name);
         }
-        let (base, folder) = match self.process.descriptors.open(CURRENT) {
+        let (base, folder) = match self.process.descriptors.file(AT_FDCWD) {
             _ if text[0] == b'/' => (ROOT, ""),
             Ok(current) => (current.inode, "."),
             Err(_) => (ROOT, self.memory.read_str(self.folder.ptr, self.folder.len)?),
@@ -144,11 +143,11 @@ impl Call<'_> {
             .resolved;
         *inode = Some(match resolved.inode {
             Some(_) if creates => return Err(Errno::AddressInUse.into()),
-            Some(file) => kernel.files.check_access(file, WRITE).map(|()| file)?,
+            Some(file) => kernel.files.check_access(file, W_OK).map(|()| file)?,
             None if creates => {
-                kernel.files.check_access(resolved.folder, WRITE)?;
+                kernel.files.check_access(resolved.folder, W_OK)?;
                 let (file, rights) = (kernel.create_file(&resolved)?, u16::try_from(0o777 & !self.umask));
-                kernel.set_mode(file, Some(&resolved), SOCKET | rights.unwrap_or_default()).map(|()| file)?
+                kernel.set_mode(file, Some(&resolved), S_IFSOCK | rights.unwrap_or_default()).map(|()| file)?
             }
             None => return Err(Errno::NoEntry.into()),
         });
@@ -380,7 +379,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
                 feature: "socket",
             };
             let (result, feature) = (call.run(number, GuestPtr::new(arguments_ptr)), call.feature);
-            caller.data_mut().kernel.drop_parcels();
+            caller.data_mut().kernel.close_undelivered_descriptors();
             if result == Err(Errno::NotSupported.into()) {
                 let test = running_test(&caller);
                 drop(caller.data_mut().kernel.console.refuse(feature, test.as_deref()));

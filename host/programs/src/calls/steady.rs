@@ -24,7 +24,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
     })?;
     linker.func_wrap(RAFTBOX, "read_clocks", |mut caller: Caller<'_>, site: u64, times_ptr: u32| {
         let (mut memory, process) = memory_and_process(&mut caller);
-        let Some(is_logger) = process.kernel.interrupter.sites.is_logger(process.site(site)) else {
+        let Some(is_logger) = process.kernel.interrupter.sites.is_logger(process.unique_site(site)) else {
             return Ok(UNKNOWN_READER);
         };
         let Some(now) = process.kernel.clock.peek(is_logger) else { return Ok(STALE) };
@@ -37,7 +37,7 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
         "site",
         |mut caller: Caller<'_>, site: u64, name_ptr: u32, name_len: u32, line: u32| {
             let (memory, process) = memory_and_process(&mut caller);
-            let site = process.site(site);
+            let site = process.unique_site(site);
             process.kernel.interrupter.sites.name(
                 site,
                 memory.read_str(GuestPtr::new(name_ptr), name_len).unwrap_or_default(),

@@ -42,7 +42,7 @@ fn stream_flags(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> S
     let [read, write, both, nonblocking] = [0, 1, 2, 0x800];
     let descriptor = descriptors.get(fd)?;
     let access = match descriptor {
-        Descriptor::Open(_) => return Err(Errno::Invalid.into()),
+        Descriptor::File(_) => return Err(Errno::Invalid.into()),
         Descriptor::Input => read,
         Descriptor::Output => write,
         Descriptor::Pipe(end) => u32::from(end.writes) << u32::from(end.reads),
@@ -72,8 +72,8 @@ fn poll_events(Process { kernel, descriptors, .. }: &mut Process, fd: u32) -> u3
 
 /// Writes as much of the path of an open folder as fits, and returns its length.
 fn folder_path(process: &mut Process, memory: &mut Memory<'_>, fd: u32, buffer: Buffer) -> SyscallResult<u32> {
-    let (folder, files) = (process.descriptors.open(fd)?.inode, &process.kernel.files);
-    if files.inode(folder).names == 0 {
+    let (folder, files) = (process.descriptors.file(fd)?.inode, &process.kernel.files);
+    if files.inode(folder).link_count == 0 {
         return Err(Errno::NoEntry.into());
     }
     let path = files.path_of_folder(folder);

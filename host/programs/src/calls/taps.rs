@@ -17,8 +17,10 @@ pub(super) fn define(linker: &mut Linker<Process>) -> wasmtime::Result<()> {
                 data_len.try_into().map(|len| memory.read(GuestPtr::new(data_ptr), len)),
             );
             match data {
-                Ok(Ok(data)) => process.kernel.fact(process.pid, &format!("{text} hash={:x}", raftbox_abi::hash(data))),
-                _ => process.kernel.fact(process.pid, text),
+                Ok(Ok(data)) => {
+                    process.kernel.record_fact(process.pid, &format!("{text} hash={:x}", raftbox_abi::hash(data)));
+                }
+                _ => process.kernel.record_fact(process.pid, text),
             }
         },
     )?;

@@ -1,4 +1,19 @@
-//! The functions by which the [threads](crate::schedule::threads) of a Rust program start, wait and reach their points.
+//! The calls by which the threads of a Rust program start, wait, switch and end.
+//!
+//! One thread runs at a time. [`Threads`](crate::schedule::threads::Threads) has the queues, and this file does the
+//! switches. A thread enters a queue, chooses its successor, and suspends inside its call. It does so for three
+//! reasons:
+//!
+//! - It *blocks*: it waits for a futex, a descriptor, the disk or a time.
+//! - The seed *interrupts* it at a *point*: a call in its source that uses a lock or another atomic value.
+//! - raftbox *pauses* its busy loop, because virtual time would not pass otherwise. A loop is counted in *rounds*. A
+//!   round is a futex wait or a *slice*, which is a fixed number of atomic operations and polls.
+//!
+//! After a deadlock or a timeout, the threads are *stuck*. Only a running thread can see its stack, so each one is
+//! resumed once more to add itself to a report.
+//!
+//! In a `Result<SyscallResult>`, the outer error is one of wasmtime. `to_errno` turns an ending in the inner one into a
+//! trap, which stops the program.
 
 use super::abi::{Caller, RAFTBOX, WASI, memory_and_process, record_stack, to_errno};
 use super::loops;
@@ -13,28 +28,29 @@ use crate::process::Process;
 use crate::process::fibers;
 use crate::rewrite::call_sites::AFTER;
 use crate::schedule::interrupt::{Decision, Point, RETURN};
-use crate::schedule::loops::{Pause, Round, place};
+use crate::schedule::loops::{Pause, Round, format_location};
 use crate::schedule::threads::WaitFor;
 use raftbox_scenario::schedule::Variation;
 use raftbox_sim::stacks::CallKind;
 use wasmtime::{Linker, Result, WasmBacktrace};
 
-/// The time that a thread pauses after a *slice* of time without a wait. A slice is a fixed number of atomic operations and
-/// polls. So time passes while a loop polls a value.
-const SLICE: Nanos = Nanos::from_micros(200);
+/// The shortest pause after a slice without a wait. So time passes while a loop polls a value.
+const SLICE_PAUSE: Nanos = Nanos::from_micros(200);
 
-/// Chooses the next thread. If all wait, time passes, or other programs run.
-async fn choose(caller: &mut Caller<'_>) -> Result<SyscallResult> {
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum RoundKind {
+    Slice,
+    FutexWait,
+}
+
+/// Chooses the next thread, or finds that the threads are stuck. While all wait, time passes, or other programs run.
+async fn schedule_next_thread(caller: &mut Caller<'_>) -> Result<SyscallResult> {
     caller.data_mut().wake_threads();
-    while !caller.data().threads.are_stuck() && !caller.data_mut().threads.choose() {
-        let is_over = |process: &mut Process| {
-            process.wake_threads();
-            process.threads.is_stale = true;
-            process.threads.has_ready()
-        };
-        match wait_until(caller, caller.data().threads.alarm(), is_over).await? {
+    while !caller.data().threads.are_stuck() && !caller.data_mut().threads.choose_next() {
+        let next_alarm = caller.data().threads.next_alarm();
+        match wait_until(caller, next_alarm, poll_for_ready_thread).await? {
             Err(SyscallError::Ended(ending @ (Ending::Deadlock | Ending::Timeout))) => {
-                caller.data_mut().threads.give_up(ending);
+                caller.data_mut().threads.begin_stuck_report(ending);
             }
             Err(error) => return Ok(Err(error)),
             Ok(()) => {}
@@ -43,143 +59,222 @@ async fn choose(caller: &mut Caller<'_>) -> Result<SyscallResult> {
     Ok(Ok(()))
 }
 
-/// Adds the running thread to the report on stuck threads. Returns the end of the program after the last one.
-fn describe(caller: &mut Caller<'_>) -> SyscallResult {
+/// Wakes the threads whose wait is over. Returns whether any thread is ready.
+fn poll_for_ready_thread(process: &mut Process) -> bool {
+    process.wake_threads();
+    // Input can arrive before the next check, so that one must poll the descriptors again.
+    process.threads.needs_poll = true;
+    process.threads.has_ready()
+}
+
+/// Adds the running thread to the report on stuck threads, and chooses the next one that the report lacks.
+///
+/// After the last thread, this prints the report and returns the ending of the program.
+fn report_stuck_thread(caller: &mut Caller<'_>) -> SyscallResult {
     let stack = WasmBacktrace::force_capture(&*caller);
     let (memory, process) = memory_and_process(caller);
-    let Some((text, ending)) = process.threads.describe(&stack, &memory) else { return Ok(()) };
+    let Some((text, ending)) = process.threads.add_to_stuck_report(&stack, &memory) else { return Ok(()) };
     process.kernel.console.explain(&text);
     Err(SyscallError::Ended(ending))
 }
 
-/// Lets other threads run. The running one has put itself into a queue.
-async fn give_way(caller: &mut Caller<'_>) -> Result<SyscallResult> {
-    let own = caller.data().threads.running();
-    let mut result = choose(caller).await?;
+/// Lets other threads run, and returns when the calling thread is chosen again. It must be in a queue already.
+async fn run_other_threads(caller: &mut Caller<'_>) -> Result<SyscallResult> {
+    let this_thread = caller.data().threads.running();
+    let mut result = schedule_next_thread(caller).await?;
     while result.is_ok() {
-        if caller.data().threads.running() != own {
-            fibers::switch(caller, own).await?;
+        if caller.data().threads.running() != this_thread {
+            fibers::switch(caller, this_thread).await?;
         }
         if !caller.data().threads.are_stuck() {
             break;
         }
-        result = describe(caller);
+        // This thread runs only for the report, and must not return to the program.
+        result = report_stuck_thread(caller);
     }
     Ok(result)
 }
 
-/// Lets the running thread wait.
+/// Blocks the running thread until an event, or at most until a time.
 pub(super) async fn block(caller: &mut Caller<'_>, event: WaitFor, until: Nanos) -> Result<SyscallResult> {
+    // A replay that explains a failure has a `witness`, and needs to know where each thread waits.
     let stack = caller.data().witness.as_ref().map(|_| WasmBacktrace::force_capture(&*caller));
     let (memory, process) = memory_and_process(caller);
     process.threads.current_mut().last_wait = stack.map(|stack| (process.kernel.clock.now, stack));
+
+    // Only a wait for a futex without a timeout can complete a deadlock of locks.
     let may_close_cycle = matches!(event, WaitFor::Futex(_)) && until == NEVER;
     process.threads.block(event, until);
     if may_close_cycle {
         process.threads.look_for_cycle(&memory);
     }
-    give_way(caller).await
+    run_other_threads(caller).await
 }
 
-/// Lets the running thread stand still for a time, or until all others wait.
-async fn pause(caller: &mut Caller<'_>, time: Nanos) -> Result<u32> {
+/// Suspends the running thread for a duration. With zero, it only lets the ready threads go first. Returns an errno.
+async fn pause(caller: &mut Caller<'_>, duration: Nanos) -> Result<u32> {
     let process = caller.data_mut();
-    if time == Nanos::ZERO {
-        process.threads.hold();
+    if duration == Nanos::ZERO {
+        process.threads.preempt();
     } else {
-        process.threads.pause(process.kernel.clock.now.saturating_add(time));
+        process.threads.pause(process.kernel.clock.now.saturating_add(duration));
     }
-    let result = give_way(caller).await?;
+    let result = run_other_threads(caller).await?;
     to_errno(result, caller.data_mut())
 }
 
-/// Ends a [round](crate::schedule::loops) of the running thread: a slice of time or a futex wait. Pauses the thread if it owes time.
-async fn end_round(caller: &mut Caller<'_>, is_slice: bool) -> Result<()> {
+/// Ends a round of the running thread, and pauses the thread for the time that its work
+/// [costs](crate::schedule::loops).
+async fn end_round(caller: &mut Caller<'_>, kind: RoundKind) -> Result<()> {
     let process = caller.data_mut();
-    let (alarm, guesses_waiting_loops) = (process.threads.own_alarm(), process.kernel.schedule().guesses_waiting_loops);
-    let slice = if guesses_waiting_loops { Nanos::new(v0_1_4::SLICE_PAUSE) } else { SLICE };
-    let mut time = if is_slice { slice } else { Nanos::ZERO };
-    if process.threads.count_round()
-        && !process.kernel.quirks.no_thread_loop_pauses
-        && (!guesses_waiting_loops || alarm != NEVER || process.kernel.machine.is_some())
-    {
+    let alarm = process.threads.next_program_alarm();
+    let has_old_rules = process.kernel.schedule().guesses_waiting_loops;
+    let mut duration = match kind {
+        RoundKind::Slice if has_old_rules => Nanos::new(v0_1_4::SLICE_PAUSE),
+        RoundKind::Slice => SLICE_PAUSE,
+        RoundKind::FutexWait => Nanos::ZERO,
+    };
+
+    // A long loop also pays for its instructions. By the rules of release 0.1.4, it does so only if it can be waiting
+    // for something: a timer, or a message in a cluster.
+    let is_long_loop = process.threads.count_round();
+    let may_be_waiting = alarm != NEVER || process.kernel.machine.is_some();
+    if is_long_loop && !process.kernel.quirks.no_thread_loop_pauses && (!has_old_rules || may_be_waiting) {
         let until_event = alarm.saturating_sub(process.kernel.clock.now);
-        let Pause { nanos, wants_place } = loops::pause(caller, Round { is_slice, until_event, reads_clock: false })?;
-        if wants_place {
-            let (stack, process) = (WasmBacktrace::force_capture(&*caller), caller.data_mut());
-            let lines = process.threads.call_sites.iter().flat_map(|call_sites| call_sites.lines(&stack));
-            let warned = process.kernel.warn_of_loop(place(&Vec::from_iter(lines)));
-            to_errno(warned, process)?;
+        let round = Round { is_slice: kind == RoundKind::Slice, until_event, reads_clock: false };
+        let Pause { nanos, wants_location } = loops::pause_after_round(caller, round)?;
+        if wants_location {
+            warn_of_loop(caller)?;
         }
         caller.data_mut().threads.current_mut().is_looping |= nanos > Nanos::ZERO;
-        time = time.max(nanos);
+        duration = duration.max(nanos);
     }
-    if time > Nanos::ZERO {
+
+    if duration > Nanos::ZERO {
         caller.data_mut().loops.start_anew();
-        pause(caller, time).await?;
+        pause(caller, duration).await?;
         caller.data_mut().threads.end_pause();
         loops::resume(caller)?;
     }
     Ok(())
 }
 
-/// Interrupts the running thread, as its last point has decided.
+/// Reports the source lines of the running thread's loop to the user.
+fn warn_of_loop(caller: &mut Caller<'_>) -> Result<()> {
+    let location = format_location(&stack_lines(caller));
+    let result = caller.data_mut().kernel.warn_of_loop(location);
+    to_errno(result, caller.data_mut()).map(drop)
+}
+
+/// Returns the source lines on the stack of the running thread, the innermost first.
+fn stack_lines(caller: &Caller<'_>) -> Vec<String> {
+    let stack = WasmBacktrace::force_capture(caller);
+    let call_sites = caller.data().threads.call_sites.as_ref();
+    call_sites.map(|call_sites| call_sites.lines(&stack)).unwrap_or_default()
+}
+
+/// Carries out the interruption that was decided at the running thread's last point.
 pub(super) async fn interrupt(caller: &mut Caller<'_>) -> Result<()> {
-    let (task, delay) = (caller.data().threads.running(), caller.data().kernel.interrupter.delay);
+    let task = caller.data().threads.running();
+    let delay = caller.data().kernel.interrupter.delay;
     pause(caller, delay).await?;
-    caller.data_mut().kernel.interrupter.resumed(task.into());
+    caller.data_mut().kernel.interrupter.note_resumed(task.into());
     Ok(())
 }
 
-/// Returns whether the running thread is interrupted at a call site. `object` is the first atomic value that the call uses.
-fn point(caller: &mut Caller<'_>, object: u32, site: u32) -> Option<bool> {
+/// Decides whether the running thread is interrupted at a point.
+///
+/// `object` is the address of the first atomic value that the call uses. `site_number` identifies the call site. It has
+/// the bit [`AFTER`] if the point is the first one after that call has returned.
+fn should_interrupt(caller: &mut Caller<'_>, object: u32, site_number: u32) -> bool {
     let process = caller.data_mut();
     let interrupter = &process.kernel.interrupter;
     if !interrupter.is_active() || interrupter.is_muted || !process.threads.current_mut().pass_point() {
-        return None;
+        return false;
     }
+
+    // The decision depends on which other threads could run.
     process.wake_threads();
-    let call_sites = process.threads.call_sites.clone()?;
-    let is_after = site & AFTER != 0;
-    let (site, task) = (call_sites.site(site & !AFTER)?, process.threads.running());
-    let (others_are_ready, is_contended) = (process.threads.has_ready(), process.threads.is_contended());
-    // `now` lets the interrupter delay this thread while time passes. A delay is useless until a second thread has reached a point.
-    let now = process.threads.reach_point().then_some(process.kernel.clock.now);
-    let action = if is_after { RETURN } else { call_sites.text(site.action) }.as_bytes();
-    let key = site.key ^ u64::from(is_after);
-    let point =
-        Point { task: task.into(), site: key, object: object.into(), action, others_are_ready, is_contended, now };
-    let mut place = String::new();
+    let Some(call_sites) = process.threads.call_sites.clone() else { return false };
+    let Some(site) = call_sites.site(site_number & !AFTER) else { return false };
+    let is_after = site_number & AFTER != 0;
+    let action = if is_after { RETURN } else { call_sites.text(site.action) };
+
+    // A delay, during which time passes, is useless until a second thread has reached a point.
+    let may_be_delayed = process.threads.reach_point();
+    let point = Point {
+        task: process.threads.running().into(),
+        site: site.key ^ u64::from(is_after),
+        object: object.into(),
+        action: action.as_bytes(),
+        others_are_ready: process.threads.has_ready(),
+        is_contended: process.threads.is_contended(),
+        now: may_be_delayed.then_some(process.kernel.clock.now),
+    };
+
+    // A story lists the points for the user. For a point in a library, it shows the user's line that led there.
+    let mut location = String::new();
     if process.kernel.interrupter.records_story() {
         let name = process.threads.current_mut().name.clone();
-        process.kernel.interrupter.name(task.into(), name);
-        let own = (!site.is_own).then(|| call_sites.own_call(&WasmBacktrace::force_capture(&*caller))).flatten();
-        place = call_sites.line(own.unwrap_or(site));
+        process.kernel.interrupter.set_task_name(point.task, name);
+        let user_site =
+            if site.is_own { Some(site) } else { call_sites.own_call(&WasmBacktrace::force_capture(&*caller)) };
+        location = call_sites.line(user_site.unwrap_or(site));
     }
-    Some(caller.data_mut().kernel.interrupter.decide(point, place) == Decision::Interrupt)
+    caller.data_mut().kernel.interrupter.decide(point, location) == Decision::Interrupt
 }
 
-fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
-    linker.func_wrap_async(RAFTBOX, "futex_wait", |mut caller: Caller<'_>, (futex_ptr, time): (u32, i64)| {
-        Box::new(async move {
-            let until = u64::try_from(time)
-                .map_or(NEVER, |time| caller.data().kernel.clock.alarm(MONOTONIC, Nanos::new(time), false));
-            let result = block(&mut caller, WaitFor::Futex(GuestPtr::new(futex_ptr)), until).await?;
-            to_errno(result, caller.data_mut())?;
-            let is_timed_out = caller.data_mut().threads.current_mut().is_timed_out;
-            end_round(&mut caller, false).await.map(|()| u32::from(is_timed_out))
-        })
+/// Waits for a futex, for ever if the timeout is negative. Returns 1 after a timeout, and 0 otherwise.
+async fn futex_wait(caller: &mut Caller<'_>, futex_ptr: GuestPtr, timeout_nanos: i64) -> Result<u32> {
+    let until = match u64::try_from(timeout_nanos) {
+        Ok(nanos) => caller.data().kernel.clock.alarm(MONOTONIC, Nanos::new(nanos), false),
+        Err(_) => NEVER,
+    };
+    let result = block(caller, WaitFor::Futex(futex_ptr), until).await?;
+    to_errno(result, caller.data_mut())?;
+
+    // Read the flag first, because a pause at the end of the round overwrites it.
+    let is_timed_out = caller.data_mut().threads.current_mut().is_timed_out;
+    end_round(caller, RoundKind::FutexWait).await?;
+    Ok(u32::from(is_timed_out))
+}
+
+/// Removes the running thread, and chooses its successor. `fibers` does the switch after this call has returned.
+async fn exit_thread(caller: &mut Caller<'_>) -> Result<()> {
+    caller.data_mut().threads.remove_running();
+    let mut result = schedule_next_thread(caller).await?;
+    if result.is_ok() && caller.data().threads.are_stuck() {
+        result = report_stuck_thread(caller);
+    }
+    to_errno(result, caller.data_mut()).map(drop)
+}
+
+/// Ends the program, because the running thread has overflowed its stack.
+fn trap_on_stack_overflow(mut caller: Caller<'_>) -> Result<()> {
+    let threads = &caller.data().threads;
+    let mut text = threads.full_name(threads.running()) + " has overflowed its stack";
+    for line in stack_lines(&caller) {
+        text += "\n    ";
+        text += &line;
+    }
+    to_errno(Err(SyscallError::Ended(Ending::Trap(text))), caller.data_mut()).map(drop)
+}
+
+/// Defines the calls in which a thread can suspend.
+fn define_suspending_calls(linker: &mut Linker<Process>) -> Result<()> {
+    linker.func_wrap_async(RAFTBOX, "futex_wait", |mut caller: Caller<'_>, (futex_ptr, timeout): (u32, i64)| {
+        Box::new(async move { futex_wait(&mut caller, GuestPtr::new(futex_ptr), timeout).await })
     })?;
     linker.func_wrap_async(RAFTBOX, "interrupted", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move { interrupt(&mut caller).await })
     })?;
     linker.func_wrap_async(RAFTBOX, "slice", |mut caller: Caller<'_>, (): ()| {
         Box::new(async move {
-            if caller.data_mut().threads.current_mut().end_slice() {
-                end_round(&mut caller, true).await
-            } else {
-                Ok(())
+            let was_busy = caller.data_mut().threads.current_mut().end_slice();
+            if was_busy {
+                end_round(&mut caller, RoundKind::Slice).await?;
             }
+            Ok(())
         })
     })?;
     linker.func_wrap_async(WASI, "sched_yield", |mut caller: Caller<'_>, (): ()| {
@@ -189,22 +284,17 @@ fn define_waiting(linker: &mut Linker<Process>) -> Result<()> {
         })
     })?;
     linker.func_wrap_async(RAFTBOX, "leave", |mut caller: Caller<'_>, (): ()| {
-        Box::new(async move {
-            caller.data_mut().threads.leave();
-            let mut result = choose(&mut caller).await?;
-            if result.is_ok() && caller.data().threads.are_stuck() {
-                result = describe(&mut caller);
-            }
-            to_errno(result, caller.data_mut()).map(drop)
-        })
+        Box::new(async move { exit_thread(&mut caller).await })
     })?;
     Ok(())
 }
 
-/// Defines the functions. Some take the place of those for a program without threads.
+/// Defines all calls of threads. `sched_yield` replaces the one for a program without threads.
 pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
     linker.allow_shadowing(true);
-    define_waiting(linker)?;
+    define_suspending_calls(linker)?;
+
+    // A thread starts, and describes itself for the reports on overflows and deadlocks.
     linker.func_wrap("wasi", "thread-spawn", |mut caller: Caller<'_>, argument: u32| {
         let Process { threads, choices, .. } = caller.data_mut();
         threads.spawn(argument, choices)
@@ -220,25 +310,23 @@ pub(super) fn define(linker: &mut Linker<Process>) -> Result<()> {
         process.threads.current_mut().name =
             memory.read_str(GuestPtr::new(name_ptr), name_len).unwrap_or_default().into();
     })?;
-    linker.func_wrap(RAFTBOX, "futex_wake", |mut caller: Caller<'_>, futex_ptr: u32, most: u32| {
+    linker.func_wrap(RAFTBOX, "overflow", trap_on_stack_overflow)?;
+
+    linker.func_wrap(RAFTBOX, "futex_wake", |mut caller: Caller<'_>, futex_ptr: u32, max_count: u32| {
         let Process { threads, choices, .. } = caller.data_mut();
-        threads.notify(GuestPtr::new(futex_ptr), most, choices)
+        threads.wake_futex(GuestPtr::new(futex_ptr), max_count, choices)
     })?;
+
+    // This call only decides. If it returns 1, the thread calls `interrupted`.
     linker.func_wrap(RAFTBOX, "thread_point", |mut caller: Caller<'_>, object: u32, site: u32| {
         record_stack(&mut caller, CallKind::Library);
-        u32::from(point(&mut caller, object, site) == Some(true))
+        u32::from(should_interrupt(&mut caller, object, site))
     })?;
+
+    // A library asks whether to show a legal but rare behaviour now.
     linker.func_wrap(RAFTBOX, "is_unusual", |mut caller: Caller<'_>, number: u32| {
         let kind = Variation::ALL.get(number as usize);
         u32::from(kind.is_some_and(|kind| caller.data_mut().kernel.unusual.happens(*kind)))
-    })?;
-    linker.func_wrap(RAFTBOX, "overflow", |mut caller: Caller<'_>| {
-        let (stack, threads) = (WasmBacktrace::force_capture(&caller), &caller.data().threads);
-        let lines = threads.call_sites.iter().flat_map(|call_sites| call_sites.lines(&stack));
-        let text = lines.fold(threads.full_name(threads.running()) + " has overflowed its stack", |text, line| {
-            text + "\n    " + &line
-        });
-        to_errno(Err(SyscallError::Ended(Ending::Trap(text))), caller.data_mut()).map(drop)
     })?;
     Ok(())
 }

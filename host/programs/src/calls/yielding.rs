@@ -34,7 +34,7 @@ pub(super) async fn wait_until(
     assert!(caller.data().kernel.clock.now >= before, "the clock does not run backward in a wait");
     caller.data_mut().kernel.family.note_progress();
     if caller.data().kernel.clock.now > before {
-        caller.data_mut().threads.waits += 1;
+        caller.data_mut().threads.idle_periods += 1;
         let unused = caller.get_fuel()?;
         caller.data_mut().work.count_used(unused);
         let work = caller.data_mut().work.renew();
@@ -50,7 +50,7 @@ pub(super) async fn end_turn(caller: &mut Caller<'_>, until: Nanos) -> SyscallRe
     if let Some(witness) = &process.witness
         && let Some(waiters) = &mut *witness.stacks.waiters()
     {
-        *waiters = process.threads.waiters().unwrap_or_else(|| unwind::goroutines(memory.0));
+        *waiters = process.threads.waiters().unwrap_or_else(|| unwind::waiting_goroutines(memory.0));
     }
     process.yield_to_cluster(until).await
 }
