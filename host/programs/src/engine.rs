@@ -1,6 +1,28 @@
-//! An [`Engine`] for users' programs: WASI commands, such as servers in Go.
+//! Runs users' programs, such as servers in Go, as the nodes of a simulated cluster.
+//!
+//! The simulator sees an [`Engine`], and calls a node once for each input: a boot, a datagram, an alarm, a signal, or
+//! the disk's answer to a sync. That call is a *turn*. It lends the node a [`Turn`], which gives access to the
+//! simulated disk and network, and records the node's effects.
+//!
+//! A program has its own `main`, and does not return after an input. So it runs as a future, and the `Turn` reaches it
+//! through a shared slot, the *exchange*:
+//!
+//! ```text
+//! ProgramNode::call                              the program, suspended in a system call
+//!   puts the turn and the input into the slot
+//!   polls the future ──────────────────────────▶ takes both, and runs until it waits again
+//!   takes the turn, and returns it ◀──────────── puts the turn back
+//! ```
 //!
 //! A program that waits has a native stack, so its state cannot be copied. A branch of such a run begins at the start.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `simulated` | the machine below the kernel, which holds the turn |
+//! | `storage`, `sync_errors`, `damage` | its disk |
+//! | `addresses` | the IP addresses and names of the machines |
+//! | `arguments` | the placeholders in a program's arguments |
+//! | `lines` | cuts the output into lines |
 
 mod addresses;
 mod arguments;
@@ -29,13 +51,16 @@ use raftbox_sim::simulation::Simulation;
 use raftbox_sim::stacks::{Found, Stacks, Wanted};
 use raftbox_sim::world::injector::Injector;
 use raftbox_sim::world::turn::Turn;
-use simulated::{Exchange, Input, SharedExchange, Simulated};
+use simulated::{Exchange, Input, SharedExchange, SimulatedMachine};
 use std::rc::Rc;
 use std::task::Poll;
 
 /// Compiles the loop here, where the optimiser is on. `instances.rs` in `raftbox-sim` explains it.
 #[used]
 static LOOP: fn(&mut Simulation<Programs>) -> Result<(), Abort> = Simulation::run;
+
+const MICROS_PER_MILLI: u64 = 1_000;
+const NANOS_PER_SECOND: i64 = 1_000_000_000;
 
 /// A program with everything that its machines have in common.
 #[derive(Clone)]
@@ -60,15 +85,18 @@ impl Programs {
         Self { kinds: Rc::new(kinds), witnesses: Vec::new() }
     }
 
-    /// Does the same as [`Stacks::find`], for these programs.
+    /// Replays a run, and returns the call stacks of the wanted events, as [`Stacks::find`] does.
     ///
     /// # Errors
     /// If the engine failed.
     #[doc(hidden)]
     pub fn stacks(&self, wanted: &Wanted<'_>) -> Result<Found, Abort> {
         let stacks = Stacks::default();
-        let witness = |kind: &Kind| Some(Witness { stacks: stacks.clone(), unwinder: kind.program.unwinder()? });
-        let engine = Self { kinds: Rc::clone(&self.kinds), witnesses: self.kinds.iter().map(witness).collect() };
+        let mut witnesses = Vec::new();
+        for kind in self.kinds.iter() {
+            witnesses.push(kind.program.unwinder().map(|unwinder| Witness { stacks: stacks.clone(), unwinder }));
+        }
+        let engine = Self { kinds: Rc::clone(&self.kinds), witnesses };
         stacks.find(Rc::new(engine), wanted)
     }
 }
@@ -76,11 +104,11 @@ impl Programs {
 impl Engine<Turn> for Programs {
     type Node = ProgramNode;
 
-    fn node(&self, guest: usize) -> Result<ProgramNode, Abort> {
+    fn node(&self, kind_index: usize) -> Result<ProgramNode, Abort> {
         Ok(ProgramNode {
             kinds: Rc::clone(&self.kinds),
-            witness: self.witnesses.get(guest).cloned().flatten(),
-            kind: guest,
+            witness: self.witnesses.get(kind_index).cloned().flatten(),
+            kind_index,
             exchange: SharedExchange::default(),
             state: State::Off,
         })
@@ -101,96 +129,141 @@ pub fn address(node: NodeId) -> [u8; 4] {
     [10, 0, net, u8::try_from(number).unwrap_or(u8::MAX)]
 }
 
-/// A program, or the machine on which it has ended.
 enum State {
+    /// The machine has not booted yet, or it is down.
     Off,
-    Runs(Execution),
-    Ended(Box<Simulated>, Clock),
+    Running(Execution),
+    /// The program has exited, and its machine is still up. Its TCP finishes the old connections, and refuses new ones.
+    Exited(Box<SimulatedMachine>, Clock),
 }
 
 /// A machine with a program. Each turn lasts until the program waits.
 pub struct ProgramNode {
     kinds: Rc<Vec<Kind>>,
-    kind: usize,
+    /// The index of its own program in `kinds`.
+    kind_index: usize,
     witness: Option<Witness>,
     exchange: SharedExchange,
     state: State,
 }
 
 impl ProgramNode {
-    /// Starts the program. It takes the turn out of the exchange, unless it cannot start.
-    fn boot(&mut self, argument: &[u8]) -> Result<(), Abort> {
-        let Boot { node, voters, settings, .. } = Boot::decode(argument).expect("the world encodes boots");
-        let mut boot = ProgramBoot::decode(settings).ok_or_else(|| Abort("the scenario has no [program]".into()))?;
-        let Kind { program, settings } =
-            self.kinds.get(self.kind).ok_or_else(|| Abort("a node without a program boots".into()))?;
+    /// Creates the machine and the process. The machine takes the turn out of the exchange, unless this fails.
+    fn boot(&mut self, encoded_boot: &[u8]) -> Result<(), Abort> {
+        let Boot { node, voters, settings: encoded_scenario, .. } =
+            Boot::decode(encoded_boot).expect("the world encodes boots");
+        let mut scenario =
+            ProgramBoot::decode(encoded_scenario).ok_or_else(|| Abort("the scenario has no [program]".into()))?;
+        let kind = self.kinds.get(self.kind_index).ok_or_else(|| Abort("a node without a program boots".into()))?;
+
         let mut exchange = self.exchange.lock();
         let turn = exchange.turn.as_mut().expect("the turn has begun");
-        let (roster, seed) = (*turn.roster(), turn.random());
-        let millis_left = boot.healed.saturating_sub(turn.steady()).div_ceil(1_000);
-        boot.placeholders.push((FAULTS_LEFT.into(), format!("{millis_left}ms")));
-        let mut settings = arguments::fill(settings, node, turn.boot(), &boot, &roster);
-        let command = (boot.operator == Some(node)).then(|| Vec::from_iter(turn.command().map(str::to_owned)));
-        settings.args.extend(command.iter().flatten().cloned());
-        let addresses = Addresses::new(node, &voters, boot.operated.clone(), roster);
-        settings.hosts = addresses.names();
+        // The roster lists the current members of the cluster.
+        let roster = *turn.roster();
+        let seed = turn.random();
+
+        // Fill in the placeholders of the arguments. One of them is the time until the faults end.
+        let millis_left = scenario.healed.saturating_sub(turn.steady()).div_ceil(MICROS_PER_MILLI);
+        scenario.placeholders.push((FAULTS_LEFT.into(), format!("{millis_left}ms")));
+        let mut settings = arguments::fill(&kind.settings, node, turn.boot(), &scenario, &roster);
+
+        // The operator is the machine that changes the membership. Its program gets the command as further arguments.
+        let mut command = None;
+        if scenario.operator == Some(node) {
+            let words = Vec::from_iter(turn.command().map(str::to_owned));
+            settings.args.extend_from_slice(&words);
+            command = Some(words);
+        }
+
+        let addresses = Addresses::new(node, &voters, scenario.operated.clone(), roster);
+        settings.hosts = addresses.hosts_file();
         let hosts = addresses.machines.clone();
-        let mut process = Process::new(&settings, seed, Schedule::of_cluster(boot.seed).with(&boot.schedule))
-            .map_err(|stop| Abort(format!("cannot provide the files: {stop:?}")))?;
+        let schedule = Schedule::of_cluster(scenario.seed).with(&scenario.schedule);
+        let mut process = Process::new(&settings, seed, schedule)
+            .map_err(|error| Abort(format!("cannot provide the files: {error:?}")))?;
+
+        // Nothing can fail from here on, so the machine gets the turn.
         let turn = exchange.turn.take().expect("the turn has begun");
-        let later = boot.date_offset.saturating_mul(1_000_000_000);
-        let machine = Simulated::boot(turn, self.exchange.clone(), addresses, boot.disk, later, &mut process.kernel);
+        let date_offset = scenario.date_offset.saturating_mul(NANOS_PER_SECOND);
+        let machine = SimulatedMachine::boot(
+            turn,
+            self.exchange.clone(),
+            addresses,
+            scenario.disk,
+            date_offset,
+            &mut process.kernel,
+        );
         process.kernel.machine = Some(Box::new(machine));
-        process.kernel.interrupter.covers = false;
+        process.kernel.interrupter.records_coverage = false;
         process.witness.clone_from(&self.witness);
+
+        // Only a native program reads this. That is Rust code of the host, such as the built-in client.
         let native_boot = NativeBoot {
             version: settings.version,
-            scenario: boot,
+            scenario,
             number: arguments::number(node, &roster),
             nodes: voters,
             hosts,
             roster,
             command,
         };
-        self.state = State::Runs(program.start_in_cluster(process, native_boot));
+        self.state = State::Running(kind.program.start_in_cluster(process, native_boot));
         Ok(())
     }
 
-    /// Runs the program until it waits. The turn is then in the exchange again, unless the engine has failed.
-    fn go_on(&mut self) -> Result<Ended, Abort> {
-        let ended = match &mut self.state {
-            State::Off => return Ok(Ended::Returned),
-            State::Ended(machine, clock) => return Ok(end_of(machine.idle(clock), machine)),
-            State::Runs(execution) => match run_turn(execution) {
-                Poll::Pending => return Ok(Ended::Returned),
-                Poll::Ready(ended) => ended,
+    /// Runs the program until it waits or ends. The turn is then in the exchange again, unless the engine has failed.
+    fn run_until_wait(&mut self) -> Result<Ended, Abort> {
+        match &mut self.state {
+            State::Off => Ok(Ended::Returned),
+            State::Exited(machine, clock) => {
+                let result = machine.run_idle_turn(clock);
+                Ok(finish_turn(machine, result))
+            }
+            State::Running(execution) => match run_turn(execution) {
+                Poll::Pending => Ok(Ended::Returned),
+                Poll::Ready(ended) => {
+                    self.state = State::Off;
+                    self.on_process_end(ended?)
+                }
             },
-        };
-        self.state = State::Off;
-        let process::Ended { ending, kernel, .. } = ended?;
-        let mut kernel = kernel.into_inner();
-        let mut machine = kernel.take_machine::<Simulated>();
-        let stop = match ending {
+        }
+    }
+
+    /// Finishes the turn in which the process has ended.
+    fn on_process_end(&mut self, ended: process::Ended) -> Result<Ended, Abort> {
+        let mut kernel = ended.kernel.into_inner();
+        let mut machine = kernel.take_machine::<SimulatedMachine>();
+        let result = match ended.ending {
             Ending::Exit(code) => machine.exit(code, &kernel.console.take(), kernel.clock.now),
             Ending::Crash => Err(Stop::Down),
             Ending::Interrupted => return Err(Abort("the run was interrupted".into())),
             other => Err(Stop::Forbidden(other.describe().unwrap_or_default())),
         };
-        let end = end_of(stop, &mut machine);
-        if end == Ended::Returned {
-            self.state = State::Ended(machine, kernel.clock);
+
+        // The machine stays up only after an exit.
+        let turn_end = finish_turn(&mut machine, result);
+        if turn_end == Ended::Returned {
+            self.state = State::Exited(machine, kernel.clock);
         }
-        Ok(end)
+        Ok(turn_end)
+    }
+
+    /// Fails if a real file of the user could not be read. The program has seen it as empty, so the run has no result.
+    fn check_mounted_files(&self) -> Result<(), Abort> {
+        match self.kinds.get(self.kind_index) {
+            Some(kind) => kind.settings.disk.check().map_err(Abort),
+            None => Ok(()),
+        }
     }
 }
 
-/// Ends the turn of a machine whose program does not run.
-fn end_of(ended: Result<(), Stop>, machine: &mut Simulated) -> Ended {
+/// Puts the turn of a machine without a running program back into the exchange. Returns how that turn has ended.
+fn finish_turn(machine: &mut SimulatedMachine, result: Result<(), Stop>) -> Ended {
     machine.return_turn();
-    match ended {
+    match result {
         Ok(()) => Ended::Returned,
         Err(Stop::Down) => Ended::Down,
-        Err(Stop::Forbidden(what)) => Ended::Trapped(what),
+        Err(Stop::Forbidden(reason)) => Ended::Trapped(reason),
     }
 }
 
@@ -201,21 +274,22 @@ impl Node<Turn> for ProgramNode {
         let input = match call {
             Call::Boot(_) => None,
             _ if let Some(signal) = call.signal() => Some(Input::Signal(signal)),
-            Call::Deliver(from, datagram) => Some(Input::Datagram(from, datagram.to_vec())),
+            Call::Deliver(from, datagram) => Some(Input::Datagram { from, bytes: datagram.to_vec() }),
             Call::Wake => Some(Input::Wake),
-            Call::Synced(sync, answer) => Some(Input::Synced(sync, answer == status::OK)),
+            Call::Synced(sync_id, answer) => Some(Input::Synced { sync_id, succeeded: answer == status::OK }),
             Call::Request(..) => {
                 return (turn, Err(Abort("programs take no requests of raftbox's own clients".into())));
             }
         };
+
         *self.exchange.lock() = Exchange { turn: Some(turn), input };
         let booted = if let Call::Boot(argument) = call { self.boot(argument) } else { Ok(()) };
-        let ended = booted.and_then(|()| self.go_on());
-        let files = self.kinds.get(self.kind).map_or(Ok(()), |kind| kind.settings.disk.check());
-        let ended = files.map_err(Abort).and(ended);
+        let ended = booted.and_then(|()| self.run_until_wait());
+        let ended = self.check_mounted_files().and(ended);
+
+        // An engine that fails can lose the turn. An empty one replaces it, which the simulator never uses.
         let turn = self.exchange.lock().turn.take();
         assert!(turn.is_some() || ended.is_err(), "a program returns its turn");
-        // The turn is never used after the engine has failed.
         (turn.unwrap_or_else(|| Box::new(Turn::new(Injector::default()))), ended)
     }
 
@@ -223,6 +297,7 @@ impl Node<Turn> for ProgramNode {
         self.state = State::Off;
     }
 
+    /// A program has no snapshots, so there is nothing to save or to restore.
     fn save(&mut self) {}
 
     fn restore(&mut self, (): &()) {}

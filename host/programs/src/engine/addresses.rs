@@ -35,21 +35,21 @@ impl Addresses {
         Self { own, machines, operated, roster, dialed: BTreeMap::new(), stale_names: None }
     }
 
-    pub(super) fn own(&self) -> Ip {
+    pub(super) fn own_ip(&self) -> Ip {
         current(&self.roster, self.own)
     }
 
     /// Takes the addresses of a roster, if they are newer.
     pub(super) fn update(&mut self, roster: &Roster) {
         if roster.edition != self.roster.edition {
-            self.stale_names = self.stale_names.take().or_else(|| Some(self.names()));
+            self.stale_names = self.stale_names.take().or_else(|| Some(self.hosts_file()));
             self.roster = *roster;
             self.machines.iter_mut().for_each(|host| host.ip = current(roster, host.node));
         }
     }
 
     /// Returns the lines of `/etc/hosts`. Go keeps that file for 5 s, so the names of later servers are there from the start.
-    pub(super) fn names(&self) -> String {
+    pub(super) fn hosts_file(&self) -> String {
         let mut text = String::new();
         let mut add =
             |ip: Ip, name: &str| writeln!(text, "{} {name}", Ipv4Addr::from(ip)).expect("a string takes everything");
@@ -69,7 +69,7 @@ impl Addresses {
 
     /// Returns the old and the new lines, if they have changed since the last call.
     pub(super) fn take_hosts_change(&mut self) -> Option<[String; 2]> {
-        Some([self.stale_names.take()?, self.names()]).filter(|[old, new]| old != new)
+        Some([self.stale_names.take()?, self.hosts_file()]).filter(|[old, new]| old != new)
     }
 
     fn has_aliases(&self) -> bool {
@@ -87,7 +87,7 @@ impl Addresses {
     }
 
     /// Notes the address of a datagram to a machine. The replies must come from that one.
-    pub(super) fn sends(&mut self, to: NodeId, ip: Ip, datagram: &[u8]) {
+    pub(super) fn note_destination(&mut self, to: NodeId, ip: Ip, datagram: &[u8]) {
         if self.has_aliases()
             && let Some(Packet { ports: (own, _), .. }) = Packet::read(datagram)
         {

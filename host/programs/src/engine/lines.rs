@@ -22,7 +22,7 @@ impl Lines {
     pub(super) fn add(&mut self, bytes: &[u8]) -> Vec<Vec<u8>> {
         // Go's runtime writes the first words of a crash on their own, also into an unfinished line.
         let begins_crash = self.ends_reports && [&b"panic: "[..], b"fatal error: "].contains(&bytes);
-        let mut lines = Vec::from_iter(begins_crash.then(|| self.rest()).flatten());
+        let mut lines = Vec::from_iter(begins_crash.then(|| self.take_incomplete()).flatten());
         for byte in bytes {
             let is_owed = std::mem::take(&mut self.owes_newline);
             if *byte != b'\n' {
@@ -34,13 +34,13 @@ impl Lines {
         }
         if self.ends_reports && bytes.ends_with(b"}") && str::from_utf8(&self.line).is_ok_and(is_report) {
             self.owes_newline = true;
-            lines.extend(self.rest());
+            lines.extend(self.take_incomplete());
         }
         lines
     }
 
     /// Takes the incomplete line, if there is one.
-    pub(super) fn rest(&mut self) -> Option<Vec<u8>> {
+    pub(super) fn take_incomplete(&mut self) -> Option<Vec<u8>> {
         Some(std::mem::take(&mut self.line)).filter(|line| !line.is_empty())
     }
 }

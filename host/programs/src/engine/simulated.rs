@@ -1,7 +1,15 @@
-//! A machine in a simulated cluster. The simulator carries its datagrams, holds its disk and rings its alarm.
+//! The [`Machine`] of a program in a cluster. The simulator carries its datagrams, holds its disk and rings its alarm.
 //!
-//! The files of a running program are in memory, as in the page cache of an operating system. Each change also goes to the
-//! simulated disk, where a crash can lose it.
+//! A machine acts only during a *turn*: one call of the simulator, with one [`Input`]. For that time it holds the
+//! [`Turn`], its handle to the simulator. A turn has three phases:
+//!
+//! 1. `begin_turn` takes the turn from the [`Exchange`], sets the clock, and applies the input.
+//! 2. The program runs. Its files are in memory, as in a page cache. Each change also goes through [`Storage`] to the
+//!    simulated disk, where a crash can lose it.
+//! 3. The program waits. `end_turn` sends the queued datagrams and sets the alarm, and the turn goes back.
+//!
+//! The simulator can crash the machine at an effect, such as a write. That call of the turn fails with
+//! [`engine::Stop`].
 
 use super::addresses::Addresses;
 use super::lines::Lines;
@@ -12,11 +20,11 @@ use crate::errno::{Errno, SyscallError, SyscallResult};
 use crate::files::mappings::Mapping;
 use crate::files::{DirectoryChange, Files, InodeId, SyncRequest};
 use crate::kernel::Kernel;
-use crate::kernel::machine::Machine;
+use crate::kernel::machine::{DiskSpace, HostsChange, Machine};
 use crate::nanos::Nanos;
-use crate::net::tcp;
+use crate::net::tcp::{self, Ip};
 use crate::net::{Network, Stack};
-use raftbox_event::{Connection, Micros, Signal};
+use raftbox_event::{Connection, Micros, NodeId, Signal};
 use raftbox_observe::facts;
 use raftbox_observe::roster::Roster;
 use raftbox_scenario::DiskRules;
@@ -26,27 +34,26 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
-/// A microsecond in nanoseconds.
-const MICROSECOND: i64 = 1_000;
-/// The time after which a program that works gives others their turn.
-const TURN: Nanos = Nanos::from_millis(1);
+const NANOS_PER_MICRO: i64 = 1_000;
+/// The time after which a program that does not wait lets the other machines run.
+const TURN_DURATION_MAX: Nanos = Nanos::from_millis(1);
 /// The time until a connection to an unused address fails: three unanswered ARP requests.
-const NOBODY: Nanos = Nanos::from_secs(3);
+const ARP_TIMEOUT: Nanos = Nanos::from_secs(3);
 
-/// The reason for a turn.
+/// The reason for a turn, other than the boot.
 #[derive(Debug)]
 pub(crate) enum Input {
-    /// The program starts, or its alarm rings.
+    /// The alarm rings.
     Wake,
     /// A datagram of another machine arrives.
-    Datagram(u32, Vec<u8>),
-    /// The disk answers a sync, with success or not.
-    Synced(u64, bool),
+    Datagram { from: NodeId, bytes: Vec<u8> },
+    /// The disk answers a sync.
+    Synced { sync_id: u64, succeeded: bool },
     /// The program gets a signal.
     Signal(Signal),
 }
 
-/// The data that a program and its node exchange between two turns.
+/// The slot through which the simulator's node lends a turn to its machine, and gets it back.
 #[derive(Default)]
 pub(crate) struct Exchange {
     pub(crate) turn: Option<Box<Turn>>,
@@ -68,104 +75,184 @@ impl From<engine::Stop> for SyscallError {
     fn from(stop: engine::Stop) -> Self {
         Self::Ended(match stop {
             engine::Stop::Down => Ending::Crash,
-            engine::Stop::Forbidden(what) => Ending::Trap(what),
+            engine::Stop::Forbidden(reason) => Ending::Trap(reason),
         })
     }
 }
 
-pub(crate) struct Simulated {
+pub(crate) struct SimulatedMachine {
     exchange: SharedExchange,
-    /// The current turn.
+    /// The current turn, or `None` while the program waits.
     turn: Option<Box<Turn>>,
-    addresses: Addresses,
-    /// The addresses that no machine has, each with the time at which connections to it fail.
-    nobody: BTreeMap<u32, Nanos>,
-    stack: Stack,
-    /// A signal that has arrived, and that the program has not got yet.
-    signal: Option<Signal>,
-    storage: Storage,
-    /// How far its date is ahead of the usual one, in nanoseconds.
-    later: i64,
-    /// The answers of the disk that the program has not taken yet.
-    answers: BTreeMap<u64, bool>,
+    turn_started_at: Nanos,
     /// The time of the alarm, as the simulator knows it.
     alarm: Option<Micros>,
-    /// The time at which the turn began.
-    began: Nanos,
+    /// The nanoseconds by which the scenario and the schedule move the date.
+    date_offset: i64,
+    /// A signal that has arrived, and that the program has not got yet.
+    pending_signal: Option<Signal>,
+
+    addresses: Addresses,
+    /// The destinations that no machine has, each with the time at which connections to it fail.
+    arp_deadlines: BTreeMap<Ip, Nanos>,
+    /// The sockets.
+    stack: Stack,
+
+    storage: Storage,
+    /// Whether each answered sync has succeeded, by its id, until the program takes that result.
+    sync_results: BTreeMap<u64, bool>,
+
     lines: Lines,
-    /// Whether a line with `@raft` is a fact.
+    /// Whether a printed line with `@raft` is a *fact*: a report of the node's Raft state, for the checkers.
     reads_facts: bool,
-    /// Whether that also holds inside the line of any logger.
+    /// Whether a fact also counts inside the line of any logger, and without a newline at an exit.
     unwraps_facts: bool,
 }
 
-impl Simulated {
-    /// Boots a machine, whose disk has the files of earlier boots.
+impl SimulatedMachine {
+    /// Boots a machine, and begins its first turn. The kernel gets the files that earlier boots have left on the disk.
     pub(crate) fn boot(
         mut turn: Box<Turn>,
         exchange: SharedExchange,
         addresses: Addresses,
         rules: DiskRules,
-        later: i64,
+        date_offset: i64,
         kernel: &mut Kernel,
     ) -> Self {
         let Kernel { files, clock, quirks, facts, schedule, unusual, .. } = kernel;
-        let (boot, storage) = (turn.boot(), Storage::open(&mut turn, files, rules, *quirks));
-        let mut stack = Stack::new(addresses.own(), boot);
+        let boot_number = turn.boot();
+        let storage = Storage::open(&mut turn, files, rules, *quirks);
+
+        // Some seeds cut TCP streams into small segments, so that a message arrives in parts.
+        let mut stack = Stack::new(addresses.own_ip(), boot_number);
         stack.tcp.cut_segments(unusual.segment_sizes());
         if quirks.keepalive_by_default {
             stack.tcp.keep_alive_by_default();
         }
+
         let mut machine = Self {
             exchange,
             turn: Some(turn),
-            addresses,
-            nobody: BTreeMap::new(),
-            stack,
-            signal: None,
-            storage,
-            later: later.saturating_add(schedule.date_offset()),
-            answers: BTreeMap::new(),
+            turn_started_at: Nanos::ZERO,
             alarm: None,
-            began: Nanos::ZERO,
+            date_offset: date_offset.saturating_add(schedule.date_offset()),
+            pending_signal: None,
+            addresses,
+            arp_deadlines: BTreeMap::new(),
+            stack,
+            storage,
+            sync_results: BTreeMap::new(),
             lines: Lines::new(!quirks.lines_need_newline),
             reads_facts: facts.is_some(),
             unwraps_facts: !quirks.only_plain_facts,
         };
-        clock.now = machine.begin(clock);
+        clock.now = machine.adopt_simulator_time(clock);
         machine
     }
 
     fn turn(&mut self) -> &mut Turn {
-        self.turn.as_deref_mut().expect("it is there during a turn")
+        current_turn(&mut self.turn)
     }
 
-    /// Begins a turn at the time of the simulator. The clock never goes back.
-    fn begin(&mut self, clock: &mut Clock) -> Nanos {
-        let (steady, date) = (self.turn().steady(), self.turn().now());
-        let ahead = i64::try_from(i128::from(date) - i128::from(steady)).unwrap_or_default();
-        clock.skew = Skew::of_date(ahead.saturating_mul(MICROSECOND).saturating_add(self.later));
-        self.began = clock.now.max(START + Nanos::from_micros(steady));
-        self.began
+    /// Takes the turn from the exchange, and applies its input. Returns the time at which the turn starts.
+    fn begin_turn(&mut self, clock: &mut Clock) -> Nanos {
+        let Exchange { turn, input } = std::mem::take(&mut *self.exchange.lock());
+        assert!(self.turn.is_none() && turn.is_some(), "a machine gets a turn only after it has returned the last one");
+        self.turn = turn;
+
+        // Servers can have joined the cluster, or moved to another address.
+        self.addresses.update(current_turn(&mut self.turn).roster());
+
+        let now = self.adopt_simulator_time(clock);
+        if let Some(input) = input {
+            self.apply_input(input, now);
+        }
+        self.fire_network_timers(now);
+        now
     }
 
-    /// Passes what the sockets have done to the simulator.
-    fn flush(&mut self, now: Nanos) -> Result<(), engine::Stop> {
-        for (ip, datagram) in self.stack.tcp.take_datagrams(now).into_iter().chain(self.stack.udp.take_datagrams()) {
-            match self.addresses.machine_at(ip) {
-                Some(to) => {
-                    self.addresses.sends(to, ip, &datagram);
-                    self.turn().send_datagram(to, &datagram)?;
+    /// Sets the date of the clock, and returns the time at which the turn starts.
+    fn adopt_simulator_time(&mut self, clock: &mut Clock) -> Nanos {
+        // A fault can make the date jump. The steady clock never does.
+        let steady = self.turn().steady();
+        let date = self.turn().now();
+        let micros_ahead = i64::try_from(i128::from(date) - i128::from(steady)).unwrap_or_default();
+        clock.skew = Skew::of_date(micros_ahead.saturating_mul(NANOS_PER_MICRO).saturating_add(self.date_offset));
+
+        // A program moves its own clock during a turn, so it can be ahead of the simulator. It never goes back.
+        self.turn_started_at = clock.now.max(START + Nanos::from_micros(steady));
+        self.turn_started_at
+    }
+
+    fn apply_input(&mut self, input: Input, now: Nanos) {
+        match input {
+            Input::Datagram { from, bytes } => {
+                // Each protocol drops the datagrams of the other one.
+                if let Some(ip) = self.addresses.source(from, &bytes) {
+                    self.stack.tcp.receive(ip, &bytes, now);
+                    self.stack.udp.receive(ip, &bytes);
                 }
-                None => drop(self.nobody.entry(ip).or_insert(now + NOBODY)),
+            }
+            Input::Synced { sync_id, succeeded } => {
+                let call_succeeds = self.storage.finish_sync(current_turn(&mut self.turn), sync_id, succeeded);
+                let earlier = self.sync_results.insert(sync_id, call_succeeds);
+                assert_eq!(earlier, None, "a disk answers a sync once");
+            }
+            Input::Signal(signal) => self.pending_signal = Some(signal),
+            Input::Wake => self.alarm = None,
+        }
+    }
+
+    fn fire_network_timers(&mut self, now: Nanos) {
+        if self.stack.tcp.next_timer().is_some_and(|timer| timer <= now) {
+            self.stack.tcp.tick(now);
+        }
+        for (ip, _) in self.arp_deadlines.extract_if(.., |_, deadline| *deadline <= now) {
+            self.stack.tcp.unreachable(ip, now);
+        }
+    }
+
+    /// Flushes the sockets, and sets the alarm. That rings at `until`, or earlier for a timer of the network.
+    fn end_turn(&mut self, now: Nanos, until: Nanos) -> Result<(), engine::Stop> {
+        assert!(now >= self.turn_started_at, "the clock does not run backward in a turn");
+        self.send_datagrams(now)?;
+        self.record_connection_changes()?;
+
+        // The simulator counts microseconds. Round up, so that the alarm never rings early.
+        let network_timers = self.arp_deadlines.values().copied().chain(self.stack.tcp.next_timer());
+        let wake_at = network_timers.fold(until, Nanos::min);
+        let alarm = if wake_at == NEVER { None } else { Some(wake_at.saturating_sub(START).as_micros_ceil()) };
+        if alarm != self.alarm {
+            self.turn().wake_at(alarm.unwrap_or(Micros::MAX))?;
+            self.alarm = alarm;
+        }
+        Ok(())
+    }
+
+    /// Passes the datagrams that the sockets have queued to the simulator.
+    fn send_datagrams(&mut self, now: Nanos) -> Result<(), engine::Stop> {
+        let tcp_datagrams = self.stack.tcp.take_datagrams(now);
+        let udp_datagrams = self.stack.udp.take_datagrams();
+        for (ip, datagram) in tcp_datagrams.into_iter().chain(udp_datagrams) {
+            if let Some(to) = self.addresses.machine_at(ip) {
+                // A machine can have several addresses, and its reply must come from this one.
+                self.addresses.note_destination(to, ip, &datagram);
+                self.turn().send_datagram(to, &datagram)?;
+            } else {
+                self.arp_deadlines.entry(ip).or_insert(now + ARP_TIMEOUT);
             }
         }
-        for tcp::Change { peer, port, news } in self.stack.tcp.take_changes() {
-            let change = match news {
-                tcp::News::Connected => Connection::Made,
-                tcp::News::Failed(Errno::Refused) => Connection::Refused,
-                tcp::News::Failed(Errno::TimedOut) => Connection::TimedOut,
-                tcp::News::Failed(_) => Connection::Reset,
+        Ok(())
+    }
+
+    /// Records an event for each connection with another machine that was made, or has failed.
+    fn record_connection_changes(&mut self) -> Result<(), engine::Stop> {
+        for tcp::Change { peer, port, event } in self.stack.tcp.take_changes() {
+            let change = match event {
+                tcp::ConnectionEvent::Connected => Connection::Made,
+                tcp::ConnectionEvent::Failed(Errno::Refused) => Connection::Refused,
+                tcp::ConnectionEvent::Failed(Errno::TimedOut) => Connection::TimedOut,
+                tcp::ConnectionEvent::Failed(_) => Connection::Reset,
             };
             if let Some(to) = self.addresses.machine_at(peer) {
                 self.turn().connection(to, port, change)?;
@@ -174,135 +261,96 @@ impl Simulated {
         Ok(())
     }
 
-    /// Ends a turn: the alarm rings at `until`, or when the sockets need it.
-    fn end(&mut self, now: Nanos, until: Nanos) -> Result<(), engine::Stop> {
-        assert!(now >= self.began, "the clock does not run backward in a turn");
-        self.flush(now)?;
-        let timers = self.nobody.values().copied().chain(self.stack.tcp.next_timer());
-        let next = timers.fold(until, Nanos::min);
-        let alarm = (next != NEVER).then(|| next.saturating_sub(START).as_micros_ceil());
-        if alarm != self.alarm {
-            self.turn().wake_at(alarm.unwrap_or(Micros::MAX))?;
-            self.alarm = alarm;
+    /// Puts the turn back into the exchange.
+    pub(crate) fn return_turn(&mut self) {
+        self.exchange.lock().turn = self.turn.take();
+    }
+
+    /// Records the lines that some printed bytes complete.
+    fn record_output(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
+        for line in self.lines.add(bytes) {
+            self.record_line(&line)?;
         }
         Ok(())
     }
 
-    /// Records the printed lines.
-    fn lines(&mut self, bytes: &[u8]) -> Result<(), engine::Stop> {
-        self.lines.add(bytes).iter().try_for_each(|line| self.record(line))
-    }
-
     /// Records a line, or the fact in it.
-    fn record(&mut self, line: &[u8]) -> Result<(), engine::Stop> {
+    fn record_line(&mut self, line: &[u8]) -> Result<(), engine::Stop> {
         let fact = if self.unwraps_facts {
             facts::in_line(&String::from_utf8_lossy(line))
         } else {
             facts::in_line_of_0_1_5(line)
         };
-        match fact.filter(|_| self.reads_facts) {
-            Some(fact) => self.turn().fact(fact.as_bytes()),
-            None => self.turn().print(line)?,
+        match fact {
+            Some(fact) if self.reads_facts => self.turn().fact(fact.as_bytes()),
+            _ => self.turn().print(line)?,
         }
         Ok(())
     }
 
-    /// The program has ended by itself. Its connections are closed, and the machine goes on.
+    /// Records the last output and the exit of the program, and closes its sockets. The machine stays up.
     pub(crate) fn exit(&mut self, code: u32, printed: &[u8], now: Nanos) -> Result<(), engine::Stop> {
-        self.lines(printed)?;
-        if let Some(line) = self.lines.rest() {
-            if self.unwraps_facts { self.record(&line) } else { self.turn().print(&line) }?;
+        self.record_output(printed)?;
+        if let Some(line) = self.lines.take_incomplete() {
+            if self.unwraps_facts {
+                self.record_line(&line)?;
+            } else {
+                self.turn().print(&line)?;
+            }
         }
+
         self.stack.close_all(now);
-        self.end(now, NEVER)?;
+        self.end_turn(now, NEVER)?;
         self.turn().exit(code)
     }
 
-    /// Takes a turn of a machine without a program.
-    pub(crate) fn idle(&mut self, clock: &mut Clock) -> Result<(), engine::Stop> {
-        clock.now = self.take_input(clock);
-        self.end(clock.now, NEVER)
-    }
-
-    /// Takes the turn and the input from the node.
-    fn take_input(&mut self, clock: &mut Clock) -> Nanos {
-        let Exchange { turn, input } = std::mem::take(&mut *self.exchange.lock());
-        assert!(self.turn.is_none() && turn.is_some(), "a machine gets a turn only after it has returned the last one");
-        turn.iter().for_each(|turn| self.addresses.update(turn.roster()));
-        self.turn = turn;
-        let now = self.begin(clock);
-        match input {
-            Some(Input::Datagram(from, datagram)) => {
-                if let Some(ip) = self.addresses.source(from, &datagram) {
-                    self.stack.tcp.receive(ip, &datagram, now);
-                    self.stack.udp.receive(ip, &datagram);
-                }
-            }
-            Some(Input::Synced(number, is_done)) => {
-                let is_done = self.storage.synced(running(&mut self.turn), number, is_done);
-                let earlier = self.answers.insert(number, is_done);
-                assert_eq!(earlier, None, "a disk answers a sync once");
-            }
-            Some(Input::Signal(signal)) => self.signal = Some(signal),
-            Some(Input::Wake) => self.alarm = None,
-            None => {}
-        }
-        if self.stack.tcp.next_timer().is_some_and(|timer| timer <= now) {
-            self.stack.tcp.tick(now);
-        }
-        while let Some((ip, _)) = self.nobody.iter().find(|(_, at)| **at <= now).map(|(ip, at)| (*ip, *at)) {
-            self.nobody.remove(&ip);
-            self.stack.tcp.unreachable(ip, now);
-        }
-        now
-    }
-
-    /// Gives the turn back.
-    pub(crate) fn return_turn(&mut self) {
-        self.exchange.lock().turn = self.turn.take();
+    /// Runs a turn after the program's exit, in which only the network stack acts.
+    pub(crate) fn run_idle_turn(&mut self, clock: &mut Clock) -> Result<(), engine::Stop> {
+        clock.now = self.begin_turn(clock);
+        self.end_turn(clock.now, NEVER)
     }
 }
 
-/// Returns the turn of a machine that is running.
-fn running(turn: &mut Option<Box<Turn>>) -> &mut Turn {
+/// Does the same as [`SimulatedMachine::turn`], and leaves the other fields free to borrow.
+fn current_turn(turn: &mut Option<Box<Turn>>) -> &mut Turn {
     turn.as_deref_mut().expect("it is there during a turn")
 }
 
-impl Machine for Simulated {
+impl Machine for SimulatedMachine {
     fn suspend(&mut self, now: Nanos, until: Nanos, printed: Vec<u8>) -> SyscallResult {
-        self.lines(&printed)?;
-        self.end(now, until)?;
+        self.record_output(&printed)?;
+        self.end_turn(now, until)?;
         self.return_turn();
         Ok(())
     }
 
     fn resume(&mut self, clock: &mut Clock) -> SyscallResult<Nanos> {
-        Ok(self.take_input(clock))
+        Ok(self.begin_turn(clock))
     }
 
     fn is_turn_over(&self, clock: &Clock) -> bool {
-        clock.now - self.began > TURN
+        clock.now - self.turn_started_at > TURN_DURATION_MAX
     }
 
-    fn events(&self) -> usize {
+    fn event_count(&self) -> usize {
         self.turn.as_ref().map_or(0, |turn| turn.step.ends().len())
     }
 
     fn print(&mut self, bytes: &[u8]) -> SyscallResult<bool> {
-        self.lines(bytes)?;
+        self.record_output(bytes)?;
         Ok(true)
     }
 
-    fn say(&mut self, line: &str) -> SyscallResult {
+    fn print_host_line(&mut self, line: &str) -> SyscallResult {
         Ok(self.turn().print(line.as_bytes())?)
     }
 
-    fn fact(&mut self, text: &str) {
+    fn record_fact(&mut self, text: &str) {
         self.turn().fact(text.as_bytes());
     }
 
-    fn read(&mut self, files: &Files, inode: InodeId, bytes: Range<u64>) {
-        self.storage.read(running(&mut self.turn), files, inode, &bytes);
+    fn note_read(&mut self, files: &Files, inode: InodeId, bytes: Range<u64>) {
+        self.storage.note_read(current_turn(&mut self.turn), files, inode, &bytes);
     }
 
     fn write(
@@ -313,48 +361,48 @@ impl Machine for Simulated {
         bytes: &[u8],
         _: &mut Clock,
     ) -> SyscallResult<usize> {
-        self.storage.write(running(&mut self.turn), files, inode, offset, bytes)
+        self.storage.write(current_turn(&mut self.turn), files, inode, offset, bytes)
     }
 
     fn write_page(&mut self, files: &mut Files, inode: InodeId, offset: u64, bytes: &[u8]) -> SyscallResult {
-        self.storage.write_page(running(&mut self.turn), files, inode, offset, bytes)
+        self.storage.write_page(current_turn(&mut self.turn), files, inode, offset, bytes)
     }
 
     fn may_be_dirty(&mut self, files: &Files, part: &Mapping) {
-        self.storage.may_be_dirty(running(&mut self.turn), files, part);
+        self.storage.may_be_dirty(current_turn(&mut self.turn), files, part);
     }
 
-    fn disk_space(&mut self, files: &mut Files) -> Option<[u64; 2]> {
-        Some(self.storage.disk_space(running(&mut self.turn), files))
+    fn disk_space(&mut self, files: &mut Files) -> Option<DiskSpace> {
+        Some(self.storage.disk_space(current_turn(&mut self.turn), files))
     }
 
     fn resize(&mut self, files: &mut Files, inode: InodeId, len: u64) -> SyscallResult {
-        self.storage.resize(running(&mut self.turn), files, inode, len)
+        self.storage.resize(current_turn(&mut self.turn), files, inode, len)
     }
 
     fn reserve(&mut self, files: &mut Files, inode: InodeId, bytes: Range<u64>) -> SyscallResult {
-        self.storage.reserve(running(&mut self.turn), files, inode, &bytes)
+        self.storage.reserve(current_turn(&mut self.turn), files, inode, &bytes)
     }
 
     fn record_mtime(&mut self, files: &Files, inode: InodeId) {
-        self.storage.keep_time(running(&mut self.turn), files, inode);
+        self.storage.record_mtime(current_turn(&mut self.turn), files, inode);
     }
 
     fn record_directory_change(&mut self, files: &mut Files, change: DirectoryChange) -> SyscallResult {
-        self.storage.record_directory_change(running(&mut self.turn), files, change)
+        self.storage.record_directory_change(current_turn(&mut self.turn), files, change)
     }
 
-    fn sync(&mut self, files: &mut Files, syncer: SyncRequest, _: &mut Clock) -> SyscallResult<Option<u64>> {
-        self.storage.sync(running(&mut self.turn), files, syncer).map(Some)
+    fn sync(&mut self, files: &mut Files, request: SyncRequest, _: &mut Clock) -> SyscallResult<Option<u64>> {
+        self.storage.start_sync(current_turn(&mut self.turn), files, request).map(Some)
     }
 
-    fn take_sync_result(&mut self, number: u64) -> Option<SyscallResult> {
-        let is_done = self.answers.remove(&number)?;
-        Some(if is_done { Ok(()) } else { Err(Errno::Io.into()) })
+    fn take_sync_result(&mut self, sync_id: u64) -> Option<SyscallResult> {
+        let succeeded = self.sync_results.remove(&sync_id)?;
+        Some(if succeeded { Ok(()) } else { Err(Errno::Io.into()) })
     }
 
-    fn is_synced(&self, number: u64) -> bool {
-        self.answers.contains_key(&number)
+    fn is_synced(&self, sync_id: u64) -> bool {
+        self.sync_results.contains_key(&sync_id)
     }
 
     fn network(&mut self) -> &mut dyn Network {
@@ -365,19 +413,20 @@ impl Machine for Simulated {
         self.turn.as_deref().map(Turn::roster)
     }
 
-    fn take_hosts_change(&mut self) -> Option<[String; 2]> {
-        self.addresses.take_hosts_change()
+    fn take_hosts_change(&mut self) -> Option<HostsChange> {
+        let [old, new] = self.addresses.take_hosts_change()?;
+        Some(HostsChange { old, new })
     }
 
     fn take_seed(&mut self) -> Option<u64> {
         self.turn().take_seed()
     }
 
-    fn fires(&mut self, site: u32) -> bool {
+    fn failpoint_fires(&mut self, site: u32) -> bool {
         self.turn().fires(site)
     }
 
     fn take_signal(&mut self) -> Option<Signal> {
-        self.signal.take()
+        self.pending_signal.take()
     }
 }

@@ -1,11 +1,32 @@
-//! The disk of a machine, below the files that a program has in memory: its space, and the names that a sync makes durable.
+//! The file system on a machine's disk: its space, and the names that a sync makes durable.
 //!
-//! All changes of names are lines of one [journal](Journal), which becomes durable in order. A sync covers either all of it or none:
+//! A program's [`Files`] are in memory, like a page cache. `simulated` passes each change to [`Storage`], which repeats
+//! it on the simulator's disk, through the current [`Turn`]. There a crash can lose it until it is synced. That disk
+//! has no folders, only numbered *disk files*. Below, `file` is always such a number, and `inode` is the file in
+//! memory.
+//!
+//! All changes of names and modes are lines of one [journal](Journal), which becomes durable in order. So a sync either
+//! *covers* the whole journal, or saves only the data of its file. The scenario chooses one of two rules:
 //!
 //! | sync of | as ext4 | as POSIX promises |
 //! |---|---|---|
 //! | a folder | covers it | covers it if a name in this folder is not durable |
-//! | a file | covers it if the file has changed, or was created or renamed | covers it only for new rights, if its creation is durable |
+//! | a file | covers it if the file has changed, or was created or renamed | covers it only for a new mode, if its creation is durable |
+//!
+//! To decide this, changes get increasing numbers, and an inode remembers the last one that its sync must cover. With
+//! the rule of POSIX:
+//!
+//! ```text
+//! call            last_change  must_cover  durable_change
+//! create /d/log   1            /d: 1       0
+//! fsync /d/log    1            /d: 1       0               saves only the data, so a crash can lose the name
+//! fsync /d        1            /d: 1       0               1 > 0, so this sync covers the journal
+//! create /d/tmp   2            /d: 2       0
+//! disk answers    2            /d: 2       1               /d/log is durable, and /d/tmp needs another sync
+//! ```
+//!
+//! A disk is full if its files have reached its size, or if a fault has filled it. The holes of a sparse file take no
+//! space. A *quirk* is a behaviour of an earlier release that its saved runs need. All quirks are off in a new run.
 
 use super::damage::Damage;
 use super::sync_errors::SyncErrors;
@@ -13,7 +34,8 @@ use crate::clock::START;
 use crate::compat::Quirks;
 use crate::errno::{Errno, SyscallResult};
 use crate::files::mappings::{Mapping, saturating_usize};
-use crate::files::{Content, DirectoryChange, Files, FreedFile, InodeId, Journal, ROOT, SyncRequest};
+use crate::files::{DirectoryChange, Files, FreedFile, InodeId, Journal, ROOT, SyncRequest};
+use crate::kernel::machine::DiskSpace;
 use crate::nanos::Nanos;
 use raftbox_event::{DiskEncounter, FileName, NAMES_FILE, SyncScope};
 use raftbox_scenario::{DiskRules, NameRule};
@@ -23,213 +45,108 @@ use raftbox_sim::world::turn::Turn;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-/// The disk of a machine. Changes have numbers, from 1.
+/// The number of a change since the boot, from 1. It is not the number of a line in the journal.
+type ChangeNumber = u64;
+
+/// The creation of a file or folder, while it is not durable.
+struct PendingCreation {
+    change: ChangeNumber,
+    /// The lines of the journal that have set its mode, beginning with the creation itself.
+    mode_lines: Vec<u64>,
+}
+
+/// The disk of a machine, during one boot.
 pub(crate) struct Storage {
     rules: DiskRules,
     quirks: Quirks,
     journal: Journal,
-    /// The number of the last change.
-    changes: u64,
+
+    last_change: ChangeNumber,
+    /// All changes up to this one are durable.
+    durable_change: ChangeNumber,
     /// The last change that a sync of each file or folder must cover.
-    changed: BTreeMap<InodeId, u64>,
-    /// The files and folders whose creation is not durable, each with that change, and with the lines of the journal that set its rights.
-    created: BTreeMap<InodeId, (u64, Vec<u64>)>,
-    /// The last change that every sync must cover, because its place is unknown.
-    anywhere: u64,
-    /// The last change that is durable.
-    durable: u64,
-    /// The syncs that cover the journal and have no answer yet, each with its last change.
-    covering: BTreeMap<u64, u64>,
-    /// The removed files that a crash can still bring back, each with a change after its removal.
-    removed: BTreeMap<u32, u64>,
-    errors: SyncErrors,
+    must_cover: BTreeMap<InodeId, ChangeNumber>,
+    /// The last change that every sync must cover, because its inode is unknown.
+    all_must_cover: ChangeNumber,
+    pending_creations: BTreeMap<InodeId, PendingCreation>,
+    /// The unanswered syncs that cover the journal, by id, each with the last change at its start.
+    covering_syncs: BTreeMap<u64, ChangeNumber>,
+    /// The removed disk files that a crash can still bring back, until the given change is durable.
+    removed_files: BTreeMap<u32, ChangeNumber>,
+
+    sync_errors: SyncErrors,
     /// The damage that the program can read, if the disk had a fault.
     damage: Option<Damage>,
+
     /// The bytes of all files, without their holes.
-    used: u64,
-    /// Whether the last write found the disk full.
-    is_full: bool,
-    /// The room that removed files have made, since a fault has filled the disk.
-    regained: u64,
+    used_bytes: u64,
+    /// Whether the last write has found that a fault has filled the disk.
+    last_write_found_full: bool,
+    /// The space that removed files have freed since such a fault. Writes can use it although the fault lasts.
+    regained_bytes: u64,
 }
 
 impl Storage {
-    /// Reads the disk after a boot into the files of the program.
+    /// Mounts the disk at a boot: restores the names, contents and times of its files in `files`.
     pub(crate) fn open(turn: &mut Turn, files: &mut Files, mut rules: DiskRules, quirks: Quirks) -> Self {
         if quirks.unlimited_disk {
             rules.size = u64::MAX;
         }
+        // Only with `stale_cache` does the data of a failed sync stay unsaved after a restart.
         if !rules.stale_cache {
             turn.retry_failed_writes(&|_, _| true);
         }
         turn.save_whole_pages(!quirks.saves_partial_pages);
         turn.forget_overwritten(!quirks.overwritten_writes_survive);
+
+        // Restore the names. New lines will reuse the numbers of lost ones, so drop the modes that are stored for
+        // those.
         let journal = Journal::read(turn.boot(), &turn.read_file(NAMES_FILE), &turn.metadata().rights, files, START);
         turn.metadata().rights.split_off(&journal.next_line());
-        // An earlier program on this machine can have left changes that are not durable.
-        let (changes, last) = (u64::from(turn.has_unsynced()), journal.last_file());
-        let removed: BTreeMap<u32, u64> = files.take_freed().into_iter().map(|freed| (freed.file, changes)).collect();
+
+        // An earlier program on this machine can have left changes that are not durable. They count as change 1.
+        let has_unsynced = turn.has_unsynced();
+        let last_change = ChangeNumber::from(has_unsynced);
+        let removed_files: BTreeMap<_, _> =
+            files.take_freed().into_iter().map(|freed| (freed.file, last_change)).collect();
         let mut damage = if quirks.no_disk_notes { None } else { Damage::of(turn.metadata(), quirks) };
-        // A file whose name was lost leaves its number to a new one.
-        turn.free_files(&|file| file > last || (changes == 0 && removed.contains_key(&file)));
-        let mut used = 0;
-        for (inode, file) in files.on_disk() {
-            let bytes = turn.read_file(file);
-            let (size, about) = (bytes.len() as u64, turn.metadata().files.entry(file).or_default());
-            if let Some(damage) = &mut damage {
-                damage.add_file(file, about, &bytes);
-            }
-            files.load(inode, bytes);
-            // A crash can leave the file shorter than it was.
-            about.holes.remove(&(size..u64::MAX));
-            used += size - about.holes.within(&(0..size));
-            about.modified.into_iter().for_each(|time| files.touch(inode, Nanos::new(time)));
+
+        // Delete the files whose removal is durable. A file whose name was lost also goes, and a new one gets its
+        // number.
+        let last_named_file = journal.last_file();
+        turn.free_files(&|file| file > last_named_file || (!has_unsynced && removed_files.contains_key(&file)));
+
+        let used_bytes = load_files(turn, files, damage.as_mut());
+        restore_folder_times(turn, files);
+        if !quirks.no_path_notes {
+            note_found_paths(turn, files);
         }
-        for (path, time) in &turn.metadata().folders {
-            let folder = files.find(ROOT, path, false).ok().and_then(|place| place.inode);
-            folder.into_iter().for_each(|folder| files.touch(folder, Nanos::new(*time)));
-        }
-        for (path, inode) in files.paths_below(ROOT, "") {
-            if let Some(file) = files.disk_file(inode).filter(|_| !quirks.no_path_notes) {
-                turn.name_file(&FileName::Found { file, size: files.size(inode), path: &path });
-            }
-        }
+        // The checkers learn that this process has not read any damaged data yet.
         if damage.is_some() {
             turn.note_disk(DiskEncounter::NothingRead);
         }
+
         Self {
             rules,
             quirks,
             journal,
-            changes,
-            changed: BTreeMap::new(),
-            created: BTreeMap::new(),
-            anywhere: changes,
-            durable: 0,
-            covering: BTreeMap::new(),
-            removed,
-            errors: SyncErrors::default(),
+            last_change,
+            durable_change: 0,
+            must_cover: BTreeMap::new(),
+            all_must_cover: last_change,
+            pending_creations: BTreeMap::new(),
+            covering_syncs: BTreeMap::new(),
+            removed_files,
+            sync_errors: SyncErrors::default(),
             damage,
-            used,
-            is_full: false,
-            regained: 0,
+            used_bytes,
+            last_write_found_full: false,
+            regained_bytes: 0,
         }
     }
 
-    /// Notes a change that a sync of this file or folder must cover.
-    fn change(&mut self, inode: InodeId) {
-        self.changes += 1;
-        self.changed.insert(inode, self.changes);
-    }
-
-    /// Notes a change of the names or the rights of a file or folder, if a sync of it must cover that.
-    fn change_named(&mut self, turn: &mut Turn, inode: InodeId, change: &DirectoryChange) {
-        if matches!(change, DirectoryChange::File(..) | DirectoryChange::Folder(_))
-            && !self.quirks.new_rights_sync_names
-        {
-            self.created.insert(inode, (self.changes, vec![self.journal.next_line()]));
-        }
-        // A crash can take a new file away together with its rights, but cannot leave it without them.
-        if let (DirectoryChange::Mode(_, mode), Some((_, lines))) = (change, self.created.get_mut(&inode)) {
-            turn.metadata().rights.extend(lines.iter().map(|line| (*line, *mode)));
-            lines.push(self.journal.next_line());
-        }
-        let has_new_rights = matches!(change, DirectoryChange::Mode(..)) && !self.created.contains_key(&inode);
-        if has_new_rights || self.rules.names == NameRule::Ext4 {
-            self.change(inode);
-        }
-    }
-
-    /// Returns the number of a file on the disk. A file that the machine had from the start gets one when it first changes.
-    fn disk_file(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> SyscallResult<u32> {
-        if let Some(file) = files.disk_file(inode) {
-            return Ok(file);
-        }
-        let file = self.journal.new_file();
-        turn.provide_file(file, files.bytes(inode)?);
-        files.set_disk_file(inode, file);
-        self.used += files.size(inode);
-        if let Some(path) = files.path_to(inode) {
-            // The program did not create this name and will not sync its folder. So a sync of the file alone must keep the new data.
-            self.change(inode);
-            if !self.quirks.no_path_notes {
-                turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
-            }
-            self.record(turn, &DirectoryChange::File(path, file))?;
-        }
-        Ok(file)
-    }
-
-    fn record(&mut self, turn: &mut Turn, change: &DirectoryChange) -> SyscallResult {
-        let (offset, line) = self.journal.line(change);
-        Ok(turn.write_names(offset, &line)?)
-    }
-
-    /// Frees the space of the files that have lost their last name and descriptor.
-    fn free(&mut self, turn: &mut Turn, files: &mut Files) {
-        for FreedFile { file, size } in files.take_freed() {
-            if !self.quirks.removed_files_keep_unsynced_data {
-                turn.drop_unsynced(file);
-            }
-            self.removed.insert(file, self.changes);
-            let taken = size - holes(turn, file).within(&(0..size));
-            self.used = self.used.checked_sub(taken).expect("each byte of a file was counted");
-            if taken > 0 && self.is_filled(turn) {
-                self.regained += taken;
-            }
-        }
-    }
-
-    /// Whether a fault has filled the disk.
-    fn is_filled(&mut self, turn: &mut Turn) -> bool {
-        let is_filled = !self.quirks.full_disk_fault_is_hidden && turn.finds_disk_full();
-        self.regained = if is_filled { self.regained } else { 0 };
-        is_filled
-    }
-
-    /// Prepares a change of a file. Returns its number.
-    fn prepare(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId, end: u64) -> SyscallResult<u32> {
-        files.check_size(inode, end)?;
-        self.free(turn, files);
-        let file = self.disk_file(turn, files, inode)?;
-        assert!(file <= self.journal.last_file(), "the journal has given each file its number");
-        if self.rules.names == NameRule::Ext4 {
-            self.change(inode);
-        }
-        Ok(file)
-    }
-
-    /// Returns the room that some bytes need in a file of a size.
-    fn cost(&self, holes: &ByteRanges, size: u64, bytes: &Range<u64>) -> u64 {
-        let start = if self.quirks.holes_take_space { size } else { bytes.start.max(size) };
-        holes.within(bytes) + bytes.end.saturating_sub(start)
-    }
-
-    /// Takes that room. A gap before the bytes becomes a hole.
-    fn take_room(&mut self, holes: &mut ByteRanges, size: u64, bytes: &Range<u64>) {
-        self.used += self.cost(holes, size, bytes);
-        holes.remove(bytes);
-        if !self.quirks.holes_take_space && bytes.start > size {
-            holes.push(size..bytes.start);
-        }
-    }
-
-    /// Keeps the time of a file or a folder for later boots.
-    pub(crate) fn keep_time(&self, turn: &mut Turn, files: &Files, inode: InodeId) {
-        let time = files.inode(inode).modified.as_nanos();
-        match files.disk_file(inode) {
-            _ if self.quirks.restart_loses_file_times => {}
-            Some(file) => {
-                let about = turn.metadata().files.entry(file).or_default();
-                (about.modified, about.size) = (Some(time), Some(files.size(inode)));
-            }
-            None if files.is_folder(inode) => _ = turn.metadata().folders.insert(files.path_of_folder(inode), time),
-            None => {}
-        }
-    }
-
-    /// The program reads some bytes of a file, or lists a folder.
-    pub(crate) fn read(&mut self, turn: &mut Turn, files: &Files, inode: InodeId, bytes: &Range<u64>) {
+    /// Records an event if the program reads damaged bytes of a file, or lists a folder whose names can be wrong.
+    pub(crate) fn note_read(&mut self, turn: &mut Turn, files: &Files, inode: InodeId, bytes: &Range<u64>) {
         let Some(damage) = &mut self.damage else { return };
         if let Some(file) = files.disk_file(inode) {
             damage.read(turn, file, bytes);
@@ -238,11 +155,33 @@ impl Storage {
         }
     }
 
-    fn overwrite(&mut self, file: u32, bytes: &Range<u64>) {
-        self.damage.iter_mut().for_each(|damage| damage.overwrite(file, bytes));
+    /// Notes that the program has replaced some bytes, so that it cannot read their damage.
+    fn clear_damage(&mut self, file: u32, bytes: &Range<u64>) {
+        if let Some(damage) = &mut self.damage {
+            damage.overwrite(file, bytes);
+        }
     }
 
-    /// Writes to a file. Returns the number of bytes that had room.
+    /// Stores the modification time of a file or a folder for later boots, and the size of a file.
+    pub(crate) fn record_mtime(&self, turn: &mut Turn, files: &Files, inode: InodeId) {
+        if self.quirks.restart_loses_file_times {
+            return;
+        }
+
+        let mtime = files.inode(inode).modified.as_nanos();
+        if let Some(file) = files.disk_file(inode) {
+            let metadata = turn.metadata().files.entry(file).or_default();
+            metadata.modified = Some(mtime);
+            metadata.size = Some(files.size(inode));
+        } else if files.is_folder(inode) {
+            turn.metadata().folders.insert(files.path_of_folder(inode), mtime);
+        }
+    }
+}
+
+// The contents of files. Each change comes here before it happens in memory, so `files` still has the old size.
+impl Storage {
+    /// Writes to a file. Returns the number of written bytes, which is lower than requested if the disk fills up.
     pub(crate) fn write(
         &mut self,
         turn: &mut Turn,
@@ -251,37 +190,54 @@ impl Storage {
         offset: u64,
         bytes: &[u8],
     ) -> SyscallResult<usize> {
-        let file = self.prepare(turn, files, inode, offset.saturating_add(bytes.len() as u64))?;
-        let (size, free, own) = (files.size(inode), self.free_room(), holes(turn, file));
-        let bytes = match longest(bytes.len(), |len| self.cost(own, size, &(offset..offset + len as u64)) <= free) {
-            0 if !bytes.is_empty() => return Err(Errno::NoSpace.into()),
-            len => &bytes[..len],
-        };
-        let written = turn.write_file(file, offset, bytes)?;
-        let was_full = std::mem::replace(&mut self.is_full, written == Written::Full);
-        let regained = std::mem::take(&mut self.regained);
-        let count = match written {
-            Written::Full if regained > 0 => {
-                let count = longest(bytes.len(), |len| len as u64 <= regained);
-                turn.write_part(file, offset, &bytes[..count])?;
-                self.regained = regained - count as u64;
-                count
-            }
-            // The write that fills a disk is short, and the next one fails.
-            Written::Full if !was_full && bytes.len() > 1 && !self.quirks.no_short_writes => {
-                turn.write_part(file, offset, &bytes[..bytes.len() / 2])?;
-                bytes.len() / 2
-            }
-            _ => answer(written).map(|()| bytes.len())?,
-        };
-        self.overwrite(file, &(offset..offset + count as u64));
-        let before = self.used;
-        self.take_room(holes(turn, file), size, &(offset..offset + count as u64));
-        assert!(count == 0 || self.used - before <= free, "a write takes only free space");
+        let file = self.prepare_change(turn, files, inode, offset.saturating_add(bytes.len() as u64))?;
+        let size = files.size(inode);
+
+        // Cut the write to the free space. Bytes that overwrite data need none.
+        let free_bytes = self.free_bytes();
+        let holes = holes_mut(turn, file);
+        let fits = |len: usize| self.space_needed(holes, size, &(offset..offset + len as u64)) <= free_bytes;
+        let fitting_len = longest_fitting(bytes.len(), fits);
+        if fitting_len == 0 && !bytes.is_empty() {
+            return Err(Errno::NoSpace.into());
+        }
+
+        let count = self.write_with_faults(turn, file, offset, &bytes[..fitting_len])?;
+
+        let written = offset..offset + count as u64;
+        self.clear_damage(file, &written);
+        let used_before = self.used_bytes;
+        self.allocate(holes_mut(turn, file), size, &written);
+        assert!(count == 0 || self.used_bytes - used_before <= free_bytes, "a write takes only free space");
         Ok(count)
     }
 
-    /// Writes over bytes of a file, without a failure.
+    /// Writes to the simulator's disk, where a fault can fail or shorten the write. Returns the number of written
+    /// bytes.
+    fn write_with_faults(&mut self, turn: &mut Turn, file: u32, offset: u64, bytes: &[u8]) -> SyscallResult<usize> {
+        let written = turn.write_file(file, offset, bytes)?;
+        let was_full = std::mem::replace(&mut self.last_write_found_full, written == Written::Full);
+        let regained = std::mem::take(&mut self.regained_bytes);
+
+        match written {
+            // The program has made space on the full disk by removing files.
+            Written::Full if regained > 0 => {
+                let count = bytes.len().min(saturating_usize(regained));
+                turn.write_part(file, offset, &bytes[..count])?;
+                self.regained_bytes = regained - count as u64;
+                Ok(count)
+            }
+            // The write that fills a disk is short, and the next one fails.
+            Written::Full if !was_full && bytes.len() > 1 && !self.quirks.no_short_writes => {
+                let count = bytes.len() / 2;
+                turn.write_part(file, offset, &bytes[..count])?;
+                Ok(count)
+            }
+            _ => check_written(written).map(|()| bytes.len()),
+        }
+    }
+
+    /// Writes back bytes of a mapped page. They lie within the file, and neither a fault nor a full disk rejects them.
     pub(crate) fn write_page(
         &mut self,
         turn: &mut Turn,
@@ -290,31 +246,24 @@ impl Storage {
         offset: u64,
         bytes: &[u8],
     ) -> SyscallResult {
-        let file = self.prepare(turn, files, inode, 0)?;
-        self.overwrite(file, &(offset..offset + bytes.len() as u64));
-        self.take_room(holes(turn, file), files.size(inode), &(offset..offset + bytes.len() as u64));
+        let file = self.prepare_change(turn, files, inode, 0)?;
+        let written = offset..offset + bytes.len() as u64;
+        self.clear_damage(file, &written);
+        self.allocate(holes_mut(turn, file), files.size(inode), &written);
         Ok(turn.write_part(file, offset, bytes)?)
     }
 
-    /// A store of an unchanged value also dirties a page, but the host cannot see it. So the next sync retries failed writes in this part.
+    /// Lets the next sync retry the failed writes in a part of a mapping.
+    ///
+    /// A store of an unchanged value also dirties a page, but the host cannot see it. So each page counts as dirty.
     pub(crate) fn may_be_dirty(&self, turn: &mut Turn, files: &Files, part: &Mapping) {
-        if let Some(file) = files.disk_file(part.inode).filter(|_| !self.quirks.no_retry_of_mapped_pages) {
-            turn.retry_failed_writes(&|other, offset| {
-                other == file && part.bytes().contains(&saturating_usize(offset))
-            });
+        if self.quirks.no_retry_of_mapped_pages {
+            return;
         }
-    }
-
-    /// Returns the bytes of the disk, and those that are free.
-    pub(crate) fn disk_space(&mut self, turn: &mut Turn, files: &mut Files) -> [u64; 2] {
-        if !self.quirks.statfs_counts_removed_files {
-            self.free(turn, files);
-        }
-        [self.rules.size, if self.is_filled(turn) { self.regained } else { self.free_room() }]
-    }
-
-    fn free_room(&self) -> u64 {
-        self.rules.size.saturating_sub(self.used)
+        let Some(mapped_file) = files.disk_file(part.inode) else { return };
+        turn.retry_failed_writes(&|file, offset| {
+            file == mapped_file && part.bytes().contains(&saturating_usize(offset))
+        });
     }
 
     /// Sets the length of a file. New bytes are a hole.
@@ -323,17 +272,23 @@ impl Storage {
         if len > size && self.quirks.holes_take_space {
             return self.reserve(turn, files, inode, &(size..len));
         }
-        let file = self.prepare(turn, files, inode, len)?;
-        answer(turn.truncate_file(file, len, false)?)?;
-        self.overwrite(file, &(len..u64::MAX));
-        let holes = holes(turn, file);
-        self.used -= size.saturating_sub(len) - holes.within(&(len..size));
-        holes.remove(&(len..size));
-        holes.push(size.min(len)..len);
+
+        let file = self.prepare_change(turn, files, inode, len)?;
+        let needs_space = false;
+        check_written(turn.truncate_file(file, len, needs_space)?)?;
+        self.clear_damage(file, &(len..u64::MAX));
+
+        // At most one of these two ranges has any bytes.
+        let cut_off = len..size;
+        let added = size.min(len)..len;
+        let holes = holes_mut(turn, file);
+        self.used_bytes -= size.saturating_sub(len) - holes.within(&cut_off);
+        holes.remove(&cut_off);
+        holes.push(added);
         Ok(())
     }
 
-    /// Takes room for some bytes of a file, which grows up to their end.
+    /// Allocates space for some bytes of a file, as `fallocate` does. The file grows up to their end.
     pub(crate) fn reserve(
         &mut self,
         turn: &mut Turn,
@@ -342,130 +297,324 @@ impl Storage {
         bytes: &Range<u64>,
     ) -> SyscallResult {
         let size = files.size(inode);
-        if bytes.end <= size && files.disk_file(inode).is_none_or(|file| holes(turn, file).within(bytes) == 0) {
+        let grows = bytes.end > size;
+        let is_allocated = !grows && files.disk_file(inode).is_none_or(|file| holes_mut(turn, file).within(bytes) == 0);
+        if is_allocated {
             return Ok(());
         }
-        let file = self.prepare(turn, files, inode, bytes.end)?;
-        if self.cost(holes(turn, file), size, bytes) > self.free_room() {
+
+        let file = self.prepare_change(turn, files, inode, bytes.end)?;
+        if self.space_needed(holes_mut(turn, file), size, bytes) > self.free_bytes() {
             return Err(Errno::NoSpace.into());
         }
-        if bytes.end > size {
-            answer(turn.truncate_file(file, bytes.end, true)?)?;
+        if grows {
+            check_written(turn.truncate_file(file, bytes.end, grows)?)?;
         }
-        self.take_room(holes(turn, file), size, bytes);
+        self.allocate(holes_mut(turn, file), size, bytes);
         Ok(())
     }
 
-    /// Records a change of names that has happened in memory.
+    /// Prepares a change after which a file has at least `min_size` bytes. Returns its disk file.
+    fn prepare_change(
+        &mut self,
+        turn: &mut Turn,
+        files: &mut Files,
+        inode: InodeId,
+        min_size: u64,
+    ) -> SyscallResult<u32> {
+        files.check_size(inode, min_size)?;
+        self.reclaim_space(turn, files);
+        let file = self.ensure_disk_file(turn, files, inode)?;
+        assert!(file <= self.journal.last_file(), "the journal has given each file its number");
+        if self.rules.names == NameRule::Ext4 {
+            self.count_change(inode);
+        }
+        Ok(file)
+    }
+
+    /// Returns the disk file of an inode. A file that the machine had from the start gets one when it first changes.
+    fn ensure_disk_file(&mut self, turn: &mut Turn, files: &mut Files, inode: InodeId) -> SyscallResult<u32> {
+        if let Some(file) = files.disk_file(inode) {
+            return Ok(file);
+        }
+
+        let file = self.journal.new_file();
+        turn.provide_file(file, files.bytes(inode)?);
+        files.set_disk_file(inode, file);
+        self.used_bytes += files.size(inode);
+
+        if let Some(path) = files.path_to(inode) {
+            // The program did not create this name and will not sync its folder. So a sync of the file alone must keep
+            // the new data.
+            self.count_change(inode);
+            if !self.quirks.no_path_notes {
+                turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
+            }
+            self.append_to_journal(turn, &DirectoryChange::File(path, file))?;
+        }
+        Ok(file)
+    }
+}
+
+// The space of the disk.
+impl Storage {
+    /// Returns the figures for `statfs`.
+    pub(crate) fn disk_space(&mut self, turn: &mut Turn, files: &mut Files) -> DiskSpace {
+        if !self.quirks.statfs_counts_removed_files {
+            self.reclaim_space(turn, files);
+        }
+        let free = if self.poll_full_disk_fault(turn) { self.regained_bytes } else { self.free_bytes() };
+        DiskSpace { total: self.rules.size, free }
+    }
+
+    fn free_bytes(&self) -> u64 {
+        self.rules.size.saturating_sub(self.used_bytes)
+    }
+
+    /// Returns the space that a write of `bytes` adds to a file: the holes that it fills, and its part beyond the end.
+    ///
+    /// For example, 80..130 in a file of 100 bytes with a hole at 50..90 needs 10 + 30 bytes.
+    fn space_needed(&self, holes: &ByteRanges, size: u64, bytes: &Range<u64>) -> u64 {
+        let start = if self.quirks.holes_take_space { size } else { bytes.start.max(size) };
+        holes.within(bytes) + bytes.end.saturating_sub(start)
+    }
+
+    /// Counts the space for `bytes` as used. A gap between the end of the file and those bytes becomes a hole.
+    fn allocate(&mut self, holes: &mut ByteRanges, size: u64, bytes: &Range<u64>) {
+        self.used_bytes += self.space_needed(holes, size, bytes);
+        holes.remove(bytes);
+        if !self.quirks.holes_take_space && bytes.start > size {
+            holes.push(size..bytes.start);
+        }
+    }
+
+    /// Frees the space of the files that have lost their last name and descriptor.
+    fn reclaim_space(&mut self, turn: &mut Turn, files: &mut Files) {
+        for FreedFile { file, size } in files.take_freed() {
+            if !self.quirks.removed_files_keep_unsynced_data {
+                turn.drop_unsynced(file);
+            }
+            self.removed_files.insert(file, self.last_change);
+
+            let allocated = size - holes_mut(turn, file).within(&(0..size));
+            self.used_bytes = self.used_bytes.checked_sub(allocated).expect("each byte of a file was counted");
+            if allocated > 0 && self.poll_full_disk_fault(turn) {
+                self.regained_bytes += allocated;
+            }
+        }
+    }
+
+    /// Returns whether a fault has filled the disk. Resets `regained_bytes` if there is no such fault.
+    fn poll_full_disk_fault(&mut self, turn: &mut Turn) -> bool {
+        let is_filled = !self.quirks.full_disk_fault_is_hidden && turn.finds_disk_full();
+        if !is_filled {
+            self.regained_bytes = 0;
+        }
+        is_filled
+    }
+}
+
+// Names, and the syncs that make them durable.
+impl Storage {
+    /// Records a change of a name or a mode that has happened in memory.
     pub(crate) fn record_directory_change(
         &mut self,
         turn: &mut Turn,
         files: &mut Files,
         mut change: DirectoryChange,
     ) -> SyscallResult {
+        // The kernel knows no disk files, so a new file gets its number here.
         if let DirectoryChange::File(path, file) = &mut change {
             *file = self.journal.new_file();
-            let inode = files.find(ROOT, path, false)?.inode()?;
+            let inode = files.resolve_absolute(path)?.inode()?;
             files.set_disk_file(inode, *file);
         }
-        if let DirectoryChange::Remove(path, true) = &change {
+        if let DirectoryChange::Remove(path, is_folder) = &change
+            && *is_folder
+        {
             turn.metadata().folders.remove(path);
         }
+
+        // Find the inodes whose syncs must cover the change. A rename has two paths.
         for path in change.paths() {
-            match files.find(ROOT, path, false) {
-                Ok(place) => {
-                    self.change(place.folder);
-                    place.inode.into_iter().chain([place.folder]).for_each(|inode| self.keep_time(turn, files, inode));
-                    place.inode.into_iter().for_each(|inode| self.change_named(turn, inode, &change));
-                }
+            let Ok(resolved) = files.resolve_absolute(path) else {
                 // The program has no right to search the path.
-                Err(_) => (self.changes, self.anywhere) = (self.changes + 1, self.changes + 1),
+                self.last_change += 1;
+                self.all_must_cover = self.last_change;
+                continue;
+            };
+            self.count_change(resolved.folder);
+            for inode in resolved.inode.into_iter().chain([resolved.folder]) {
+                self.record_mtime(turn, files, inode);
+            }
+            if let Some(inode) = resolved.inode {
+                self.track_inode_change(turn, inode, &change);
             }
         }
-        self.free(turn, files);
+
+        self.reclaim_space(turn, files);
         if !self.quirks.no_path_notes {
-            tell_names(turn, files, &change);
+            note_changed_paths(turn, files, &change);
         }
-        self.record(turn, &change)
+        self.append_to_journal(turn, &change)
     }
 
-    /// Begins to make a file or a folder durable. Returns the number of the answer.
-    pub(crate) fn sync(&mut self, turn: &mut Turn, files: &mut Files, syncer: SyncRequest) -> SyscallResult<u64> {
-        let number = self.sync_inode(turn, files, syncer)?;
-        if files.disk_file(syncer.inode).is_some() && !self.quirks.sync_errors_reach_only_caller {
-            self.errors.begin(number, syncer, files.openings);
-        }
-        Ok(number)
+    /// Counts a change that a sync of this file or folder must cover.
+    fn count_change(&mut self, inode: InodeId) {
+        self.last_change += 1;
+        self.must_cover.insert(inode, self.last_change);
     }
 
-    fn sync_inode(
+    /// Decides whether a sync of the inode itself, not only of its folder, must cover a change of its name or mode.
+    fn track_inode_change(&mut self, turn: &mut Turn, inode: InodeId, change: &DirectoryChange) {
+        let line = self.journal.next_line();
+        let mut is_chmod_of_durable_inode = false;
+        match change {
+            DirectoryChange::File(..) | DirectoryChange::Folder(_) if !self.quirks.new_rights_sync_names => {
+                let creation = PendingCreation { change: self.last_change, mode_lines: vec![line] };
+                self.pending_creations.insert(inode, creation);
+            }
+            DirectoryChange::Mode(_, mode) => match self.pending_creations.get_mut(&inode) {
+                // A crash can take a new file away together with its mode, but cannot leave it without that mode. So
+                // the mode also overrides the earlier lines, in case this line is lost.
+                Some(creation) => {
+                    turn.metadata().rights.extend(creation.mode_lines.iter().map(|earlier| (*earlier, *mode)));
+                    creation.mode_lines.push(line);
+                }
+                None => is_chmod_of_durable_inode = true,
+            },
+            _ => {}
+        }
+
+        if is_chmod_of_durable_inode || self.rules.names == NameRule::Ext4 {
+            self.count_change(inode);
+        }
+    }
+
+    fn append_to_journal(&mut self, turn: &mut Turn, change: &DirectoryChange) -> SyscallResult {
+        let (offset, line) = self.journal.line(change);
+        Ok(turn.write_names(offset, &line)?)
+    }
+
+    /// Starts to make a file or a folder durable. Returns the id that [`Self::finish_sync`] gets in a later turn.
+    pub(crate) fn start_sync(
         &mut self,
         turn: &mut Turn,
         files: &mut Files,
-        SyncRequest { inode, bytes, .. }: SyncRequest,
+        request: SyncRequest,
     ) -> SyscallResult<u64> {
-        self.free(turn, files);
-        let (file, is_posix) = (files.disk_file(inode).unwrap_or(NAMES_FILE), self.rules.names == NameRule::Posix);
-        let is_folder = matches!(files.inode(inode).content, Content::Folder { .. });
-        let last = self.changed.get(&inode).map_or(self.anywhere, |last| self.anywhere.max(*last));
-        assert!(last.max(self.durable) <= self.changes, "only recorded changes are synced");
-        if last <= self.durable && (is_posix || !is_folder) && !self.quirks.every_sync_covers_names {
-            return Ok(turn.sync_file(SyncScope::alone(file, is_posix), bytes)?);
+        self.reclaim_space(turn, files);
+
+        // The journal stands in for an inode without a disk file, such as a folder.
+        let disk_file = files.disk_file(request.inode);
+        let file = disk_file.unwrap_or(NAMES_FILE);
+        let sync_id = if self.sync_covers_journal(files, request.inode) {
+            let sync_id = turn.sync_file(SyncScope::with_names(file), request.bytes)?;
+            let earlier = self.covering_syncs.insert(sync_id, self.last_change);
+            assert_eq!(earlier, None, "each sync has its own number");
+            sync_id
+        } else {
+            turn.sync_file(SyncScope::alone(file, self.rules.names == NameRule::Posix), request.bytes)?
+        };
+
+        // As on Linux, each descriptor that is open now will learn of a failure.
+        if disk_file.is_some() && !self.quirks.sync_errors_reach_only_caller {
+            self.sync_errors.begin(sync_id, request, files.last_open_id);
         }
-        let number = turn.sync_file(SyncScope::with_names(file), bytes)?;
-        let earlier = self.covering.insert(number, self.changes);
-        assert_eq!(earlier, None, "each sync has its own number");
-        Ok(number)
+        Ok(sync_id)
+    }
+
+    /// Applies the table in the header of this file.
+    fn sync_covers_journal(&self, files: &Files, inode: InodeId) -> bool {
+        let inode_change = self.must_cover.get(&inode).copied().unwrap_or(0);
+        let required_change = inode_change.max(self.all_must_cover);
+        assert!(required_change.max(self.durable_change) <= self.last_change, "only recorded changes are synced");
+
+        let is_ext4_folder = self.rules.names != NameRule::Posix && files.is_folder(inode);
+        required_change > self.durable_change || is_ext4_folder || self.quirks.every_sync_covers_names
     }
 
     /// Takes the answer of the disk to a sync. Returns whether the call of the program succeeds.
-    pub(crate) fn synced(&mut self, turn: &mut Turn, number: u64, succeeds: bool) -> bool {
-        self.settle_names(turn, number, succeeds);
-        let call_succeeds = self.errors.end(number, succeeds);
-        if succeeds && !call_succeeds && !self.quirks.no_disk_notes {
+    pub(crate) fn finish_sync(&mut self, turn: &mut Turn, sync_id: u64, disk_succeeded: bool) -> bool {
+        let covered_change = self.covering_syncs.remove(&sync_id);
+        if disk_succeeded && let Some(change) = covered_change {
+            assert!(change >= self.durable_change, "a disk answers its syncs in order");
+            assert!(self.covering_syncs.range(..sync_id).next().is_none(), "a disk answers each sync");
+            self.mark_durable(turn, change);
+        }
+
+        // The call also fails for an earlier failure that its descriptor has not reported yet.
+        let call_succeeds = self.sync_errors.end(sync_id, disk_succeeded);
+        if disk_succeeded && !call_succeeds && !self.quirks.no_disk_notes {
             turn.note_disk(DiskEncounter::EarlierError);
         }
         call_succeeds
     }
 
-    fn settle_names(&mut self, turn: &mut Turn, number: u64, succeeds: bool) {
-        let Some(last) = self.covering.remove(&number).filter(|_| succeeds) else { return };
-        assert!(last >= self.durable, "a disk answers its syncs in order");
-        self.durable = last;
-        assert!(self.covering.range(..number).next().is_none(), "a disk answers each sync");
-        self.changed.retain(|_, change| *change > last);
-        self.created.retain(|_, (change, _)| *change > last);
-        let gone: BTreeSet<u32> =
-            self.removed.extract_if(.., |_, change| *change <= last).map(|(file, _)| file).collect();
+    /// Forgets the changes up to `durable`, and deletes the disk files that no crash can bring back.
+    fn mark_durable(&mut self, turn: &mut Turn, durable: ChangeNumber) {
+        self.durable_change = durable;
+        self.must_cover.retain(|_, change| *change > durable);
+        self.pending_creations.retain(|_, creation| creation.change > durable);
+
+        let durable_removals = self.removed_files.extract_if(.., |_, change| *change <= durable);
+        let gone: BTreeSet<u32> = durable_removals.map(|(file, _)| file).collect();
         if !gone.is_empty() {
             turn.free_files(&|file| gone.contains(&file));
         }
     }
 }
 
-/// Returns the longest length up to `most` that fits, or 0. If one fits, each shorter one must fit too.
-fn longest(most: usize, fits: impl Fn(usize) -> bool) -> usize {
-    let (mut low, mut high) = (if fits(most) { most } else { 0 }, most);
-    while high - low > 1 {
-        let middle = low.midpoint(high);
-        if fits(middle) { low = middle } else { high = middle }
+/// Loads the contents and times of all disk files into memory. Returns the space that they use.
+fn load_files(turn: &mut Turn, files: &mut Files, mut damage: Option<&mut Damage>) -> u64 {
+    let mut used_bytes = 0;
+    for (inode, file) in files.on_disk() {
+        let bytes = turn.read_file(file);
+        let size = bytes.len() as u64;
+        let metadata = turn.metadata().files.entry(file).or_default();
+        if let Some(damage) = &mut damage {
+            damage.add_file(file, metadata, &bytes);
+        }
+        files.load(inode, bytes);
+
+        // A crash can leave the file shorter than it was.
+        metadata.holes.remove(&(size..u64::MAX));
+        used_bytes += size - metadata.holes.within(&(0..size));
+        if let Some(mtime) = metadata.modified {
+            files.set_mtime(inode, Nanos::new(mtime));
+        }
     }
-    low
+    used_bytes
 }
 
-fn holes(turn: &mut Turn, file: u32) -> &mut ByteRanges {
-    &mut turn.metadata().files.entry(file).or_default().holes
+fn restore_folder_times(turn: &mut Turn, files: &mut Files) {
+    for (path, mtime) in &turn.metadata().folders {
+        if let Ok(folder) = files.resolve_absolute(path).and_then(|resolved| resolved.inode()) {
+            files.set_mtime(folder, Nanos::new(*mtime));
+        }
+    }
 }
 
-/// Records the paths that files have after a change, so that people can read the events of the disk.
-fn tell_names(turn: &mut Turn, files: &mut Files, change: &DirectoryChange) {
+/// Records the path of each disk file at a boot. The events of the disk have only numbers, and people need names.
+fn note_found_paths(turn: &mut Turn, files: &Files) {
+    for (path, inode) in files.paths_below(ROOT, "") {
+        if let Some(file) = files.disk_file(inode) {
+            turn.name_file(&FileName::Found { file, size: files.size(inode), path: &path });
+        }
+    }
+}
+
+/// Records the paths that disk files lose and get by a change.
+fn note_changed_paths(turn: &mut Turn, files: &mut Files, change: &DirectoryChange) {
     if let DirectoryChange::Move(path, _) | DirectoryChange::Remove(path, false) = change {
         turn.name_file(&FileName::Removed { path });
     }
+
+    // A renamed folder gives a new path to each file below it.
     let (DirectoryChange::File(new, _) | DirectoryChange::Move(_, new) | DirectoryChange::Name(_, new)) = change else {
         return;
     };
-    let Ok(inode) = files.find(ROOT, new, false).and_then(|place| place.inode()) else { return };
+    let Ok(inode) = files.resolve_absolute(new).and_then(|resolved| resolved.inode()) else { return };
     for (path, inode) in files.paths_below(inode, new) {
         if let Some(file) = files.disk_file(inode) {
             turn.name_file(&FileName::Given { file, size: files.size(inode), path: &path });
@@ -473,7 +622,27 @@ fn tell_names(turn: &mut Turn, files: &mut Files, change: &DirectoryChange) {
     }
 }
 
-fn answer(written: Written) -> SyscallResult {
+/// Returns the longest length up to `max_len` that fits, or 0. If one fits, each shorter one must fit too.
+fn longest_fitting(max_len: usize, fits: impl Fn(usize) -> bool) -> usize {
+    if fits(max_len) {
+        return max_len;
+    }
+
+    // Bisect: `low` fits or is 0, and `high` does not fit.
+    let mut low = 0;
+    let mut high = max_len;
+    while high - low > 1 {
+        let middle = low.midpoint(high);
+        if fits(middle) { low = middle } else { high = middle }
+    }
+    low
+}
+
+fn holes_mut(turn: &mut Turn, file: u32) -> &mut ByteRanges {
+    &mut turn.metadata().files.entry(file).or_default().holes
+}
+
+fn check_written(written: Written) -> SyscallResult {
     match written {
         Written::Done => Ok(()),
         Written::Failed => Err(Errno::Io.into()),
@@ -486,8 +655,8 @@ mod tests {
     #[test]
     fn the_longest_write_fills_the_room() {
         for (most, room) in (0..20).flat_map(|most| (0..20).map(move |room| (most, room))) {
-            assert_eq!(super::longest(most, |len| len <= room), most.min(room));
+            assert_eq!(super::longest_fitting(most, |len| len <= room), most.min(room));
         }
-        assert_eq!(super::longest(9, |_| false), 0);
+        assert_eq!(super::longest_fitting(9, |_| false), 0);
     }
 }

@@ -18,17 +18,17 @@ pub(super) struct SyncErrors {
 }
 
 impl SyncErrors {
-    pub(super) fn begin(&mut self, number: u64, syncer: SyncRequest, newest: u64) {
-        self.pending.insert(number, (syncer, newest));
+    pub(super) fn begin(&mut self, number: u64, request: SyncRequest, newest: u64) {
+        self.pending.insert(number, (request, newest));
     }
 
     /// Takes the answer of the disk. Returns whether the call succeeds.
     pub(super) fn end(&mut self, number: u64, succeeds: bool) -> bool {
-        let Some((SyncRequest { inode, opening, .. }, newest)) = self.pending.remove(&number) else { return succeeds };
+        let Some((SyncRequest { inode, open_id, .. }, newest)) = self.pending.remove(&number) else { return succeeds };
         if !succeeds {
             self.failures.insert(inode, Failure { newest, reported: BTreeSet::new() });
         }
-        self.failures.get_mut(&inode).is_none_or(|last| opening > last.newest || !last.reported.insert(opening))
+        self.failures.get_mut(&inode).is_none_or(|last| open_id > last.newest || !last.reported.insert(open_id))
     }
 }
 
@@ -49,8 +49,8 @@ mod tests {
             (1, 2, 4, true, false),
             (1, 2, 4, true, true),
         ];
-        for (number, (inode, opening, newest, of_disk, of_call)) in (0..).zip(syncs) {
-            errors.begin(number, SyncRequest { inode, opening, bytes: raftbox_event::SyncedBytes::ALL }, newest);
+        for (number, (inode, open_id, newest, of_disk, of_call)) in (0..).zip(syncs) {
+            errors.begin(number, SyncRequest { inode, open_id, bytes: raftbox_event::SyncedBytes::ALL }, newest);
             assert_eq!(errors.end(number, of_disk), of_call, "sync {number}");
         }
     }
