@@ -63,24 +63,25 @@ pub mod scheduler {
     pub use self::{fault_schedule as faults, healed_majority as core};
     #[doc(no_inline)]
     pub use crate::scenario::swarm;
-    pub use raftbox_sim::scheduler::{Action, Agenda, Scheduler};
+    pub use raftbox_sim::compat::Agenda;
+    pub use raftbox_sim::scheduler::{Action, Scheduler};
 
     /// Chooses the unsynced writes that survive a crash: at random, or as a step says.
     pub mod disk {
-        pub use raftbox_sim::scheduler::disk::Unsynced;
+        pub use raftbox_sim::compat::unsynced::Unsynced;
     }
 
     /// Random faults, as steps. They are drawn from the seed before the run, so each can be printed, kept or removed
     /// separately.
     pub mod fault_schedule {
-        pub use raftbox_sim::released::plans::{count, draw};
+        pub use raftbox_sim::compat::plans::{count, draw};
     }
 
     /// Chooses the nodes that may lose data permanently, and the nodes that stay broken when the fault window ends.
     ///
     /// Details: [`raftbox_sim::scheduler::healed_majority`].
     pub mod healed_majority {
-        pub use raftbox_sim::released::plans::{core, damaged, members_change};
+        pub use raftbox_sim::compat::plans::{core, damaged, members_change};
         pub use raftbox_sim::scheduler::healed_majority::{Fate, fate};
     }
 
@@ -110,8 +111,9 @@ pub mod scheduler {
 /// The loop: the scheduler picks the next cause, the world applies it, and the checkers and the trace get the new
 /// events.
 pub mod simulation {
-    pub use raftbox_sim::released::plans::{replay, replay_with_identity, replay_with_log, world_after};
-    pub use raftbox_sim::simulation::{Moment, Record, SavedState, Simulation};
+    pub use raftbox_sim::compat::Moment;
+    pub use raftbox_sim::compat::plans::{replay, replay_with_identity, replay_with_log, world_after};
+    pub use raftbox_sim::simulation::{Record, SavedState, Simulation};
 }
 
 /// The world: nodes with their disks and clocks, and the messages between them.

@@ -1,83 +1,151 @@
 //! Chooses the nodes that may lose data permanently, and the nodes that stay broken when the fault window ends.
 //!
-//! Data that a damaged disk has lost does not come back. So a majority of the disks is never damaged. When the fault window ends,
-//! either all nodes are healed, or (`core`) only a majority. The faults of the other nodes stay, or get worse. The healed majority
-//! must still elect a leader and serve clients.
+//! Data that a damaged disk has lost does not come back. So a majority of the disks is never damaged. When the fault
+//! window ends, either all nodes are healed, or only a majority: the *core*. The faults of the other nodes stay, or get
+//! worse. The core must still elect a leader and serve clients.
 //!
-//! Faults are drawn before the run. If random faults change the members, the later majority is unknown at that time. So these runs
-//! damage no disk permanently, and at the end all nodes are healed.
+//! Both choices use the same random order of the voters, from opposite ends. With five voters and `faults.budget = 1`:
+//!
+//! ```text
+//! shuffled         S4 S1 S5 S2 S3
+//! may be damaged   S4
+//! core                   S5 S2 S3   and in half of the seeds also S1
+//! ```
+//!
+//! Faults are drawn before the run. If random faults change the members, the later majority is unknown at that time. So
+//! these runs damage no disk permanently, and at the end all nodes are healed.
 
+use super::links;
+use super::network::Network;
+use super::nodes::Nodes;
 use super::swarm::mix;
-use raftbox_event::NodeId;
+use super::timeline::Timeline;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::sorted::SharedSort as _;
+use raftbox_event::{Cause, Endpoint, NodeId};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::Plan;
-use raftbox_scenario::step::{Act, Large, Question, Request, Step};
+use raftbox_scenario::step::{Act, Large, Name, Question, Request, Step};
 
-/// The voters of a scenario, in random order.
-fn shuffled(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
-    let voters = scenario.voters.unwrap_or(scenario.nodes);
-    let key = |node: NodeId| Draw::new(seed, Concern::Core, [u64::from(node), 0, 0]).number();
-    let mut nodes: Vec<NodeId> = (1..=voters).collect();
-    nodes.shared_sort_by_key(|node| (key(*node), *node));
-    nodes
+/// The servers of a run that are healed when the fault window ends.
+#[derive(Clone, Debug)]
+pub(super) struct HealedMajority {
+    nodes: Vec<NodeId>,
 }
 
-/// Whether random faults change the members.
-fn chance_changes_members(scenario: &Scenario) -> bool {
-    scenario.faults.members.is_some() || scenario.faults.replace.is_some()
-}
-
-/// The only member that is ever replaced; `None` with fewer than three voters. A second empty disk could break the majority that
-/// removed the first member.
-pub(super) fn replaced(scenario: &Scenario, seed: u64) -> Option<NodeId> {
-    let nodes = shuffled(scenario, seed);
-    nodes.first().copied().filter(|_| nodes.len() >= 3)
-}
-
-/// The nodes that may be damaged permanently. There are none if random faults change the members, because the majority is then
-/// unknown in advance.
-#[must_use]
-pub fn damaged(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
-    if chance_changes_members(scenario) {
-        return Vec::new();
+impl HealedMajority {
+    /// Draws the core of a plan. A cluster of programs is always healed as a whole.
+    pub(super) fn new(plan: &Plan) -> Self {
+        let nodes = if plan.scenario.has_programs() { (1..=plan.scenario.nodes).collect() } else { core(plan) };
+        Self { nodes }
     }
-    let nodes = shuffled(scenario, seed);
-    let minority = (nodes.len() - 1) / 2;
-    let count = scenario.faults.budget.map_or(minority, |budget| budget as usize);
-    nodes.into_iter().take(count).collect()
+
+    pub(super) fn has(&self, node: NodeId) -> bool {
+        self.nodes.contains(&node)
+    }
+
+    /// Whether both ends of a link are healed. Clients always are.
+    pub(super) fn has_link(&self, from: Endpoint, to: Endpoint) -> bool {
+        [from, to].into_iter().all(|endpoint| match endpoint {
+            Endpoint::Node(node) => self.has(node),
+            Endpoint::Client(_) => true,
+        })
+    }
+
+    /// Gives a node outside the core its [`Fate`].
+    pub(super) fn leave_unhealed(
+        &self,
+        node: NodeId,
+        seed: u64,
+        nodes: &Nodes,
+        network: &Network,
+        timeline: &mut Timeline,
+    ) {
+        let outsider = [Name(Endpoint::Node(node))];
+        let core = Vec::from_iter(self.nodes.iter().map(|healed| Name(Endpoint::Node(*healed))));
+        match fate(seed, node) {
+            Fate::Down => nodes.crash_if_up(node, timeline),
+            Fate::Paused if nodes[node].takes_turns() => timeline.apply(Cause::Pause { node }),
+            Fate::Paused | Fate::Left => {}
+            Fate::Deaf => {
+                links::cut(&core, &outsider, network, timeline);
+            }
+            Fate::Mute => {
+                links::cut(&outsider, &core, network, timeline);
+            }
+            Fate::Isolated => {
+                links::cut(&core, &outsider, network, timeline);
+                links::cut(&outsider, &core, network, timeline);
+            }
+        }
+    }
 }
 
-/// Whether a random fault, a step or an intervention requests a membership change.
-#[must_use]
-pub fn members_change(plan: &Plan) -> bool {
-    let changes = |step: &Step| match &step.act {
-        Act::Request(_, ask, _) => matches!(ask.what, Question::Members { .. }),
-        Act::Large(large) => matches!(large, Large::Ask(_, Request::Members(_), _)),
-        _ => false,
-    };
-    plan.scenario.faults.walk
-        || chance_changes_members(&mix(&plan.scenario, plan.seed))
-        || plan.scenario.step.iter().chain(&plan.interventions).any(changes)
-}
-
-/// The nodes that are healed when the fault window ends: all, or only a majority if the scenario sets `core`. If the members change,
-/// the majority is unknown in advance, so all nodes are healed.
+/// Returns the nodes that are healed when the fault window ends: all, or only a majority if the scenario sets `core`.
 #[must_use]
 pub fn core(plan: &Plan) -> Vec<NodeId> {
     if !plan.scenario.faults.core || members_change(plan) {
         return (1..=plan.scenario.nodes).collect();
     }
-    let (scenario, seed) = (&mix(&plan.scenario, plan.seed), &plan.seed);
-    let mut nodes = shuffled(scenario, *seed);
-    nodes.reverse();
-    let majority = nodes.len() / 2 + 1;
-    let whole = nodes.len() - damaged(scenario, *seed).len().min(nodes.len() - majority);
-    let more = Draw::new(*seed, Concern::Core, [0, 1, 0]).below((whole - majority) as u64 + 1);
-    nodes.truncate(majority + usize::try_from(more).expect("there are few nodes"));
-    nodes.shared_sort();
-    nodes
+    let scenario = mix(&plan.scenario, plan.seed);
+    let mut voters = shuffled_voters(&scenario, plan.seed);
+
+    // The core has a bare majority, and a random number of the other undamaged voters.
+    let majority = voters.len() / 2 + 1;
+    let extra_max = (voters.len() - majority).saturating_sub(damaged(&scenario, plan.seed).len());
+    let extra = Draw::new(plan.seed, Concern::Core, [0, 1, 0]).below(extra_max as u64 + 1);
+
+    voters.reverse();
+    voters.truncate(majority + usize::try_from(extra).expect("there are few nodes"));
+    voters.shared_sort();
+    voters
+}
+
+/// Returns the nodes that may be damaged permanently. There are none if random faults change the members.
+#[must_use]
+pub fn damaged(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
+    if faults_change_members(scenario) {
+        return Vec::new();
+    }
+    let mut voters = shuffled_voters(scenario, seed);
+    let minority = (voters.len() - 1) / 2;
+    voters.truncate(scenario.faults.budget.map_or(minority, |budget| budget as usize));
+    voters
+}
+
+/// Returns the only member that the fault `replace` ever wipes; `None` with fewer than three voters.
+///
+/// A second empty disk could break the majority that removed the first member.
+pub(super) fn replaced_member(scenario: &Scenario, seed: u64) -> Option<NodeId> {
+    let voters = shuffled_voters(scenario, seed);
+    if voters.len() >= 3 { Some(voters[0]) } else { None }
+}
+
+fn shuffled_voters(scenario: &Scenario, seed: u64) -> Vec<NodeId> {
+    let random_key = |node: NodeId| Draw::new(seed, Concern::Core, [u64::from(node), 0, 0]).number();
+    let mut voters: Vec<NodeId> = (1..=scenario.voters.unwrap_or(scenario.nodes)).collect();
+    voters.shared_sort_by_key(|node| (random_key(*node), *node));
+    voters
+}
+
+/// Whether a random fault, a step or an intervention requests a membership change.
+#[must_use]
+pub fn members_change(plan: &Plan) -> bool {
+    plan.scenario.faults.walk
+        || faults_change_members(&mix(&plan.scenario, plan.seed))
+        || plan.scenario.step.iter().chain(&plan.interventions).any(step_changes_members)
+}
+
+fn faults_change_members(scenario: &Scenario) -> bool {
+    scenario.faults.members.is_some() || scenario.faults.replace.is_some()
+}
+
+fn step_changes_members(step: &Step) -> bool {
+    match &step.act {
+        Act::Request(_, request, _) => matches!(request.what, Question::Members { .. }),
+        Act::Large(large) => matches!(large, Large::Ask(_, Request::Members(_), _)),
+        _ => false,
+    }
 }
 
 /// The state of a node that is not healed.
@@ -101,8 +169,8 @@ pub enum Fate {
 #[must_use]
 pub fn fate(seed: u64, node: NodeId) -> Fate {
     let fates = [Fate::Left, Fate::Down, Fate::Paused, Fate::Deaf, Fate::Mute, Fate::Isolated];
-    let place = Draw::new(seed, Concern::Core, [u64::from(node), 2, 0]).below(fates.len() as u64);
-    fates[usize::try_from(place).expect("there are few fates")]
+    let index = Draw::new(seed, Concern::Core, [u64::from(node), 2, 0]).below(fates.len() as u64);
+    fates[usize::try_from(index).expect("there are few fates")]
 }
 
 #[cfg(test)]
@@ -127,7 +195,7 @@ mod tests {
     #[test]
     fn with_membership_changes_no_node_is_damaged_and_all_are_healed() {
         let scenario = Scenario::built_in("chaos", None).unwrap();
-        let changing = |seed: &u64| chance_changes_members(&mix(&scenario, *seed));
+        let changing = |seed: &u64| faults_change_members(&mix(&scenario, *seed));
         let seeds: Vec<u64> = (0..100).filter(changing).collect();
         assert!((20..60).contains(&seeds.len()), "{seeds:?}");
         for seed in seeds {

@@ -1,202 +1,279 @@
 //! Decides when a message arrives, how often, or that it is lost.
 //!
-//! The network draws all of this when the message is sent, from a generator for this message. So no message influences the
-//! fate of another. On a link, messages arrive in the order in which they were sent, except those that are drawn to be
-//! reordered. A cut link loses each message that is sent or would arrive meanwhile.
+//! The scheduler calls [`Network::send`] for each message. The network draws the whole fate at once, from generators
+//! for this message alone, and puts its deliveries or its loss into the queue. So no message shifts the draws of
+//! another.
+//!
+//! A *link* is one direction between two endpoints, which are nodes or clients. On a link, messages arrive in the order
+//! in which they were sent, except those that are drawn to be reordered:
+//!
+//! ```text
+//! sent at   drawn                        arrives at
+//! 100       latency 900                  1000
+//! 200       latency 300                  1001   behind the first
+//! 300       latency 400, reorder 2000    2700   holds up no other message
+//! 400       latency 800                  1200
+//! ```
+//!
+//! A cut link loses each message that is sent or would arrive meanwhile. The scheduler checks the second case.
 
-use super::queue::{self, Item, Queue};
+use super::queue::{Item, Queue, endpoint_key};
 use raftbox_event::draw::{Concern, Draw, Range};
 use raftbox_event::{Alteration, ClientId, Endpoint, MessageName, Micros, NodeId};
 
-/// One direction between two endpoints.
-#[derive(Clone, Debug)]
-struct Link {
-    up: bool,
-    latency: Range,
-    /// The arrival time of the last message that keeps its order.
-    last: Micros,
-    /// How many messages were ever sent.
-    sent: u64,
-    /// The time until which the link is busy with earlier messages, if its bandwidth is limited.
-    busy: Micros,
-    /// Whether random faults on this link have ended.
-    calm: bool,
-}
+const SECOND: Micros = 1_000_000;
 
 /// The keys of `[network]` that hit a share of the messages.
 pub const RATES: [&str; 6] =
     ["network.loss", "network.duplicate", "network.reorder", "network.late", "network.corrupt", "network.spike"];
 
+/// The state of one link.
+#[derive(Clone, Debug)]
+struct LinkState {
+    is_up: bool,
+    has_random_faults: bool,
+    latency: Range,
+    /// The number of messages that were ever sent.
+    sent_count: u64,
+    /// The arrival time of the last message that keeps its order.
+    last_arrival: Micros,
+    /// The time until which the link transmits earlier messages, if its bandwidth is limited.
+    busy_until: Micros,
+}
+
+impl LinkState {
+    /// Reserves bandwidth for a message. Returns the delay that this adds, or `None` if the link's buffer is full.
+    #[inline]
+    fn transmit(&mut self, at: Micros, size: u32, policy: &raftbox_scenario::Network) -> Option<Micros> {
+        // In both settings, 0 means no limit.
+        let bytes_per_second = policy.bandwidth.0;
+        let buffer_size = policy.queue.0;
+        if bytes_per_second == 0 {
+            return Some(0);
+        }
+
+        let waiting_time = self.busy_until.saturating_sub(at);
+        let buffered_bytes = waiting_time * bytes_per_second / SECOND;
+        if buffer_size > 0 && buffered_bytes > buffer_size {
+            return None;
+        }
+
+        let transmission_time = u64::from(size) * SECOND / bytes_per_second;
+        self.busy_until = self.busy_until.max(at) + transmission_time;
+        Some(waiting_time + transmission_time)
+    }
+}
+
 /// The network's policy and state.
 #[derive(Clone, Debug)]
 pub struct Network {
-    pub(super) seed: u64,
+    seed: u64,
     policy: raftbox_scenario::Network,
-    nodes: u32,
-    clients: u32,
-    links: Vec<Link>,
-    /// The number of messages that each of the [`RATES`] has hit.
-    pub(super) hit: [u64; RATES.len()],
+    node_count: u32,
+    client_count: u32,
+    /// A square matrix, with a row for each sender and a column for each receiver. Nodes come before clients.
+    links: Vec<LinkState>,
+    hit_counts: [u64; RATES.len()],
 }
 
 impl Network {
     /// Creates a network in which all links are up.
     #[must_use]
     pub fn new(seed: u64, policy: &raftbox_scenario::Network, nodes: NodeId, clients: ClientId) -> Self {
-        let link = Link { up: true, latency: policy.latency.range(), last: 0, sent: 0, busy: 0, calm: false };
-        let ends = (nodes + clients) as usize;
-        let (links, hit) = (vec![link; ends * ends], [0; RATES.len()]);
-        let mut network = Self { seed, policy: policy.clone(), nodes, clients, links, hit };
-        for special in &policy.link {
-            if let Some(link) = network.link(special.from.0, special.to.0) {
-                link.latency = special.latency.range();
+        let default_link = LinkState {
+            is_up: true,
+            has_random_faults: true,
+            latency: policy.latency.range(),
+            sent_count: 0,
+            last_arrival: 0,
+            busy_until: 0,
+        };
+        let endpoint_count = (nodes + clients) as usize;
+        let mut network = Self {
+            seed,
+            policy: policy.clone(),
+            node_count: nodes,
+            client_count: clients,
+            links: vec![default_link; endpoint_count * endpoint_count],
+            hit_counts: [0; RATES.len()],
+        };
+
+        for exception in &policy.link {
+            if let Some(link) = network.link_mut(exception.from.0, exception.to.0) {
+                link.latency = exception.latency.range();
             }
         }
         network
     }
 
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.seed = seed;
+    }
+
+    /// Decides the fate of a message that is sent now, and returns the byte that the network changes.
     #[inline]
-    fn index(&self, endpoint: Endpoint) -> Option<usize> {
-        let (number, most, before) = match endpoint {
-            Endpoint::Node(node) => (node, self.nodes, 0),
-            Endpoint::Client(client) => (client, self.clients, self.nodes),
+    pub fn send(&mut self, at: Micros, message: MessageName, bytes: u32, queue: &mut Queue) -> Option<Alteration> {
+        let policy = &self.policy;
+        let sender = endpoint_key(message.from);
+        let receiver = endpoint_key(message.to);
+        let mut draw = Draw::new(self.seed, Concern::Message, [sender, receiver, message.n]);
+        // Spikes and corruption have their own generator, so that they do not shift the other draws of a seed.
+        let mut extra_draw = Draw::new(self.seed, Concern::Message, [sender, receiver, !message.n]);
+
+        // A guest can send to a node that does not exist.
+        let Some(index) = self.link_index(message.from, message.to) else {
+            queue.push(at + draw.within(policy.latency.range()), Item::Lose(message, false));
+            return None;
         };
-        (1..=most).contains(&number).then_some((before + number - 1) as usize)
+        let link = &mut self.links[index];
+        link.sent_count = message.n + 1;
+
+        // Draw the faults. A link without random faults makes these draws too, and ignores them.
+        let mut arrives_at = at + draw.within(link.latency);
+        let is_dropped = draw.happens(policy.loss) && link.has_random_faults;
+        let is_reordered = draw.happens(policy.reorder) && link.has_random_faults;
+        let is_duplicated = draw.happens(policy.duplicate) && link.has_random_faults;
+        let has_spike = extra_draw.happens(policy.spike) && link.has_random_faults;
+        if has_spike {
+            arrives_at += extra_draw.within(policy.spike_delay.range());
+        }
+        // The client protocol has no checksum, so its messages are never corrupted at random.
+        let is_corrupted =
+            extra_draw.happens(policy.corrupt) && link.has_random_faults && message.is_between_nodes() && bytes > 0;
+
+        // Put the message behind the earlier ones on its link, even if it is lost.
+        let mut is_lost = is_dropped || !link.is_up;
+        match link.transmit(at, bytes, policy) {
+            Some(delay) => arrives_at += delay,
+            None => is_lost = true,
+        }
+        if is_reordered {
+            arrives_at += draw.within(policy.reorder_delay.range());
+        } else {
+            // Strictly later, because the queue shuffles items of the same time.
+            arrives_at = arrives_at.max(link.last_arrival + 1);
+            link.last_arrival = arrives_at;
+        }
+
+        // A late message seems lost, and turns up after all. The flag of an item says that another one follows.
+        let is_late = is_lost && draw.happens(policy.late);
+        if is_lost {
+            queue.push(arrives_at, Item::Lose(message, is_late));
+            if is_late {
+                queue.push(arrives_at + draw.within(policy.late_delay.range()), Item::Deliver(message, 0, false));
+            }
+        } else {
+            queue.push(arrives_at, Item::Deliver(message, 0, is_duplicated));
+            if is_duplicated {
+                queue.push(arrives_at + draw.within(policy.reorder_delay.range()), Item::Deliver(message, 1, false));
+            }
+        }
+
+        self.count_hits([is_dropped, is_duplicated && !is_lost, is_reordered, is_late, is_corrupted, has_spike]);
+        if is_corrupted { Some(draw_corruption(&mut extra_draw, bytes)) } else { None }
     }
 
+    /// Counts the faults of one message, in the order of [`RATES`].
     #[inline]
-    fn place(&self, from: Endpoint, to: Endpoint) -> Option<usize> {
-        let ends = (self.nodes + self.clients) as usize;
-        Some(self.index(from)? * ends + self.index(to)?)
+    fn count_hits(&mut self, hits: [bool; RATES.len()]) {
+        // Only the command reports these counts.
+        if !cfg!(target_family = "wasm") {
+            for (count, is_hit) in self.hit_counts.iter_mut().zip(hits) {
+                *count += u64::from(is_hit);
+            }
+        }
     }
 
-    #[inline]
-    fn link(&mut self, from: Endpoint, to: Endpoint) -> Option<&mut Link> {
-        let place = self.place(from, to)?;
-        self.links.get_mut(place)
+    /// Returns the number of messages that each of the [`RATES`] has hit.
+    pub(super) fn hit_counts(&self) -> [u64; RATES.len()] {
+        self.hit_counts
     }
 
-    /// Whether a link carries messages.
-    #[inline]
-    pub fn is_up(&mut self, from: Endpoint, to: Endpoint) -> bool {
-        self.link(from, to).is_some_and(|link| link.up)
+    /// Records a message whose fate the caller has decided.
+    pub(super) fn record_sent(&mut self, message: MessageName, arrives_at: Micros) {
+        if let Some(link) = self.link_mut(message.from, message.to) {
+            link.sent_count = message.n + 1;
+            link.last_arrival = arrives_at;
+        }
     }
 
     /// The total number of messages sent on a link.
     pub fn sent(&mut self, from: Endpoint, to: Endpoint) -> u64 {
-        self.link(from, to).map_or(0, |link| link.sent)
-    }
-
-    /// Takes note of a message whose fate a large step has decided.
-    pub(super) fn record(&mut self, message: MessageName, at: Micros) {
-        if let Some(link) = self.link(message.from, message.to) {
-            (link.sent, link.last) = (message.n + 1, at);
-        }
-    }
-
-    /// Cuts or heals one direction.
-    pub fn set(&mut self, from: Endpoint, to: Endpoint, up: bool) {
-        if let Some(link) = self.link(from, to) {
-            link.up = up;
-        }
+        self.link_mut(from, to).map_or(0, |link| link.sent_count)
     }
 
     /// Makes later messages on a link arrive after `at`, unless they are reordered.
     pub fn delivers_until(&mut self, from: Endpoint, to: Endpoint, at: Micros) {
-        if let Some(link) = self.link(from, to) {
-            link.last = link.last.max(at);
+        if let Some(link) = self.link_mut(from, to) {
+            link.last_arrival = link.last_arrival.max(at);
+        }
+    }
+
+    /// Whether a link exists, and is not cut.
+    #[inline]
+    pub(crate) fn connects(&self, from: Endpoint, to: Endpoint) -> bool {
+        self.link_index(from, to).is_some_and(|index| self.links[index].is_up)
+    }
+
+    /// Cuts or heals one direction.
+    pub fn set(&mut self, from: Endpoint, to: Endpoint, up: bool) {
+        if let Some(link) = self.link_mut(from, to) {
+            link.is_up = up;
         }
     }
 
     /// Every link that is cut.
     #[must_use]
     pub fn cuts(&self) -> Vec<(Endpoint, Endpoint)> {
-        let ends: Vec<_> = self.endpoints().collect();
-        let cut = |(index, _): (usize, _)| (ends[index / ends.len()], ends[index % ends.len()]);
-        self.links.iter().enumerate().filter(|(_, link)| !link.up).map(cut).collect()
-    }
-
-    /// Every node, then every client.
-    pub fn endpoints(&self) -> impl Iterator<Item = Endpoint> + use<> {
-        (1..=self.nodes).map(Endpoint::Node).chain((1..=self.clients).map(Endpoint::Client))
+        let mut cuts = Vec::new();
+        for from in self.endpoints() {
+            cuts.extend(self.endpoints().filter(|to| !self.connects(from, *to)).map(|to| (from, to)));
+        }
+        cuts
     }
 
     /// Ends random message faults on the links for which `calm` returns `true`.
     pub fn calm(&mut self, calm: impl Fn(Endpoint, Endpoint) -> bool) {
-        let ends: Vec<_> = self.endpoints().collect();
-        let pairs = ends.iter().flat_map(|from| ends.iter().map(move |to| (*from, *to)));
-        for (link, (from, to)) in self.links.iter_mut().zip(pairs) {
-            link.calm = calm(from, to);
+        for from in self.endpoints() {
+            for to in self.endpoints() {
+                self.link_mut(from, to).expect("both ends exist").has_random_faults = !calm(from, to);
+            }
         }
     }
 
-    /// Decides the fate of a message that is sent now, and returns the byte that the network changes.
+    /// Every node, then every client.
+    pub fn endpoints(&self) -> impl Iterator<Item = Endpoint> + use<> {
+        (1..=self.node_count).map(Endpoint::Node).chain((1..=self.client_count).map(Endpoint::Client))
+    }
+
     #[inline]
-    pub fn send(&mut self, at: Micros, message: MessageName, bytes: u32, queue: &mut Queue) -> Option<Alteration> {
-        let key = [queue::endpoint(message.from), queue::endpoint(message.to), message.n];
-        let mut draw = Draw::new(self.seed, Concern::Message, key);
-        let place = self.place(message.from, message.to);
-        let policy = &self.policy;
-        let Some(link) = place.and_then(|place| self.links.get_mut(place)) else {
-            queue.push(at + draw.within(policy.latency.range()), Item::Lose(message, false));
-            return None;
+    fn endpoint_index(&self, endpoint: Endpoint) -> Option<usize> {
+        let index = match endpoint {
+            Endpoint::Node(node) if (1..=self.node_count).contains(&node) => node - 1,
+            Endpoint::Client(client) if (1..=self.client_count).contains(&client) => self.node_count + client - 1,
+            _ => return None,
         };
-        link.sent = message.n + 1;
-        let random = !link.calm;
-        let mut arrives = at + draw.within(link.latency);
-        let dropped = draw.happens(policy.loss) && random;
-        let mut lost = dropped || !link.up;
-        let overtaken = draw.happens(policy.reorder) && random;
-        let doubled = draw.happens(policy.duplicate) && random;
-        // Later releases added the draws below. They have their own generator, so that old seeds give the same runs.
-        let mut more = Draw::new(self.seed, Concern::Message, [key[0], key[1], !message.n]);
-        let spiked = more.happens(policy.spike) && random;
-        if spiked {
-            arrives += more.within(policy.spike_delay.range());
-        }
-        if policy.bandwidth.0 > 0 {
-            let waits = link.busy.saturating_sub(at);
-            let queued = waits * policy.bandwidth.0 / 1_000_000;
-            if policy.queue.0 > 0 && queued > policy.queue.0 {
-                lost = true;
-            } else {
-                let takes = u64::from(bytes) * 1_000_000 / policy.bandwidth.0;
-                link.busy = link.busy.max(at) + takes;
-                arrives += waits + takes;
-            }
-        }
-        // The client protocol has no checksum, so its messages are never corrupted at random.
-        let checked = matches!((message.from, message.to), (Endpoint::Node(_), Endpoint::Node(_)));
-        let altered = (more.happens(policy.corrupt) && random && checked && bytes > 0).then(|| Alteration {
-            offset: u32::try_from(more.below(u64::from(bytes))).expect("it is below a number of 32 bits"),
-            xor: u8::try_from(1 + more.below(255)).expect("it is below 256"),
-        });
-        if overtaken {
-            arrives += draw.within(policy.reorder_delay.range());
-        } else {
-            // Strictly later than the previous message, because ties have no fixed order.
-            arrives = arrives.max(link.last + 1);
-            link.last = arrives;
-        }
-        let late = lost && draw.happens(policy.late);
-        // Only the command reports these counts.
-        if !cfg!(target_family = "wasm") {
-            let hit = [dropped, doubled && !lost, overtaken, late, altered.is_some(), spiked];
-            self.hit.iter_mut().zip(hit).for_each(|(count, is_hit)| *count += u64::from(is_hit));
-        }
-        if lost {
-            queue.push(arrives, Item::Lose(message, late));
-            if late {
-                queue.push(arrives + draw.within(policy.late_delay.range()), Item::Deliver(message, 0, false));
-            }
-        } else if doubled {
-            let again = arrives + draw.within(policy.reorder_delay.range());
-            queue.push(arrives, Item::Deliver(message, 0, true));
-            queue.push(again, Item::Deliver(message, 1, false));
-        } else {
-            queue.push(arrives, Item::Deliver(message, 0, false));
-        }
-        altered
+        Some(index as usize)
+    }
+
+    #[inline]
+    fn link_index(&self, from: Endpoint, to: Endpoint) -> Option<usize> {
+        let endpoint_count = (self.node_count + self.client_count) as usize;
+        Some(self.endpoint_index(from)? * endpoint_count + self.endpoint_index(to)?)
+    }
+
+    #[inline]
+    fn link_mut(&mut self, from: Endpoint, to: Endpoint) -> Option<&mut LinkState> {
+        let index = self.link_index(from, to)?;
+        self.links.get_mut(index)
+    }
+}
+
+/// Draws a byte of a message, and the bits to flip in it.
+fn draw_corruption(draw: &mut Draw, size: u32) -> Alteration {
+    Alteration {
+        offset: u32::try_from(draw.below(u64::from(size))).expect("it is below a number of 32 bits"),
+        xor: u8::try_from(1 + draw.below(255)).expect("it is below 256"),
     }
 }
 

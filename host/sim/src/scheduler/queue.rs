@@ -1,23 +1,36 @@
-//! Scheduled items, in order.
+//! The scheduler's priority queue: the items that are due at some later time of the simulation.
 //!
-//! The order is time, then a keyed hash of the item's name, then the name. So it is stable and favours no node. The queue removes
-//! items only at its front. The scheduler then checks whether the item still applies.
+//! The order is time, then a hash of the item and the seed, then the item itself. So a seed shuffles the items of one
+//! time, favours no node, and gives the same order however the items were inserted.
+//!
+//! The queue removes items only at its front. The scheduler then checks whether the item still applies.
+//!
+//! Most items are due soon after they are pushed. They pass only a short sorted list, and never the heap, which has the
+//! faults and timeouts of the whole run. With only the times of the items:
+//!
+//! ```text
+//!            heap         front
+//!            900 500      40 12
+//! push 15    900 500      40 15 12    it is earlier than the whole heap
+//! push 700   900 700 500  40 15 12
+//! pop        900 700      500 40 15   returns 12; a short front also takes an item from the heap
+//! ```
 
 use raftbox_event::draw::{self, Concern};
 use raftbox_event::{ClientId, Endpoint, MessageName, Micros, NodeId};
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;
 
-/// Something that is due.
+/// Something that the scheduler has planned for a certain time.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Item {
-    /// A node is booted for the first time.
+    /// A node boots for the first time, or a program starts again after its exit.
     Boot(NodeId),
-    /// A copy of a message arrives; the flag says whether another copy follows.
+    /// A message arrives. The number counts its earlier copies, and the flag says whether another copy follows.
     Deliver(MessageName, u32, bool),
     /// A message is lost; the flag says whether another copy follows.
     Lose(MessageName, bool),
-    /// A sync (node, boot, number) is answered.
+    /// A sync (node, boot, number) completes.
     Synced(NodeId, u32, u64),
     /// An alarm (node, boot, number) rings.
     Wake(NodeId, u32, u64),
@@ -27,19 +40,19 @@ pub enum Item {
     Retry(ClientId, u64, u64),
     /// A client's attempt times out (client, operation, attempt).
     Timeout(ClientId, u64, u64),
-    /// A scripted or random step: its number, and a hash of its text. The hash breaks ties, so the order does not depend on which
-    /// other steps exist.
+    /// A scripted or random step: its number, and a hash of its text. The hash breaks ties, so the order does not
+    /// depend on which other steps exist.
     Step(u32, u64),
-    /// Faults end, and all is healed.
+    /// The fault window ends, and the cluster is healed.
     Heal,
-    /// The run ends.
+    /// The scheduler checks whether the run is over.
     End,
     /// A copy of a message arrives because of a step. The number counts the releases of this message.
     Release(MessageName, u32),
 }
 
-/// An endpoint as part of a key.
-pub(super) fn endpoint(endpoint: Endpoint) -> u64 {
+/// Returns a number for an endpoint, for the key of a random draw.
+pub(super) fn endpoint_key(endpoint: Endpoint) -> u64 {
     match endpoint {
         Endpoint::Node(node) => u64::from(node),
         Endpoint::Client(client) => u64::from(client) << 32,
@@ -47,7 +60,7 @@ pub(super) fn endpoint(endpoint: Endpoint) -> u64 {
 }
 
 impl Item {
-    /// The message that it is about.
+    /// Returns the message that this item delivers or loses, if any.
     #[must_use]
     pub fn message(&self) -> Option<MessageName> {
         match *self {
@@ -56,9 +69,12 @@ impl Item {
         }
     }
 
-    /// The item's name as numbers, for the hash that orders ties.
-    fn name(&self) -> [u64; 3] {
-        let message = |tag: u64, MessageName { from, to, n }: MessageName| [tag, endpoint(from) << 8 ^ endpoint(to), n];
+    /// Returns the input of the hash that orders ties. The lowest byte of the first number is a tag for the variant.
+    ///
+    /// Every digest depends on these numbers.
+    fn tie_key(&self) -> [u64; 3] {
+        let message =
+            |tag: u64, MessageName { from, to, n }: MessageName| [tag, (endpoint_key(from) << 8) ^ endpoint_key(to), n];
         match *self {
             Self::Boot(node) => [1, u64::from(node), 0],
             Self::Deliver(name, copy, _) => message(2 + (u64::from(copy) << 8), name),
@@ -76,18 +92,19 @@ impl Item {
     }
 }
 
-/// An item with its time and its place among those of the same time.
+/// An item with its time. Values of this type compare in the order of the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Due {
-    /// When.
+    /// The time at which the item is due.
     pub at: Micros,
+    /// The seed of the hash that orders ties.
     seed: u64,
     /// The item.
     pub item: Item,
 }
 
 impl Due {
-    /// The same item at another time.
+    /// Returns the same item at another time.
     #[must_use]
     pub fn moved(self, at: Micros) -> Self {
         Self { at, ..self }
@@ -97,7 +114,7 @@ impl Due {
     #[cold]
     #[inline(never)]
     fn break_tie(&self, other: &Self) -> Ordering {
-        let key = |due: &Self| (draw::key(due.seed, Concern::Tie, due.item.name()), due.item);
+        let key = |due: &Self| (draw::key(due.seed, Concern::Tie, due.item.tie_key()), due.item);
         key(self).cmp(&key(other))
     }
 }
@@ -118,25 +135,26 @@ impl PartialOrd for Due {
 
 /// The most items in the sorted front of a queue.
 const FRONT_MAX: usize = 48;
+/// A front with fewer items is refilled from the heap.
+const REFILL_BELOW: usize = FRONT_MAX / 3;
 
-/// The scheduled items. Most items are due soon after they are pushed. They pass only a short sorted list, and never the heap with
-/// the faults and timeouts of the whole run.
+/// The scheduled items.
 #[derive(Clone, Debug)]
 pub struct Queue {
     seed: u64,
-    /// The earliest items, from the latest to the earliest. All come before those of `rest`.
+    /// The earliest items, from the latest to the earliest. All come before those of `heap`.
     front: Vec<Due>,
-    rest: BinaryHeap<Reverse<Due>>,
+    heap: BinaryHeap<Reverse<Due>>,
 }
 
 impl Queue {
     /// Creates an empty queue.
     #[must_use]
     pub fn new(seed: u64) -> Self {
-        Self { seed, front: Vec::new(), rest: BinaryHeap::new() }
+        Self { seed, front: Vec::new(), heap: BinaryHeap::new() }
     }
 
-    /// An item at its time.
+    /// Gives an item a time, without scheduling it. The result can be compared with the items of this queue.
     #[must_use]
     pub fn due(&self, at: Micros, item: Item) -> Due {
         Due { at, seed: self.seed, item }
@@ -154,18 +172,23 @@ impl Queue {
     }
 
     fn insert(&mut self, due: &Due) {
-        if self.rest.peek().is_some_and(|Reverse(first)| first < due) {
-            return self.rest.push(Reverse(*due));
+        if self.heap.peek().is_some_and(|Reverse(first)| first < due) {
+            self.heap.push(Reverse(*due));
+            return;
         }
-        let mut place = self.front.len();
+
+        // Search from the earliest item on, because most new items are due soon.
+        let mut index = self.front.len();
         self.front.push(*due);
-        while place > 0 && self.front[place - 1] < *due {
-            self.front[place] = self.front[place - 1];
-            place -= 1;
+        while index > 0 && self.front[index - 1] < *due {
+            self.front[index] = self.front[index - 1];
+            index -= 1;
         }
-        self.front[place] = *due;
+        self.front[index] = *due;
+
         if self.front.len() > FRONT_MAX {
-            self.rest.push(Reverse(self.front.remove(0)));
+            let latest = self.front.remove(0);
+            self.heap.push(Reverse(latest));
         }
     }
 
@@ -173,22 +196,22 @@ impl Queue {
     #[must_use]
     #[inline]
     pub fn first(&self) -> Option<&Due> {
-        self.front.last().or_else(|| self.rest.peek().map(|Reverse(due)| due))
+        self.front.last().or_else(|| self.heap.peek().map(|Reverse(due)| due))
     }
 
     /// Takes the earliest item.
     #[inline]
     pub fn pop(&mut self) -> Option<Due> {
-        if self.front.len() < FRONT_MAX / 3 && !self.rest.is_empty() {
+        if self.front.len() < REFILL_BELOW && !self.heap.is_empty() {
             self.refill();
         }
         self.front.pop()
     }
 
-    /// Moves the next item of the heap into `front`. That widens the time that `front` covers, so fewer new items go to the heap.
+    /// Moves the next item of the heap into `front`. It then covers more time, so fewer new items go to the heap.
     #[inline(never)]
     fn refill(&mut self) {
-        if let Some(Reverse(due)) = self.rest.pop() {
+        if let Some(Reverse(due)) = self.heap.pop() {
             assert!(self.front.first().is_none_or(|last| last.at <= due.at), "the front comes before the heap");
             self.front.insert(0, due);
         }
@@ -196,7 +219,7 @@ impl Queue {
 
     /// All scheduled items, in no order.
     pub fn iter(&self) -> impl Iterator<Item = &Due> {
-        self.front.iter().chain(self.rest.iter().map(|Reverse(due)| due))
+        self.front.iter().chain(self.heap.iter().map(|Reverse(due)| due))
     }
 }
 

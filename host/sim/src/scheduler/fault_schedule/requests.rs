@@ -1,7 +1,7 @@
 //! Random administrative requests of clients: leadership transfers, membership changes and snapshots.
 
 use super::{FaultKind, Schedule};
-use crate::scheduler::healed_majority::replaced;
+use crate::scheduler::healed_majority::replaced_member;
 use raftbox_event::draw::Draw;
 use raftbox_event::units::Ratio;
 use raftbox_event::units::Span;
@@ -50,7 +50,7 @@ impl Schedule<'_> {
     /// only be wiped once the removal is committed, or committed entries lose a copy.
     fn replace(&mut self) {
         let Some(replace) = &self.scenario.faults.replace else { return };
-        let Some(node) = replaced(self.scenario, self.seed) else { return };
+        let Some(node) = replaced_member(self.scenario, self.seed) else { return };
         let target = Target::Node(node);
         let is = |what: &str| When::Once(Fact::of_membership(node, what));
         let mut before: Option<Micros> = None;

@@ -1,99 +1,90 @@
-//! Performs the large steps that bring nodes back: `reboot`, `replace` (a reboot with an empty disk) and `calm`.
+//! Performs the large steps that bring nodes back.
+//!
+//! - `reboot` crashes a node if it is up, and boots it.
+//! - `replace` does the same with an empty disk, for a node that is no member any more.
+//! - `calm` lets the cluster run freely and without faults, until its nodes have committed a new write.
 
-use super::{Phase, Progress, Running};
-use crate::scheduler::node_steps::Done;
-use crate::scheduler::{Scheduler, disk};
-use raftbox_event::{Cause, DiskFault, Endpoint, NodeId};
+use super::context::{Context, Directive};
+use super::raft_view::RaftView;
+use super::rounds::Rounds;
+use crate::scheduler::disks::survivors;
+use crate::scheduler::script::{Script, StepId, StepResult};
+use crate::scheduler::timeline::Timeline;
+use crate::scheduler::workload::Workload;
+use raftbox_event::{Cause, DiskFault, NodeId};
 use raftbox_observe::members::NodeSet;
-use raftbox_scenario::step::{Kept, Request, Survive};
+use raftbox_scenario::step::{Kept, Request};
 
-impl Scheduler {
-    pub(super) fn reboot(&mut self, node: NodeId, kept: Kept, wipes: bool) -> Done {
-        self.disarm(node);
-        let survivors = disk::kept(&self.node(node).disk, kept);
-        if self.node(node).up {
-            self.apply(Cause::Crash { node });
-        }
-        if wipes {
-            self.apply(Cause::Disk { node, fault: DiskFault::Wiped });
-        }
-        self.apply(Cause::Boot { node, survivors });
-        Ok(())
+/// Reboots a node. `kept` chooses the unsynced writes that survive.
+pub(super) fn reboot(node: NodeId, kept: Kept, script: &mut Script, context: &mut Context<'_>) {
+    power_off(node, script, context);
+    context.timeline.apply(Cause::Boot { node, survivors: survivors::select(context.disks.unsynced(node), kept) });
+}
+
+/// Reboots a node with an empty disk, unless that would break an assumption of Raft.
+pub(super) fn replace(
+    node: NodeId,
+    raft: &RaftView,
+    rounds: &mut Rounds,
+    script: &mut Script,
+    context: &mut Context<'_>,
+) -> StepResult {
+    if let Err(reason) = raft.check_wipe(node, rounds.held_names()) {
+        return Err(format!("an empty disk is not safe for S{node}: {reason}"));
     }
 
-    pub(super) fn replace(&mut self, node: NodeId) -> Done {
-        self.may_wipe(node).map_err(|why| format!("an empty disk is not safe for S{node}: {why}"))?;
-        self.large.history.wipe(node);
-        self.reboot(node, Kept::Named(Survive::None), true)
-    }
+    rounds.history_mut().record_wipe(node);
+    power_off(node, script, context);
+    context.timeline.apply(Cause::Disk { node, fault: DiskFault::Wiped });
+    context.timeline.apply(Cause::Boot { node, survivors: Vec::new() });
+    Ok(())
+}
 
-    /// Checks that no quorum can ever count a node's old votes and entries. A committed removal is not enough: a node that knows only
-    /// the old members could get a second vote from the empty disk. With `unsafe_replace`, only the removal is checked.
-    pub(super) fn may_wipe(&self, node: NodeId) -> Result<(), &'static str> {
-        let large = &self.large;
-        let leader = large.newest_leader().ok_or("no node leads")?;
-        let members = large.members(leader);
-        if members.all().has(node) || large.node(leader).commit < members.index || members.index == 0 {
-            return Err("its removal is not committed");
-        }
-        if large.unsafe_replace {
-            let adds_it = |other| large.members(other).index > members.index && large.members(other).all().has(node);
-            return if large.started().iter().any(adds_it) { Err("a later change adds it again") } else { Ok(()) };
-        }
-        if large.sole_voters.has(node) {
-            return Err("it was the only voter once, and could elect itself with a part of the log");
-        }
-        let is_its = |end| end == Endpoint::Node(node);
-        if large.outbox.iter().any(|(message, _)| is_its(message.from) || is_its(message.to)) {
-            return Err("a message from it or to it is under way");
-        }
-        let knows = |other| {
-            let (noted, term) = (large.node(other), large.node(leader).log.term(members.index));
-            let has_entry = noted.commit >= members.index || noted.log.term(members.index) == term;
-            large.members(other) == members && noted.durable >= members.index && has_entry
+fn power_off(node: NodeId, script: &mut Script, context: &mut Context<'_>) {
+    context.nodes.cancel_pending_crash(node, script, context.timeline);
+    context.nodes.crash_if_up(node, context.timeline);
+}
+
+/// The progress of `calm`, after the scheduler has ended the faults.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Calm {
+    probe: Option<Probe>,
+}
+
+/// The state of a leader at the moment when `calm` sent it a write.
+#[derive(Clone, Copy, Debug)]
+struct Probe {
+    term: u64,
+    last_index: u64,
+}
+
+impl Calm {
+    /// Gives each new leader a write, and ends the step when all running members have committed a new entry.
+    pub(super) fn advance(
+        &mut self,
+        step: StepId,
+        raft: &RaftView,
+        workload: &mut Workload,
+        timeline: &mut Timeline,
+    ) -> Directive {
+        let Some(leader) = raft.newest_leader() else { return Directive::Wait };
+        let term = raft.node(leader).term;
+        let Some(probe) = self.probe.filter(|probe| probe.term == term) else {
+            // Without a sender no client was free, and the next call tries again.
+            let sender =
+                workload.send_directed(Request::Write, leader, timeline).expect("a write needs no earlier one");
+            let last_index = raft.node(leader).log.last();
+            self.probe = if sender.is_some() { Some(Probe { term, last_index }) } else { None };
+            return Directive::Proceed;
         };
-        let others = large.started() - NodeSet::only(node);
-        if others.iter().all(knows) { Ok(()) } else { Err("not all other nodes have its removal") }
-    }
 
-    /// Ends all faults of some nodes, and crashes the others.
-    pub(super) fn calm(&mut self, among: NodeSet) -> Phase {
-        self.heal_links(|from, to| matches!((from, to), (Endpoint::Node(_), Endpoint::Node(_))));
-        for node in self.large.started().iter() {
-            self.disarm(node);
-            if among.has(node) {
-                self.heal_node(node);
-                self.sync_overrides.unstall_node(node);
-                self.drain(node);
-            } else if self.node(node).up {
-                self.apply(Cause::Crash { node });
-            }
-        }
-        Phase::Calm(None)
-    }
-
-    /// Gives each new leader a write, and ends the step when all running members have committed it.
-    pub(super) fn await_agreement(&mut self, running: &mut Running) -> Progress {
-        if self.large.is_holding {
-            self.end_hold();
-            return Progress::Acted;
-        }
-        let large = &self.large;
-        let Some(leader) = large.newest_leader() else { return Progress::Waits };
-        let (noted, members) = (large.node(leader), large.members(leader));
-        match running.phase {
-            Phase::Calm(Some((term, last))) if term == noted.term => {
-                let judged = if large.followers_commit { members.all() & large.up() } else { NodeSet::only(leader) };
-                let agree = members.outgoing.is_empty() && judged.iter().all(|node| large.node(node).commit > last);
-                if agree { Progress::Ended(Ok(())) } else { Progress::Waits }
-            }
-            _ => {
-                let written = (noted.term, noted.log.last());
-                let (cause, sent) = self.workload.direct(Request::Write, leader).expect("a write needs no earlier one");
-                self.apply(cause);
-                running.phase = Phase::Calm(sent.map(|_| written));
-                Progress::Acted
-            }
+        let members = raft.members(leader);
+        let is_joint = !members.outgoing.is_empty();
+        let witnesses = if raft.followers_report_commits() { members.all() & raft.up() } else { NodeSet::only(leader) };
+        if !is_joint && witnesses.iter().all(|node| raft.node(node).commit > probe.last_index) {
+            Directive::Finish(step, Ok(()))
+        } else {
+            Directive::Wait
         }
     }
 }

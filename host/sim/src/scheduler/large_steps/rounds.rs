@@ -1,162 +1,222 @@
-//! The messages of large steps: cuts, rounds, and the old messages that a later step can deliver.
+//! Passes the messages of large steps in rounds.
+//!
+//! During a large step, each new message is *held*. When the cluster is quiet, all held messages depart together: that
+//! is a *round*. A message between two participants of the step arrives, and any other one between nodes is lost. The
+//! messages of clients always arrive. For a write at the leader S1, with the participant S2 and a limit of one round:
+//!
+//! ```text
+//! held messages              counted rounds   fate
+//! client to S1               0                arrives
+//! S1 to S2, S1 to S3         1                the first arrives, and the second is lost
+//! S2 to S1                   at the limit     is lost, or stays held for the next step
+//! ```
 
-use super::Running;
-use crate::scheduler::Scheduler;
-use crate::scheduler::node_steps::Done;
+use super::history::History;
+use super::raft_view::RaftView;
 use crate::scheduler::queue::Item;
-use raftbox_event::{Cause, Endpoint, MessageName, NodeId};
+use crate::scheduler::script::StepId;
+use raftbox_event::{Endpoint, MessageName, Micros, NodeId};
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::step::{Act, Large, OldMessage};
+use raftbox_scenario::step::Talk;
+use std::collections::VecDeque;
 
 /// The most rounds in which nodes talk. Some guests never fall quiet.
 const ROUNDS_MAX: u32 = 256;
 
-/// The most bytes of the messages that a walk keeps.
-const KEPT_BYTES_MAX: usize = 16 << 20;
+/// The nodes that talk in one large step, and their rounds so far.
+#[derive(Clone, Debug)]
+pub(super) struct Conversation {
+    pub(super) step: StepId,
+    /// The node that acts first, or 0 if the step names none.
+    pub(super) actor: NodeId,
+    pub(super) participants: NodeSet,
+    limit: Option<u32>,
+    /// Whether the messages that remain at the limit stay held. Otherwise they are lost.
+    keeps_leftovers: bool,
+    /// The rounds that count towards the limit. Those of an election do not.
+    counted_rounds: u32,
+    total_rounds: u32,
+}
 
-/// A message that the network keeps.
+impl Conversation {
+    pub(super) fn new(step: StepId, actor: NodeId, participants: NodeSet, talk: Talk) -> Self {
+        Self {
+            step,
+            actor,
+            participants,
+            limit: talk.rounds,
+            keeps_leftovers: talk.holds,
+            counted_rounds: 0,
+            total_rounds: 0,
+        }
+    }
+
+    /// Makes sure that no message of this step reaches these nodes, not even in a later step.
+    pub(super) fn exclude(&mut self, nodes: NodeSet) {
+        self.participants = self.participants - nodes;
+        self.keeps_leftovers &= nodes.is_empty();
+    }
+
+    /// Makes the step's limit count from here.
+    pub(super) fn restart_limit(&mut self) {
+        self.counted_rounds = 0;
+    }
+
+    /// Forgets all rounds so far.
+    pub(super) fn restart(&mut self) {
+        self.counted_rounds = 0;
+        self.total_rounds = 0;
+    }
+
+    /// Returns the nodes between which messages arrive.
+    fn reachable_nodes(&self, raft: &RaftView) -> NodeSet {
+        if self.total_rounds >= ROUNDS_MAX { NodeSet::EMPTY } else { self.participants & raft.up() }
+    }
+}
+
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Old {
-    pub(super) message: OldMessage,
-    name: MessageName,
-    /// Its size. The scheduler cannot decode messages, so walks use the size to tell their kinds apart.
-    pub(super) bytes: usize,
-    /// The number of its deliveries so far.
-    pub(super) copies: u32,
-    /// The nodes whose disks were wiped after it was sent.
-    wiped: NodeSet,
+pub(crate) struct HeldMessage {
+    pub(crate) name: MessageName,
+    pub(crate) size: usize,
 }
 
-impl Old {
-    /// Whether it may still arrive. A node with an empty disk is a new one, and could take old votes for its own.
-    pub(super) fn may_arrive(&self) -> bool {
-        !self.wiped.has(self.message.to)
-    }
+/// A message of a round, with the item that delivers or loses it.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Departure {
+    pub(crate) message: MessageName,
+    pub(crate) due_at: Micros,
+    pub(crate) item: Item,
 }
 
-#[derive(Clone, Debug, Default)]
-pub(super) struct History {
-    pub(super) old: Vec<Old>,
-    /// The messages that steps of the scenario name.
-    named: Vec<OldMessage>,
-    /// Whether a walk wants all messages.
-    pub(super) keeps_all: bool,
-    bytes: usize,
-    /// The links of the messages in this step.
-    links: Vec<(NodeId, NodeId)>,
-    /// The sender of the message that this step redelivers, if its disk was wiped since. It must get no answer.
-    pub(super) absent: NodeSet,
+#[derive(Clone, Debug)]
+pub(super) struct Rounds {
+    latency: Micros,
+    held: Vec<HeldMessage>,
+    /// The messages of the current round that the scheduler has not scheduled yet.
+    departures: VecDeque<Departure>,
+    /// The time before which large steps do not go on.
+    busy_until: Micros,
+    active_nodes: NodeSet,
+    history: History,
 }
 
-impl History {
+impl Rounds {
     pub(super) fn new(scenario: &Scenario) -> Self {
-        let named = scenario.step.iter().filter_map(|step| match step.act {
-            Act::Large(Large::Redeliver(message, _)) => Some(message),
-            _ => None,
-        });
-        Self { named: named.collect(), ..Self::default() }
-    }
-
-    pub(super) fn begin_step(&mut self) {
-        self.links.clear();
-        self.absent = NodeSet::EMPTY;
-    }
-
-    /// Records that a node gets an empty disk.
-    pub(super) fn wipe(&mut self, node: NodeId) {
-        self.old.iter_mut().for_each(|old| old.wiped = old.wiped | NodeSet::only(node));
-    }
-
-    /// Takes a message of a step, and returns whether the network must keep it.
-    fn keeps(&mut self, name: MessageName, bytes: usize, step: u32, arrives: bool) -> bool {
-        let (Endpoint::Node(from), Endpoint::Node(to)) = (name.from, name.to) else { return false };
-        let has_room = self.keeps_all && self.bytes + bytes <= KEPT_BYTES_MAX;
-        if !self.keeps_all && !self.named.iter().any(|named| named.step == step) {
-            return false;
-        }
-        self.links.push((from, to));
-        let nth = self.links.iter().map(|link| u32::from(*link == (from, to))).sum();
-        let message = OldMessage { from, to, step, nth };
-        let keeps = has_room || self.named.contains(&message);
-        if keeps {
-            self.bytes += bytes;
-            self.old.push(Old { message, name, bytes, copies: arrives.into(), wiped: self.absent });
-        }
-        keeps
-    }
-}
-
-impl Scheduler {
-    /// Cuts the links between these nodes and the others, and heals all other links.
-    pub(super) fn split(&mut self, side: NodeSet) {
-        let started = self.large.started();
-        for from in started.iter() {
-            for to in (started - NodeSet::only(from)).iter() {
-                let up = side.has(from) == side.has(to);
-                let (from, to) = (Endpoint::Node(from), Endpoint::Node(to));
-                if self.network.is_up(from, to) != up {
-                    self.apply(Cause::Link { from, to, up });
-                }
-            }
+        Self {
+            latency: scenario.network.latency.high.0.max(1),
+            held: Vec::new(),
+            departures: VecDeque::new(),
+            busy_until: 0,
+            active_nodes: NodeSet::EMPTY,
+            history: History::new(scenario),
         }
     }
 
-    /// Sends the waiting messages on their way, and returns whether there were any. With a `candidate`, only the messages from it and to
-    /// it arrive, and the round does not count.
-    pub(super) fn next_round(&mut self, running: &mut Running, candidate: Option<NodeId>) -> bool {
-        let is_over = candidate.is_none() && running.limit.is_some_and(|limit| running.counted >= limit);
-        if is_over && running.holds {
-            // Only the messages of clients go on.
-            let held: Vec<_> = self.large.outbox.extract_if(.., |(message, _)| message.is_between_nodes()).collect();
-            let has_any = self.send_round(running, &|_, _| false);
-            self.large.outbox = held;
-            return has_any;
-        }
-        let among =
-            if is_over || running.rounds >= ROUNDS_MAX { NodeSet::EMPTY } else { running.among & self.large.up() };
-        if self.large.outbox.iter().any(|(message, _)| message.is_between_nodes()) {
-            running.rounds += 1;
-            running.counted += u32::from(candidate.is_none());
-        }
-        let passes = |from, to| among.has(from) && among.has(to) && candidate.is_none_or(|it| it == from || it == to);
-        self.send_round(running, &passes)
+    pub(super) fn history(&self) -> &History {
+        &self.history
     }
 
-    /// Sends the waiting messages on their way. Those between nodes are lost, unless `passes` says otherwise.
-    pub(super) fn send_round(&mut self, running: &Running, passes: &dyn Fn(NodeId, NodeId) -> bool) -> bool {
-        let (mut outbox, step) = (std::mem::take(&mut self.large.outbox), self.script.own(running.number));
-        let has_any = !outbox.is_empty();
-        // Each gets its own time, because ties have no fixed order.
-        for (at, (message, bytes)) in (self.now + self.large.latency..).zip(outbox.drain(..)) {
-            let arrives = match (message.from, message.to) {
+    pub(super) fn history_mut(&mut self) -> &mut History {
+        &mut self.history
+    }
+
+    pub(super) fn busy_until(&self) -> Micros {
+        self.busy_until
+    }
+
+    pub(super) fn wait_until(&mut self, at: Micros) {
+        self.busy_until = at;
+    }
+
+    pub(super) fn hold(&mut self, message: HeldMessage) {
+        self.held.push(message);
+        if let Endpoint::Node(sender) = message.name.from {
+            self.mark_active(sender);
+        }
+    }
+
+    pub(super) fn held_messages(&self) -> &[HeldMessage] {
+        &self.held
+    }
+
+    pub(super) fn held_names(&self) -> impl Iterator<Item = MessageName> {
+        self.held.iter().map(|message| message.name)
+    }
+
+    pub(super) fn take_held_messages(&mut self) -> Vec<HeldMessage> {
+        std::mem::take(&mut self.held)
+    }
+
+    pub(super) fn mark_active(&mut self, node: NodeId) {
+        self.active_nodes = self.active_nodes | NodeSet::only(node);
+    }
+
+    /// Returns the nodes that have sent a message or started a sync since the last call.
+    pub(super) fn take_active_nodes(&mut self) -> NodeSet {
+        std::mem::take(&mut self.active_nodes)
+    }
+
+    /// Prepares the next round of a conversation, and returns whether it has any message.
+    pub(super) fn next_round(&mut self, conversation: &mut Conversation, raft: &RaftView, now: Micros) -> bool {
+        let is_at_limit = conversation.limit.is_some_and(|limit| conversation.counted_rounds >= limit);
+        if is_at_limit && conversation.keeps_leftovers {
+            // Only the messages of clients depart.
+            let leftovers = self.held.extract_if(.., |message| message.name.is_between_nodes()).collect();
+            let has_messages = self.next_lost_round(now);
+            self.held = leftovers;
+            return has_messages;
+        }
+
+        let reachable = if is_at_limit { NodeSet::EMPTY } else { conversation.reachable_nodes(raft) };
+        if self.holds_message_between_nodes() {
+            conversation.total_rounds += 1;
+            conversation.counted_rounds += 1;
+        }
+        self.prepare_departures(now, &|from, to| reachable.has(from) && reachable.has(to))
+    }
+
+    /// Like [`next_round`](Self::next_round), but only messages from and to the actor arrive, and no limit applies.
+    pub(super) fn next_election_round(
+        &mut self,
+        conversation: &mut Conversation,
+        raft: &RaftView,
+        now: Micros,
+    ) -> bool {
+        let candidate = conversation.actor;
+        let reachable = conversation.reachable_nodes(raft);
+        if self.holds_message_between_nodes() {
+            conversation.total_rounds += 1;
+        }
+        let passes = |from, to| reachable.has(from) && reachable.has(to) && (from == candidate || to == candidate);
+        self.prepare_departures(now, &passes)
+    }
+
+    /// Prepares a round in which all messages between nodes are lost, and returns whether it has any message.
+    pub(super) fn next_lost_round(&mut self, now: Micros) -> bool {
+        self.prepare_departures(now, &|_, _| false)
+    }
+
+    pub(super) fn pop_departure(&mut self) -> Option<Departure> {
+        self.departures.pop_front()
+    }
+
+    fn holds_message_between_nodes(&self) -> bool {
+        self.held.iter().any(|message| message.name.is_between_nodes())
+    }
+
+    fn prepare_departures(&mut self, now: Micros, passes: &dyn Fn(NodeId, NodeId) -> bool) -> bool {
+        // Each message gets its own time, because the queue shuffles items of the same time.
+        for (due_at, HeldMessage { name, size }) in (now + self.latency..).zip(self.held.drain(..)) {
+            let arrives = match (name.from, name.to) {
                 (Endpoint::Node(from), Endpoint::Node(to)) => passes(from, to),
                 _ => true,
             };
-            let keep = self.large.history.keeps(message, bytes, step, arrives);
-            self.network.record(message, at);
-            self.queue.push(at, if arrives { Item::Deliver(message, 0, keep) } else { Item::Lose(message, keep) });
-            self.large.busy_until = at;
-            if !self.message_overrides.is_idle() {
-                self.apply_overrides(message);
-            }
+            let keep = self.history.record(name, size, arrives);
+            let item = if arrives { Item::Deliver(name, 0, keep) } else { Item::Lose(name, keep) };
+            self.departures.push_back(Departure { message: name, due_at, item });
+            self.busy_until = due_at;
         }
-        self.large.outbox = outbox;
-        has_any
-    }
-
-    /// Delivers an old message, whatever links are cut now.
-    pub(super) fn redeliver(&mut self, message: OldMessage) -> Done {
-        let OldMessage { from, to, step, nth } = message;
-        let old = self.large.history.old.iter_mut().rfind(|old| old.message == message);
-        let old = old.ok_or_else(|| format!("step {step} had no message {nth} from S{from} to S{to}"))?;
-        if !old.may_arrive() {
-            return Err(format!("the message was for S{to} with its earlier disk"));
-        }
-        let (message, copy, absent) = (old.name, old.copies, old.wiped & NodeSet::only(from));
-        old.copies += 1;
-        self.large.history.absent = absent;
-        self.apply(Cause::Deliver { message, copy, keep: true, alterations: Vec::new() });
-        Ok(())
+        !self.departures.is_empty()
     }
 }

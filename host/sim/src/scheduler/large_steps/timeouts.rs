@@ -1,169 +1,246 @@
-//! Performs the large steps `lead` and `talk`: time passes until the alarm of one node rings.
+//! Performs the large steps `lead` and `talk`: time passes until the alarm of one node rings, and then the nodes talk.
 //!
-//! A timeout rings alarms until the node acts, so it also works for a guest that wakes for each tick. Voters can refuse a candidate
-//! until time has passed. So once the node has caught up with their term, each attempt of `lead` goes further:
+//! That node is the step's *actor*. No other alarm rings by itself meanwhile. A *timeout* rings the alarms of a node
+//! until the node acts, so it also works for a guest that wakes for each tick.
 //!
-//! 1. The node times out.
-//! 2. It waits until the alarms of the others are due. A voter that reads the clock then no longer trusts its leader.
-//! 3. The others time out, and their messages are lost. Voters that count ticks need that. The node times out twice, to pass their terms.
+//! `talk` is one timeout. `lead` makes *attempts* until the actor has won, because voters can refuse a candidate until
+//! time has passed. Once the actor has caught up with their term, each attempt goes further:
+//!
+//! 1. The actor times out.
+//! 2. It first waits until the alarms of the others are due. A voter that reads the clock then distrusts its leader.
+//! 3. The others time out first, and their messages are lost. Voters that count ticks need that. The actor then times
+//!    out twice, to pass their terms.
+//!
+//! ```text
+//! The third attempt of S1, with all nodes in term 4:
+//! timeout of     S3     S2     S1     S1
+//! its new term   5      5      5      6
+//! its messages   lost   lost   lost   arrive
+//! ```
 
-use super::{Phase, Progress, Running};
-use crate::scheduler::Scheduler;
+use super::context::{Context, Directive};
+use super::raft_view::{Obstacle, RaftView};
+use super::rounds::{Conversation, Rounds};
+use crate::scheduler::disks::Disks;
+use crate::scheduler::links;
 use crate::scheduler::queue::Item;
-use crate::scheduler::script::no_alarm;
+use crate::scheduler::script::StepResult;
 use raftbox_abi::note::Role;
 use raftbox_event::{Cause, Micros, NodeId};
 use raftbox_observe::members::NodeSet;
-use raftbox_scenario::step::Large;
 
 /// The most attempts of a node that can win.
 const ATTEMPTS_MAX: u32 = 8;
 /// The most attempts that only teach the node a later term.
-const BEHIND_MAX: u32 = 3;
-/// The most alarms of one timeout, and the time after which no more of them ring.
+const CATCH_UP_ATTEMPTS_MAX: u32 = 3;
+/// The most alarms of one timeout.
 const ALARMS_MAX: u32 = 2_000;
-const TIME_MAX: Micros = 5_000_000;
+/// The time after which a timeout rings no more alarms.
+const DURATION_MAX: Micros = 5_000_000;
 /// The most heartbeats of another leader that are dropped to make it step down. Most Rafts need 10 to 20.
 const HEARTBEATS_MAX: u32 = 24;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Goal {
+    TimeOutOnce,
+    BecomeLeader,
+}
+
 /// The progress of `lead` or `talk`.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug)]
 pub(super) struct Timeouts {
-    /// The attempts that have begun, and those of them in which the node was behind in its term.
+    goal: Goal,
+    /// The number of attempts that have begun.
     attempts: u32,
-    behind: u32,
-    /// The nodes that time out in this attempt, the next one last. Only the messages of the last timeout arrive.
-    nodes: Vec<NodeId>,
-    timeout: Option<Timeout>,
+    /// Those of them in which the actor was behind in its term.
+    catch_up_attempts: u32,
+    /// The nodes that time out in this attempt, the current one last. Only the messages of the final timeout arrive.
+    pending_nodes: Vec<NodeId>,
+    current: Option<Timeout>,
 }
 
 /// The progress of one timeout.
 #[derive(Clone, Copy, Debug)]
 struct Timeout {
-    since: Micros,
-    /// The role and the term of the node when the timeout began.
-    before: (Option<Role>, u64),
-    alarms: u32,
-    heartbeats: u32,
+    node: NodeId,
+    began_at: Micros,
+    role_before: Option<Role>,
+    term_before: u64,
+    alarms_rung: u32,
+    /// The number of alarms after which the node sent a message or started a sync.
+    reactions: u32,
 }
 
-impl Scheduler {
-    pub(super) fn time_out_further(&mut self, running: &mut Running) -> Progress {
-        let Phase::Timeouts(mut timeouts) = std::mem::replace(&mut running.phase, Phase::Talk) else {
-            unreachable!("the caller has looked at the phase")
-        };
-        let progress = self.attempt(running, &mut timeouts);
-        running.phase = Phase::Timeouts(timeouts);
-        progress
+impl Timeout {
+    fn begin(node: NodeId, now: Micros, raft: &RaftView) -> Self {
+        let state = raft.node(node);
+        Self { node, began_at: now, role_before: state.role, term_before: state.term, alarms_rung: 0, reactions: 0 }
     }
 
-    fn attempt(&mut self, running: &mut Running, timeouts: &mut Timeouts) -> Progress {
-        let (node, is_election) = (running.node, matches!(running.step, Large::Lead(..)));
-        if !timeouts.nodes.is_empty() {
-            self.ring(running, timeouts);
-            return Progress::Acted;
+    fn is_over(&self, actor: NodeId, now: Micros, raft: &RaftView, disks: &Disks) -> bool {
+        let must_step_down = self.node != actor && self.role_before == Some(Role::Leader);
+        let reactions_max = if must_step_down { HEARTBEATS_MAX } else { 1 };
+        let may_never_act = disks.is_stalled(self.node) || !raft.is_voter(self.node);
+        let alarms_max = if may_never_act { 1 } else { ALARMS_MAX };
+
+        let state = raft.node(self.node);
+        state.role != self.role_before
+            || state.term != self.term_before
+            || self.reactions >= reactions_max
+            || self.alarms_rung >= alarms_max
+            || (self.alarms_rung > 0 && now > self.began_at + DURATION_MAX)
+    }
+}
+
+impl Timeouts {
+    pub(super) fn new(goal: Goal) -> Self {
+        Self { goal, attempts: 0, catch_up_attempts: 0, pending_nodes: Vec::new(), current: None }
+    }
+
+    /// Goes on with the timeouts of the current attempt, then with its rounds, and then with the next attempt.
+    pub(super) fn advance(
+        &mut self,
+        conversation: &mut Conversation,
+        raft: &RaftView,
+        rounds: &mut Rounds,
+        context: &mut Context<'_>,
+    ) -> Directive {
+        if let Some(node) = self.pending_nodes.last() {
+            return self.advance_timeout(*node, conversation, raft, rounds, context);
         }
-        let has_won = self.has_won(running);
-        if timeouts.attempts > 0 && self.next_round(running, (is_election && !has_won).then_some(node)) {
-            return Progress::Acted;
-        }
-        if timeouts.attempts > 0 && (has_won || !is_election) {
-            return Progress::Ended(Ok(()));
-        }
-        if self.node(node).alarm.is_none() {
-            return Progress::Ended(Err(no_alarm(node)));
-        }
-        let is_silent = self.large.node(node).role.is_none().then_some((1, ", as far as its notes show"));
-        let (most, why) = is_silent.or(self.obstacle(node, running.among)).unwrap_or((ATTEMPTS_MAX, ""));
-        if timeouts.attempts >= most {
-            return Progress::Ended(Err(format!("S{node} did not become leader{why}")));
-        }
-        let others = (running.among & self.large.up()) - NodeSet::only(node);
-        timeouts.nodes.push(node);
-        let term = |node| self.large.node(node).term;
-        let is_behind = timeouts.behind < BEHIND_MAX && others.iter().any(|other| term(other) > term(node));
-        timeouts.behind += u32::from(is_behind);
-        match if is_behind { 0 } else { timeouts.attempts - timeouts.behind } {
-            0 => {}
-            1 => {
-                let last = others.iter().filter_map(|other| Some(self.node(other).alarm?.1.at)).max();
-                self.wait(running, last.unwrap_or(0).min(self.now + TIME_MAX));
+
+        if self.attempts > 0 {
+            let now = context.timeline.now();
+            if self.goal == Goal::TimeOutOnce || has_won(conversation, raft) {
+                let has_round = rounds.next_round(conversation, raft, now);
+                return if has_round { Directive::SendRound } else { Directive::Finish(conversation.step, Ok(())) };
             }
-            _ => timeouts.nodes.extend([node].into_iter().chain(others.iter())),
+            if rounds.next_election_round(conversation, raft, now) {
+                return Directive::SendRound;
+            }
         }
-        (timeouts.attempts, running.counted, running.rounds) = (timeouts.attempts + 1, 0, 0);
-        Progress::Acted
+
+        if let Err(reason) = self.check_next_attempt(conversation, raft, context) {
+            return Directive::Finish(conversation.step, Err(reason));
+        }
+        self.begin_attempt(conversation, raft, rounds, context);
+        Directive::Proceed
     }
 
-    /// Whether the node leads, and no node that it talks to knows a later term.
-    fn has_won(&self, Running { node, among, .. }: &Running) -> bool {
-        let (large, term) = (&self.large, self.large.node(*node).term);
-        large.leaders().has(*node) && (*among & large.up()).iter().all(|other| large.node(other).term <= term)
-    }
+    /// Checks that another attempt makes sense. Even a node that must not win gets one, because a buggy node may.
+    fn check_next_attempt(&self, conversation: &Conversation, raft: &RaftView, context: &Context<'_>) -> StepResult {
+        let actor = conversation.actor;
+        context.nodes.require_alarm(actor)?;
 
-    /// Returns why a node cannot win among these nodes, and the number of attempts that it still gets, because a buggy node may win.
-    pub(super) fn obstacle(&self, node: NodeId, among: NodeSet) -> Option<(u32, &'static str)> {
-        let (large, members) = (&self.large, self.large.members(node));
-        let end = |node| {
-            let log = &large.node(node).log;
-            (log.term(log.last()), log.last())
+        let (attempts_max, reason) = match raft.election_obstacle(actor, conversation.participants, context.disks) {
+            _ if raft.node(actor).role.is_none() => (1, ", as far as its notes show"),
+            Some(Obstacle::NoVoter) => (1, ", because it is no voter"),
+            Some(Obstacle::NoMajority) => (1, ", because no majority can answer"),
+            Some(Obstacle::OutdatedLog) => (2, ", because the voters have newer logs"),
+            None => (ATTEMPTS_MAX, ""),
         };
-        let able = (among & large.up()).filter(|other| !self.sync_overrides.stalls(other));
-        if !members.voting().has(node) {
-            Some((1, ", because it is no voter"))
-        } else if !able.has(node) || !members.is_quorum(able) {
-            Some((1, ", because no majority can answer"))
-        } else if !members.is_quorum(able.filter(|other| end(other) <= end(node))) {
-            Some((2, ", because the voters have newer logs"))
-        } else {
-            None
+        if self.attempts >= attempts_max {
+            return Err(format!("S{actor} did not become leader{reason}"));
         }
+        Ok(())
     }
 
-    /// Lets time pass. It cuts links meanwhile, so that the checkers expect no progress in this time.
-    fn wait(&mut self, running: &Running, until: Micros) {
-        if until > self.now {
-            let has_outsider = !(self.large.up() - running.among).is_empty();
-            self.split(if has_outsider { running.among } else { NodeSet::only(running.node) });
-            self.large.busy_until = until;
+    fn begin_attempt(
+        &mut self,
+        conversation: &mut Conversation,
+        raft: &RaftView,
+        rounds: &mut Rounds,
+        context: &mut Context<'_>,
+    ) {
+        let actor = conversation.actor;
+        let others = (conversation.participants & raft.up()) - NodeSet::only(actor);
+        let refused_attempts = self.attempts - self.catch_up_attempts;
+
+        self.pending_nodes.push(actor);
+        if self.catch_up_attempts < CATCH_UP_ATTEMPTS_MAX && raft.is_behind_in_term(actor, others) {
+            self.catch_up_attempts += 1;
+        } else if refused_attempts == 1 {
+            let last_alarm_at = others.iter().filter_map(|other| Some(context.nodes[other].alarm?.due.at)).max();
+            let until = last_alarm_at.unwrap_or(0).min(context.timeline.now() + DURATION_MAX);
+            let_time_pass(until, conversation, raft, rounds, context);
+        } else if refused_attempts > 1 {
+            self.pending_nodes.push(actor);
+            self.pending_nodes.extend(others.iter());
         }
+
+        self.attempts += 1;
+        conversation.restart();
     }
 
-    /// Rings the next alarm, waits for it, or ends the timeout of a node.
-    fn ring(&mut self, running: &Running, timeouts: &mut Timeouts) {
-        let node = *timeouts.nodes.last().expect("the caller has checked it");
-        let (noted, is_heard) = (self.large.node(node), timeouts.nodes.len() == 1);
-        let state = (noted.role, noted.term);
-        let has_acted = std::mem::take(&mut self.large.acted).has(node) && timeouts.timeout.is_some();
-        let timeout =
-            timeouts.timeout.get_or_insert(Timeout { since: self.now, before: state, alarms: 0, heartbeats: 0 });
-        timeout.heartbeats += u32::from(has_acted && timeout.alarms > 0);
-        let steps_down = node != running.node && timeout.before.0 == Some(Role::Leader);
-        // A node whose disk stalls, or that has no vote, may never act.
-        let is_idle = self.sync_overrides.stalls(node) || !self.large.members(node).voting().has(node);
-        let is_over = state != timeout.before
-            || timeout.heartbeats >= if steps_down { HEARTBEATS_MAX } else { 1 }
-            || timeout.alarms >= if is_idle { 1 } else { ALARMS_MAX }
-            || timeout.alarms > 0 && self.now > timeout.since + TIME_MAX;
-        if !is_heard && self.send_round(running, &|_, _| false) && !is_over {
-            return;
+    /// Waits for the next alarm of a node, rings it, or ends the node's timeout.
+    fn advance_timeout(
+        &mut self,
+        node: NodeId,
+        conversation: &Conversation,
+        raft: &RaftView,
+        rounds: &mut Rounds,
+        context: &mut Context<'_>,
+    ) -> Directive {
+        let now = context.timeline.now();
+        let timeout = self.current.get_or_insert_with(|| Timeout::begin(node, now, raft));
+        let was_active = rounds.take_active_nodes().has(node);
+        if was_active && timeout.alarms_rung > 0 {
+            timeout.reactions += 1;
         }
-        let tracker = self.node(node);
-        match tracker.alarm.filter(|_| tracker.takes_turns() && !is_over) {
-            Some((_, due)) if due.at > self.now => self.wait(running, due.at),
-            Some((_, due)) => {
-                let Item::Wake(node, boot, alarm) = due.item else { unreachable!("an alarm wakes its node") };
-                timeout.alarms += 1;
-                self.set_alarm(node, None);
-                self.apply(Cause::Wake { node, boot, alarm });
+        let is_over = timeout.is_over(conversation.actor, now, raft, context.disks);
+
+        let is_final = self.pending_nodes.len() == 1;
+        if !is_final && rounds.next_lost_round(now) {
+            if is_over {
+                self.end_timeout();
+            }
+            return Directive::SendRound;
+        }
+
+        let state = &context.nodes[node];
+        let next_alarm = if state.takes_turns() && !is_over { state.alarm } else { None };
+        match next_alarm {
+            Some(alarm) if alarm.due.at > now => let_time_pass(alarm.due.at, conversation, raft, rounds, context),
+            Some(alarm) => {
+                let Item::Wake(node, boot, alarm) = alarm.due.item else { unreachable!("an alarm wakes its node") };
+                timeout.alarms_rung += 1;
+                context.nodes.clear_alarm(node);
+                context.timeline.apply(Cause::Wake { node, boot, alarm });
             }
             None => {
-                timeouts.timeout = None;
-                timeouts.nodes.pop();
-                if is_heard {
-                    self.split(running.among);
+                self.end_timeout();
+                if is_final {
+                    links::split(raft.started(), conversation.participants, context.network, context.timeline);
                 }
             }
         }
+        Directive::Proceed
     }
+
+    fn end_timeout(&mut self) {
+        self.current = None;
+        self.pending_nodes.pop();
+    }
+}
+
+/// Whether the actor leads, and no node that it talks to knows a later term.
+fn has_won(conversation: &Conversation, raft: &RaftView) -> bool {
+    raft.leaders().has(conversation.actor) && !raft.is_behind_in_term(conversation.actor, conversation.participants)
+}
+
+/// Waits with some links cut, so that the checkers expect no progress in this time.
+fn let_time_pass(
+    until: Micros,
+    conversation: &Conversation,
+    raft: &RaftView,
+    rounds: &mut Rounds,
+    context: &mut Context<'_>,
+) {
+    if until <= context.timeline.now() {
+        return;
+    }
+    let outsiders = raft.up() - conversation.participants;
+    let side = if outsiders.is_empty() { NodeSet::only(conversation.actor) } else { conversation.participants };
+    links::split(raft.started(), side, context.network, context.timeline);
+    rounds.wait_until(until);
 }

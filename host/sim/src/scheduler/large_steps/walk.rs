@@ -1,24 +1,43 @@
-//! Draws the random large steps of a walk.
+//! Draws a *walk*: random large steps, such as elections, writes and reboots, until the fault window ends.
 //!
-//! A walk is a sequence of short *episodes*. Each uses only a few kinds of steps, because a bug that needs five steps of two kinds is rare
-//! among all kinds (swarm testing). Half of them have a *victim*: a node that is left out, restarted, removed, and sent old messages.
+//! Each step is drawn when the previous one has ended, so it fits the state of the cluster. A walk is a sequence of
+//! short *episodes*. Each uses only a few kinds of steps, because a bug that needs five steps of two kinds is rare
+//! among all kinds (swarm testing). Half of them have a *victim*: a node that is left out, restarted, removed, and sent
+//! old messages.
 //!
 //! No step breaks an assumption of Raft. At most one disk rots, and only in a seed whose members never change.
 //!
-//! `chooser` draws a single step, and `interruptions` a few related ones. Changing any weight changes the runs of all walks.
+//! A change of any weight, or of the order of any two draws, changes the runs of all walks.
+//!
+//! | file | content |
+//! |---|---|
+//! | `chooser` | draws a single step |
+//! | `interruptions` | draws a few related steps |
+//! | `dice` | the random numbers |
 
 mod chooser;
 mod dice;
 mod interruptions;
 
-use crate::scheduler::Scheduler;
+use super::raft_view::RaftView;
+use super::rounds::Rounds;
+use crate::compat::quirks::Quirks;
+use crate::scheduler::disks::Disks;
+use crate::scheduler::workload::Workload;
 use chooser::Chooser;
 use dice::Dice;
+use raftbox_event::NodeId;
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::plan::Plan;
 use raftbox_scenario::step::{Act, Damage, Large, Request, Target};
 use raftbox_scenario::{FaultKind, Scenario, Setting};
 
+// The keys of the dice for the choices that hold for a whole walk. The keys of steps count from 0.
+const MEMBERS_KEY: u64 = u64::MAX;
+const HISTORY_KEY: u64 = u64::MAX - 1;
+const INTERRUPTIONS_KEY: u64 = u64::MAX - 2;
+
+/// A kind of step.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Kind {
     Lead,
@@ -60,76 +79,173 @@ const KINDS: [(Kind, Option<FaultKind>, usize); 14] = [
 /// The state of a walk.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Walk {
+    seed: u64,
     /// The kinds of this seed, each as often as its weight.
     kinds: Vec<Kind>,
     has_leases: bool,
-    /// Whether the network keeps the messages of all episodes for redelivery, also of those that redeliver none.
-    keeps_all: bool,
-    replaces: bool,
-    crashes: bool,
+    /// Whether the messages of all episodes are kept for redelivery, also of those that redeliver none.
+    keeps_all_messages: bool,
+    may_replace: bool,
+    may_crash: bool,
+
+    episode: Episode,
     /// The node whose disk has rotted.
     damaged: NodeSet,
     /// The nodes that talked last.
-    side: NodeSet,
-    /// The node of the last step, if that was an election.
-    elected: NodeSet,
+    last_participants: NodeSet,
+    /// The candidate of the last election, until the next step of one of the episode's kinds.
+    last_candidate: NodeSet,
     /// The nodes that the last step has restarted, added or removed.
-    changed: NodeSet,
+    last_changed: NodeSet,
     /// The node that the last step has elected, asked or restarted.
-    actor: NodeSet,
-    /// The planned steps, in reverse order: the next one is last.
+    last_actor: NodeSet,
+
+    /// The steps that are drawn in advance, the next one last.
     planned: Vec<Large>,
-    /// The node that gets old messages after these steps.
-    to_flood: NodeSet,
-    episode: Episode,
-    drawn: u64,
-    /// The number of steps of each kind that had an effect.
-    pub(super) counts: Vec<(&'static str, u64)>,
+    /// The node that gets many old messages after the planned steps.
+    node_to_flood: Option<NodeId>,
+
+    /// The key of the dice for the next step.
+    next_key: u64,
+    counts: Vec<(&'static str, u64)>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Episode {
     /// The number of its remaining steps, with the one that ends it.
-    left: usize,
+    steps_left: usize,
     /// A kind is here as often as its weight.
     kinds: Vec<Kind>,
-    /// Two chances out of 8: that all nodes talk in a step (`whole`), and that a step limits its rounds (`brief`).
-    whole: u64,
-    brief: u64,
+    /// The chance, out of 8, that all nodes talk in a step.
+    all_talk_eighths: u64,
+    /// The chance, out of 8, that a step limits its rounds.
+    limit_eighths: u64,
     /// Whether messages can stay in flight after a step with limited rounds.
-    holds: bool,
+    may_keep_leftovers: bool,
     victim: NodeSet,
-    /// Whether most majorities include the victim. Two of them may then share only this node, so safety depends on what it remembers.
-    is_pivot: bool,
-    /// The length of `History::old` when the episode began.
-    old: usize,
+    /// Whether most majorities include the victim. Two may then share only this node, so safety depends on its memory.
+    is_victim_pivot: bool,
+    /// The index of its first message among the kept ones.
+    first_message: usize,
 }
 
 impl Walk {
-    pub(super) fn new(plan: &Plan, mixed: &Scenario) -> Self {
+    /// `mixed` is the plan's scenario with this seed's mix of faults.
+    pub(super) fn new(plan: &Plan, mixed: &Scenario, quirks: Quirks) -> Self {
         let is_on = |fault| !plan.scenario.faults.is_off(fault);
-        let changes_members = Dice::new(plan.seed, u64::MAX).chance(1, 2) && is_on(FaultKind::Members);
-        let interrupts = Dice::new(plan.seed, u64::MAX - 2).chance(1, 2);
-        let fits = |kind| match kind {
-            Kind::InterruptSnapshot | Kind::InterruptRequest => interrupts,
-            Kind::Members => changes_members,
-            Kind::Rot => !changes_members && mixed.voters.unwrap_or(mixed.nodes) >= 3 && mixed.step.is_empty(),
-            _ => true,
-        };
-        let kinds = KINDS.into_iter().filter(|(kind, fault, _)| fits(*kind) && fault.is_none_or(is_on));
+        let toss_coin = |key| Dice::new(plan.seed, key).chance(1, 2);
+        let changes_members = toss_coin(MEMBERS_KEY) && is_on(FaultKind::Members);
+        let interrupts = toss_coin(INTERRUPTIONS_KEY) && !quirks.walks_never_interrupt;
+
+        let mut kinds = Vec::new();
+        for (kind, fault, weight) in KINDS {
+            let fits_seed = match kind {
+                Kind::InterruptSnapshot | Kind::InterruptRequest => interrupts,
+                Kind::Members => changes_members,
+                Kind::Rot => !changes_members && mixed.voters.unwrap_or(mixed.nodes) >= 3 && mixed.step.is_empty(),
+                _ => true,
+            };
+            if fits_seed && fault.is_none_or(is_on) {
+                kinds.extend(std::iter::repeat_n(kind, weight));
+            }
+        }
+
         Self {
-            kinds: kinds.flat_map(|(kind, _, weight)| std::iter::repeat_n(kind, weight)).collect(),
+            seed: plan.seed,
+            kinds,
             has_leases: mixed.node.get("lease") == Some(&Setting::Switch(true)),
-            keeps_all: Dice::new(plan.seed, u64::MAX - 1).chance(1, 2),
-            replaces: is_on(FaultKind::Replace),
-            crashes: is_on(FaultKind::Crash),
+            keeps_all_messages: toss_coin(HISTORY_KEY),
+            may_replace: is_on(FaultKind::Replace),
+            may_crash: is_on(FaultKind::Crash),
             counts: vec![("lead", 0), ("write", 0)],
             ..Self::default()
         }
     }
 
-    pub(super) fn interrupt_nothing(&mut self) {
-        self.kinds.retain(|kind| !matches!(kind, Kind::InterruptSnapshot | Kind::InterruptRequest));
+    pub(super) fn reseed(&mut self, seed: u64) {
+        self.seed = seed;
+    }
+
+    /// Returns the next step of the walk.
+    pub(super) fn draw_step(
+        &mut self,
+        raft: &RaftView,
+        rounds: &mut Rounds,
+        disks: &Disks,
+        workload: &Workload,
+    ) -> Act {
+        if let Some(step) = self.planned.pop() {
+            return Act::Large(step);
+        }
+        let dice = &mut Dice::new(self.seed, self.next_key);
+        self.next_key += 1;
+
+        // A draw that finds nothing to act on uses up a step of the episode too.
+        loop {
+            if self.episode.steps_left == 0 {
+                self.episode = self.draw_episode(dice, raft.started(), rounds.history().kept().len());
+                let redelivers =
+                    self.episode.kinds.iter().any(|kind| matches!(kind, Kind::Redeliver | Kind::InterruptRequest));
+                rounds.history_mut().set_keeps_all(self.keeps_all_messages || redelivers);
+            }
+            self.episode.steps_left -= 1;
+
+            let mut chooser = Chooser { walk: self, dice, raft, rounds, disks, workload };
+            if let Some(act) = chooser.draw_step() {
+                self.remember(&act);
+                return act;
+            }
+        }
+    }
+
+    fn draw_episode(&self, dice: &mut Dice, started_nodes: NodeSet, first_message: usize) -> Episode {
+        let kind_count = dice.pick(&[0, 1, 1, 2, 2, 3, 3, 5]);
+        let mut kinds = Vec::from_iter((0..kind_count).map(|_| dice.pick(&self.kinds)));
+        // An episode without elections keeps its leader.
+        if dice.chance(3, 4) {
+            kinds.push(Kind::Lead);
+        }
+        kinds.push(Kind::Write);
+
+        let victim = match dice.node(started_nodes) {
+            Some(node) if dice.chance(1, 2) => NodeSet::only(node),
+            _ => NodeSet::EMPTY,
+        };
+        let is_victim_pivot = !victim.is_empty() && dice.chance(1, 3);
+        if is_victim_pivot && self.may_crash {
+            kinds.push(Kind::Reboot);
+        }
+
+        Episode {
+            kinds: kinds.into_iter().flat_map(|kind| std::iter::repeat_n(kind, dice.pick(&[1, 2]))).collect(),
+            all_talk_eighths: dice.pick(&[0, 0, 2, 5]),
+            limit_eighths: dice.pick(&[1, 1, 4]),
+            may_keep_leftovers: dice.chance(3, 8),
+            steps_left: 6 + dice.below(40),
+            victim,
+            is_victim_pivot,
+            first_message,
+        }
+    }
+
+    /// Remembers the nodes of a step, so that the next one can aim at them.
+    fn remember(&mut self, act: &Act) {
+        self.last_changed = match *act {
+            Act::Large(Large::Reboot(Target::Node(node), _) | Large::Replace(Target::Node(node))) => {
+                NodeSet::only(node)
+            }
+            Act::Large(Large::Ask(_, Request::Members([voters, learners, removed]), _)) => voters | learners | removed,
+            _ => NodeSet::EMPTY,
+        };
+        self.last_actor = match *act {
+            Act::Large(Large::Lead(Target::Node(node), _) | Large::Ask(Target::Node(node), ..)) => NodeSet::only(node),
+            _ => self.last_changed,
+        };
+    }
+
+    /// Returns the number of steps of each kind that had an effect.
+    pub(super) fn counts(&self) -> &[(&'static str, u64)] {
+        &self.counts
     }
 
     /// Counts a step that had an effect.
@@ -145,56 +261,5 @@ impl Walk {
             Some((_, count)) => *count += 1,
             None => self.counts.push((kind, 1)),
         }
-    }
-
-    fn begin_episode(&mut self, dice: &mut Dice, started: NodeSet, old: usize) {
-        let count = dice.pick(&[0, 1, 1, 2, 2, 3, 3, 5]);
-        let mut own = Vec::from_iter((0..count).map(|_| dice.pick(&self.kinds)));
-        // An episode without elections keeps its leader.
-        own.extend(dice.chance(3, 4).then_some(Kind::Lead));
-        own.push(Kind::Write);
-        let victim = dice.node(started).filter(|_| dice.chance(1, 2)).map_or(NodeSet::EMPTY, NodeSet::only);
-        let is_pivot = !victim.is_empty() && dice.chance(1, 3);
-        own.extend((is_pivot && self.crashes).then_some(Kind::Reboot));
-        let kinds = own.into_iter().flat_map(|kind| std::iter::repeat_n(kind, dice.pick(&[1, 2]))).collect();
-        let (whole, brief) = (dice.pick(&[0, 0, 2, 5]), dice.pick(&[1, 1, 4]));
-        let holds = dice.chance(3, 8);
-        self.episode = Episode { left: 6 + dice.below(40), kinds, whole, brief, holds, victim, is_pivot, old };
-    }
-}
-
-impl Scheduler {
-    /// Draws the next step of the walk, if there is one.
-    pub(super) fn draw_step(&mut self) -> Option<Act> {
-        if let Some(step) = self.large.walk.as_mut()?.planned.pop() {
-            return Some(Act::Large(step));
-        }
-        let mut walk = self.large.walk.take()?;
-        let dice = &mut Dice::new(self.seed, walk.drawn);
-        walk.drawn += 1;
-        let act = loop {
-            if walk.episode.left == 0 {
-                walk.begin_episode(dice, self.large.started(), self.large.history.old.len());
-                let needs_old = |kind: &Kind| matches!(kind, Kind::Redeliver | Kind::InterruptRequest);
-                self.large.history.keeps_all = walk.keeps_all || walk.episode.kinds.iter().any(needs_old);
-            }
-            walk.episode.left -= 1;
-            if let Some(act) = (Chooser { scheduler: self, walk: &mut walk, dice }).step() {
-                break act;
-            }
-        };
-        walk.changed = match act {
-            Act::Large(Large::Reboot(Target::Node(node), _) | Large::Replace(Target::Node(node))) => {
-                NodeSet::only(node)
-            }
-            Act::Large(Large::Ask(_, Request::Members([voters, learners, gone]), _)) => voters | learners | gone,
-            _ => NodeSet::EMPTY,
-        };
-        walk.actor = match act {
-            Act::Large(Large::Lead(Target::Node(node), _) | Large::Ask(Target::Node(node), ..)) => NodeSet::only(node),
-            _ => walk.changed,
-        };
-        self.large.walk = Some(walk);
-        Some(act)
     }
 }

@@ -1,75 +1,182 @@
-//! The operations of clients, and the nodes that they ask.
+//! Builds the operations of clients: random ones, those that steps request, and the reads at the end of a run.
+//!
+//! An [`Operation`] borrows its key and its value. So each `with_` function passes it to a closure, which encodes it.
+//!
+//! A key is the letter of its *family* and an index. `a0` is only appended to, `c0` is only incremented, and the
+//! *register* `r0` gets all other operations. So the final values show which operations took effect.
 
 use raftbox_abi::client::Operation;
 use raftbox_abi::note::ReadMode;
 use raftbox_check::family;
-use raftbox_event::NodeId;
 use raftbox_event::draw::Draw;
-use raftbox_scenario::step::{Ask, Question};
+use raftbox_event::{ClientId, NodeId};
+use raftbox_scenario::Clients;
+use raftbox_scenario::step::{Ask, Question, READ_MODES};
 
-/// The node to which an operation is sent.
+const LISTS: char = 'a';
+const COUNTERS: char = 'c';
+const REGISTERS: char = 'r';
+
+/// The number of families of keys.
+pub(crate) const FAMILY_COUNT: u32 = 3;
+/// The families, in the order in which the auditor reads them.
+const FAMILIES: [char; FAMILY_COUNT as usize] = [LISTS, COUNTERS, REGISTERS];
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Kind {
+    Append,
+    Increment,
+    Get,
+    Put,
+    Delete,
+    CompareAndSet,
+}
+
+/// The kinds, in the order of their weights in `clients.mix`.
+const KINDS: [Kind; 6] = [Kind::Append, Kind::Increment, Kind::Get, Kind::Put, Kind::Delete, Kind::CompareAndSet];
+
+/// The node to which an operation must be sent.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(super) enum Of {
+pub(super) enum Recipient {
     /// The leader, which the client must find. A success identifies the leader.
     #[default]
     Leader,
-    /// Any node. A reply does not identify the leader.
-    Any,
-    /// One specific node, because the operation acts on that node only.
-    One,
+    /// A reply does not identify the leader.
+    AnyNode,
+    /// The same node in each attempt, because the operation acts on that node only.
+    FixedNode,
 }
 
-impl Of {
-    pub(super) fn operation(operation: &Operation<'_>) -> Self {
+impl Recipient {
+    pub(super) fn of(operation: &Operation<'_>) -> Self {
         match operation {
-            Operation::Compact => Self::One,
-            Operation::Read(ReadMode::Index | ReadMode::Local, _) => Self::Any,
+            Operation::Compact => Self::FixedNode,
+            Operation::Read(ReadMode::Index | ReadMode::Local, _) => Self::AnyNode,
             _ => Self::Leader,
         }
     }
 }
 
-/// Turns the request of a step into an operation.
-pub(super) fn encode(ask: &Ask, then: impl FnOnce(Operation<'_>)) {
-    let key = ask.key.as_bytes();
-    match &ask.what {
-        Question::Get(mode) => then(read(*mode, key)),
-        Question::Put(value) => then(Operation::Put(key, value.as_bytes())),
-        Question::Delete => then(Operation::Delete(key)),
-        Question::CompareAndSet(old, new) => {
-            then(Operation::CompareAndSet(key, old.as_deref().map(str::as_bytes), new.as_bytes()));
+/// Draws the operation with this number of a client. `known_values` has its last known value of each register.
+pub(super) fn with_random(
+    spec: &Clients,
+    client: ClientId,
+    number: u64,
+    known_values: &[Option<Vec<u8>>],
+    draw: &mut Draw,
+    consume: impl FnOnce(Operation<'_>),
+) {
+    let index = usize::try_from(draw.below(u64::from(spec.keys))).expect("there are few keys");
+    let kind = KINDS[weighted_index(draw, &spec.mix)];
+    let family = match kind {
+        Kind::Append => LISTS,
+        Kind::Increment => COUNTERS,
+        _ => REGISTERS,
+    };
+    let key = format!("{family}{index}").into_bytes();
+
+    match kind {
+        Kind::Append => consume(Operation::Append(&key, &unique_value(client, number))),
+        Kind::Increment => {
+            let amount = 1 + i64::try_from(draw.below(9)).expect("it is below nine");
+            consume(Operation::Increment(&key, amount));
         }
-        // The auditor expects a `;` after each value.
-        Question::Append(value) if family(key) == Some(b'a') && !value.ends_with(';') => {
-            then(Operation::Append(key, format!("{value};").as_bytes()));
-        }
-        Question::Append(value) => then(Operation::Append(key, value.as_bytes())),
-        Question::Increment(by) => then(Operation::Increment(key, *by)),
-        Question::Transfer(to) => then(Operation::Transfer(*to)),
-        Question::Compact => then(Operation::Compact),
-        Question::Members { voters, learners, gone } => {
-            // There are nine nodes at the most.
-            let bytes = |nodes: &[NodeId]| nodes.iter().map(|id| u8::try_from(*id).unwrap_or(0)).collect::<Vec<_>>();
-            let [voters, learners, gone] = [bytes(voters), bytes(learners), bytes(gone)];
-            then(Operation::Members { voters: &voters, learners: &learners, gone: &gone });
+        Kind::Get => consume(read(draw_read_mode(spec, draw), &key)),
+        Kind::Put => consume(Operation::Put(&key, &padded_value(spec, client, number))),
+        Kind::Delete => consume(Operation::Delete(&key)),
+        Kind::CompareAndSet => {
+            let expected = known_values[index].as_deref();
+            consume(Operation::CompareAndSet(&key, expected, &padded_value(spec, client, number)));
         }
     }
 }
 
-/// A read of a key, in that mode.
-pub(super) fn read(mode: ReadMode, key: &[u8]) -> Operation<'_> {
+/// Draws an operation that is easy to watch: a read, or a write of one digit, for the key `x`, `y` or `z`.
+pub(super) fn with_simple(spec: &Clients, draw: &mut Draw, consume: impl FnOnce(Operation<'_>)) {
+    let key = [b"x", b"y", b"z"][weighted_index(draw, &[1, 1, 1])];
+    let digit = draw.below(10).to_string();
+    if KINDS[weighted_index(draw, &spec.mix)] == Kind::Get {
+        consume(read(draw_read_mode(spec, draw), key));
+    } else {
+        consume(Operation::Put(key, digit.as_bytes()));
+    }
+}
+
+/// Builds the next read of the auditor, which has read this number of keys.
+pub(super) fn with_audit_read(spec: &Clients, audited_keys: u32, consume: impl FnOnce(Operation<'_>)) {
+    let family = FAMILIES[(audited_keys / spec.keys) as usize];
+    let index = audited_keys % spec.keys;
+    consume(Operation::Get(format!("{family}{index}").as_bytes()));
+}
+
+/// Builds the operation that a step requests.
+pub(super) fn with_requested(ask: &Ask, consume: impl FnOnce(Operation<'_>)) {
+    let key = ask.key.as_bytes();
+    match &ask.what {
+        Question::Get(mode) => consume(read(*mode, key)),
+        Question::Put(value) => consume(Operation::Put(key, value.as_bytes())),
+        Question::Delete => consume(Operation::Delete(key)),
+        Question::CompareAndSet(expected, new) => {
+            consume(Operation::CompareAndSet(key, expected.as_deref().map(str::as_bytes), new.as_bytes()));
+        }
+        // The auditor expects a `;` after each value.
+        Question::Append(value) if family(key) == Some(b'a') && !value.ends_with(';') => {
+            consume(Operation::Append(key, format!("{value};").as_bytes()));
+        }
+        Question::Append(value) => consume(Operation::Append(key, value.as_bytes())),
+        Question::Increment(amount) => consume(Operation::Increment(key, *amount)),
+
+        Question::Transfer(successor) => consume(Operation::Transfer(*successor)),
+        Question::Compact => consume(Operation::Compact),
+        Question::Members { voters, learners, gone } => {
+            let [voters, learners, gone] = [voters, learners, gone].map(|nodes| node_bytes(nodes.iter().copied()));
+            consume(Operation::Members { voters: &voters, learners: &learners, gone: &gone });
+        }
+    }
+}
+
+/// Encodes nodes with one byte each. There are nine nodes at the most.
+pub(super) fn node_bytes(nodes: impl Iterator<Item = NodeId>) -> Vec<u8> {
+    nodes.map(|node| u8::try_from(node).unwrap_or(0)).collect()
+}
+
+/// Returns a value that names its operation, such as `2.17;`.
+pub(super) fn unique_value(client: ClientId, number: u64) -> Vec<u8> {
+    format!("{client}.{number};").into_bytes()
+}
+
+/// Returns a unique value with at least the size that the scenario asks for.
+fn padded_value(spec: &Clients, client: ClientId, number: u64) -> Vec<u8> {
+    let size = usize::try_from(spec.value.0).expect("a value is at most 64 KiB");
+    let mut value = unique_value(client, number);
+    value.resize(size.max(value.len()), b'.');
+    value
+}
+
+/// Returns the index in the key of a register, or `None` for any other key.
+pub(super) fn register_index(key: &[u8]) -> Option<usize> {
+    str::from_utf8(key).ok()?.strip_prefix(REGISTERS)?.parse().ok()
+}
+
+fn read(mode: ReadMode, key: &[u8]) -> Operation<'_> {
     if mode == ReadMode::Log { Operation::Get(key) } else { Operation::Read(mode, key) }
 }
 
+fn draw_read_mode(spec: &Clients, draw: &mut Draw) -> ReadMode {
+    match spec.reads {
+        [_, 0, 0, 0] => ReadMode::Log,
+        weights => READ_MODES[weighted_index(draw, &weights)],
+    }
+}
+
 /// Draws an index, with these weights.
-pub(super) fn weighted(draw: &mut Draw, weights: &[u32]) -> usize {
-    let mut left = draw.below(weights.iter().map(|weight| u64::from(*weight)).sum());
-    let place = weights.iter().position(|weight| match left.checked_sub(u64::from(*weight)) {
-        Some(rest) => {
-            left = rest;
-            false
+fn weighted_index(draw: &mut Draw, weights: &[u32]) -> usize {
+    let mut remainder = draw.below(weights.iter().copied().map(u64::from).sum());
+    for (index, weight) in weights.iter().copied().map(u64::from).enumerate() {
+        if remainder < weight {
+            return index;
         }
-        None => true,
-    });
-    place.expect("the weights are not all zero")
+        remainder -= weight;
+    }
+    unreachable!("the weights are not all zero")
 }

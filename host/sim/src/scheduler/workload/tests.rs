@@ -62,7 +62,7 @@ fn a_client_escapes_a_redirect_loop() {
 fn a_client_pauses_if_two_nodes_name_each_other() {
     for (is_old, pause) in [(false, CIRCLE_PAUSE), (true, 0)] {
         let (mut workload, _) = registered();
-        (workload.spec.attempts, workload.as_0_1_2) = (10, is_old);
+        (workload.spec.attempts, workload.quirks.follows_redirects_at_once) = (10, is_old);
         workload.ask(1, 1);
         let pauses = [(0, 3), (1, 1), (2, 3), (3, 1)].map(|(attempt, hint)| {
             let mut queue = Queue::new(1);
@@ -148,7 +148,7 @@ fn every_kind_of_operation_is_asked() {
     let workload = Workload::new(3, &Clients::default(), 3);
     let mut kinds = BTreeSet::new();
     for number in 0..200 {
-        workload.compose(1, number, |operation| {
+        workload.with_own_operation(1, number, |operation| {
             kinds.insert(format!("{operation:?}").split('(').next().unwrap().to_owned());
         });
     }

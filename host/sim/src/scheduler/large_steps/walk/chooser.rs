@@ -1,295 +1,407 @@
 //! Draws one step of a walk, which fits the state of the cluster.
+//!
+//! A *walk* is a sequence of random large steps, in *episodes* that each have a few kinds of steps and perhaps a
+//! *victim* node. In most steps one node acts, and then some nodes *talk* for some rounds of messages.
+//!
+//! A function returns `None` if it finds nothing to act on, or if the dice decide against it. The walk then draws
+//! again. Each use of the dice shifts all later ones, so the order of the conditions here is part of every walk.
 
-use super::{Dice, Kind, Walk};
-use crate::scheduler::Scheduler;
-use crate::scheduler::large_steps::LargeSteps;
-use crate::scheduler::large_steps::rounds::Old;
-use raftbox_event::{NodeId, node_index};
+use super::dice::Dice;
+use super::{Kind, Walk};
+use crate::scheduler::disks::Disks;
+use crate::scheduler::large_steps::history::KeptMessage;
+use crate::scheduler::large_steps::raft_view::RaftView;
+use crate::scheduler::large_steps::rounds::Rounds;
+use crate::scheduler::workload::Workload;
+use raftbox_event::NodeId;
 use raftbox_observe::members::{Members, NodeSet};
 use raftbox_scenario::step::{Act, Damage, Kept, Large, Request, Survive, Syncs, Talk, Target};
 
 /// The most old messages that a node gets in a row.
 const FLOOD_MAX: usize = 16;
+/// The number of old messages that count as recent.
+const RECENT_MESSAGES: usize = 12;
+/// The most old messages that are compared for one redelivery.
+const SAMPLE_MAX: usize = 8;
+/// The most unsynced writes among which a reboot chooses. Each needs a bit of [`Kept::Listed`].
+const LISTED_WRITES_MAX: usize = 31;
 
+// The indexes of the sets in `Request::Members`.
+const VOTERS: usize = 0;
+const LEARNERS: usize = 1;
+const REMOVED: usize = 2;
+
+/// A walk, with the state of the cluster that its next step must fit.
 pub(super) struct Chooser<'a> {
-    pub(super) scheduler: &'a Scheduler,
     pub(super) walk: &'a mut Walk,
     pub(super) dice: &'a mut Dice,
+    pub(super) raft: &'a RaftView,
+    pub(super) rounds: &'a Rounds,
+    pub(super) disks: &'a Disks,
+    pub(super) workload: &'a Workload,
 }
 
-impl<'a> Chooser<'a> {
-    /// Draws a step. Returns `None` if the drawn kind has nothing to act on.
-    pub(super) fn step(&mut self) -> Option<Act> {
-        if let Some(node) = std::mem::take(&mut self.walk.to_flood).iter().next() {
-            return self.flood(node);
+impl Chooser<'_> {
+    pub(super) fn draw_step(&mut self) -> Option<Act> {
+        if let Some(node) = self.walk.node_to_flood.take() {
+            return self.draw_flood(node);
         }
-        match self.walk.episode.left {
-            0 => self.ending(),
-            _ => self.repair().or_else(|| self.sequel()).or_else(|| self.of_episode()),
+        if self.walk.episode.steps_left == 0 {
+            return self.draw_end_of_episode();
         }
+        self.draw_repair().or_else(|| self.draw_follow_up()).or_else(|| self.draw_from_episode())
     }
 
-    pub(super) fn large(&self) -> &'a LargeSteps {
-        &self.scheduler.large
-    }
-
-    fn stalled(&self) -> NodeSet {
-        self.large().started().filter(|node| self.scheduler.sync_overrides.stalls(node))
-    }
-
-    /// Returns the number of a node's unsynced writes.
-    fn unsynced(&self, node: NodeId) -> usize {
-        self.scheduler.nodes[node_index(node)].disk.operations()
-    }
-
-    /// Draws the last step of an episode. Only `calm` lets the checkers judge whether elections end and members catch up.
-    fn ending(&mut self) -> Option<Act> {
+    /// Draws the last step of an episode. Only `calm` lets the checkers judge that elections end and members catch up.
+    fn draw_end_of_episode(&mut self) -> Option<Act> {
         if self.dice.chance(5, 8) {
-            let node = self.dice.node(self.stalled())?;
-            self.walk.episode.left = 1;
+            // End a stall, if there is one, and then draw the last step again.
+            let node = self.dice.node(self.stalled_nodes())?;
+            self.walk.episode.steps_left = 1;
             return Some(Act::Complete(Syncs::Of(Target::Node(node))));
         }
-        let (large, whole) = (self.large(), self.large().started() - self.walk.damaged);
-        let rest = |down| large.started() - NodeSet::only(down);
-        let spares = large.started().filter(|down| large.members.iter().all(|its| its.is_quorum(rest(down) & whole)));
-        // Raft promises no leader if the newest log is that of a learner which a candidate counts as a voter.
-        let can_win = |down| rest(down).iter().any(|node| self.scheduler.obstacle(node, rest(down) & whole).is_none());
-        let spares = spares.filter(|down| large.outbox.is_empty() && can_win(down));
-        let down = self.dice.node(spares).filter(|_| self.walk.crashes && self.dice.chance(1, 2));
-        Some(Act::Large(Large::Calm(down.map_or(NodeSet::EMPTY, rest))))
+
+        let dispensable = self.raft.started().filter(|node| self.can_recover_without(node));
+        let healthy_nodes = match self.dice.node(dispensable) {
+            Some(node) if self.walk.may_crash && self.dice.chance(1, 2) => self.raft.started() - NodeSet::only(node),
+            // The empty set stands for all nodes.
+            _ => NodeSet::EMPTY,
+        };
+        Some(Act::Large(Large::Calm(healthy_nodes)))
     }
 
-    /// Draws a step that brings a node back: after a crash, or after its removal.
-    fn repair(&mut self) -> Option<Act> {
-        let has_data = |node| self.large().node(node).log.last() > 0;
-        let removed = self
-            .large()
-            .started()
-            .filter(|node| self.walk.replaces && has_data(node) && self.scheduler.may_wipe(node).is_ok());
-        if let Some(node) = self.dice.node(removed).filter(|_| self.dice.chance(1, 2)) {
+    /// Whether Raft promises progress while this node is down.
+    fn can_recover_without(&self, node: NodeId) -> bool {
+        let others = self.raft.started() - NodeSet::only(node);
+        let undamaged = others - self.walk.damaged;
+        // A quorum is not enough if the newest log is that of a learner which a candidate counts as a voter.
+        let can_win = |candidate| self.raft.election_obstacle(candidate, undamaged, self.disks).is_none();
+        self.raft.is_quorum_everywhere(undamaged)
+            && self.rounds.held_messages().is_empty()
+            && others.iter().any(can_win)
+    }
+
+    /// Draws a step that brings a node back: after its removal, or after a crash.
+    fn draw_repair(&mut self) -> Option<Act> {
+        let replaceable = self.raft.started().filter(|node| self.is_replaceable(node));
+        if let Some(node) = self.dice.node(replaceable)
+            && self.dice.chance(1, 2)
+        {
             return Some(Act::Large(Large::Replace(Target::Node(node))));
         }
-        let node = self
-            .dice
-            .node(self.large().started() - self.large().up() - self.walk.damaged)
-            .filter(|_| self.dice.chance(1, 2))?;
-        Some(self.reboot(node))
+
+        let node = self.dice.node(self.raft.started() - self.raft.up() - self.walk.damaged)?;
+        if self.dice.chance(1, 2) { Some(self.draw_reboot(node)) } else { None }
     }
 
-    /// Draws a reboot. Of the unsynced writes, a prefix survives, or a single one, or all with the last one torn.
-    fn reboot(&mut self, node: NodeId) -> Act {
-        let writes = self.unsynced(node).min(31);
-        let kept = match (self.dice.below(writes + 1), self.dice.below(8)) {
-            (0, _) => Kept::Named(Survive::None),
-            (_, 0) => Kept::Named(Survive::Torn),
-            (number, 1..4) => Kept::Listed(1 << (number - 1)),
-            (count, _) if count == writes => Kept::Named(Survive::All),
-            (count, _) => Kept::Listed((1 << count) - 1),
-        };
-        Act::Large(Large::Reboot(Target::Node(node), kept))
+    fn is_replaceable(&self, node: NodeId) -> bool {
+        let has_entries = self.raft.node(node).log.last() > 0;
+        self.walk.may_replace && has_entries && self.raft.check_wipe(node, self.rounds.held_names()).is_ok()
     }
 
-    /// Draws a follow-up to the last step, such as an old message after a restart.
-    fn sequel(&mut self) -> Option<Act> {
-        let (large, changed) = (self.large(), self.walk.changed);
-        if !large.outbox.is_empty() && self.dice.chance(1, 2) {
-            let node = self.dice.node(large.up())?;
-            return Some(Act::Large(Large::Talk(None, self.talk(node))));
+    /// Draws a step that builds on the last one, such as an old message after a restart.
+    fn draw_follow_up(&mut self) -> Option<Act> {
+        let raft = self.raft;
+        let changed = self.walk.last_changed;
+
+        // The last step may have left messages in flight.
+        if !self.rounds.held_messages().is_empty() && self.dice.chance(1, 2) {
+            let node = self.dice.node(raft.up())?;
+            return Some(Act::Large(Large::Talk(None, self.draw_talk(node))));
         }
+
         // An old message does most harm right after a change.
         let redelivers = self.walk.episode.kinds.contains(&Kind::Redeliver);
         if !changed.is_empty() && redelivers && self.dice.chance(1, 2) {
             // The harm may show in no note. `calm` lets the checkers judge progress before later steps hide it.
-            self.walk.planned.extend(self.dice.chance(3, 8).then_some(Large::Calm(NodeSet::EMPTY)));
-            return self.redelivery(changed);
+            if self.dice.chance(3, 8) {
+                self.walk.planned.push(Large::Calm(NodeSet::EMPTY));
+            }
+            return self.draw_redelivery(changed);
         }
-        if large.history.keeps_all && self.dice.chance(1, if redelivers { 6 } else { 12 }) {
-            let node = self.dice.favouring(large.up(), self.walk.actor)?;
-            return self.flood(node);
+        if self.rounds.history().keeps_all() && self.dice.chance(1, if redelivers { 6 } else { 12 }) {
+            let node = self.dice.node_favouring(raft.up(), self.walk.last_actor)?;
+            return self.draw_flood(node);
         }
+
         // A voter that has just restarted may have forgotten a promise.
-        if !changed.is_empty() && self.walk.episode.is_pivot && self.dice.chance(1, 2) {
-            return self.election();
+        if !changed.is_empty() && self.walk.episode.is_victim_pivot && self.dice.chance(1, 2) {
+            return self.draw_election();
         }
+
         // A node with a new disk is often added again.
-        let leader = large.newest_leader().filter(|_| self.walk.episode.kinds.contains(&Kind::Members))?;
-        let new = (changed - large.members(leader).all()).filter(|node| large.node(node).log.last() == 0);
-        let request = Request::Members([new, NodeSet::EMPTY, NodeSet::EMPTY]);
-        (!new.is_empty() && self.dice.chance(1, 2))
-            .then(|| Act::Large(Large::Ask(Target::Node(leader), request, self.talk(leader))))
+        let leader = raft.newest_leader()?;
+        let blank_nodes = (changed - raft.members(leader).all()).filter(|node| raft.node(node).log.last() == 0);
+        if self.walk.episode.kinds.contains(&Kind::Members) && !blank_nodes.is_empty() && self.dice.chance(1, 2) {
+            return Some(self.ask(leader, Request::Members([blank_nodes, NodeSet::EMPTY, NodeSet::EMPTY])));
+        }
+        None
     }
 
-    /// Draws a step of a kind of the episode.
-    fn of_episode(&mut self) -> Option<Act> {
-        let (large, victim, mut kind) =
-            (self.large(), self.walk.episode.victim, self.dice.pick(&self.walk.episode.kinds));
-        let (up, mut leaders, stalled) = (large.up(), large.leaders(), self.stalled());
+    /// Draws one of the episode's kinds, and a step of that kind.
+    fn draw_from_episode(&mut self) -> Option<Act> {
+        let mut kind = self.dice.pick(&self.walk.episode.kinds);
+        let mut leaders = self.raft.leaders();
+
         // A new leader mostly gets its request before it is deposed.
-        let elected = std::mem::take(&mut self.walk.elected) & leaders;
-        if !elected.is_empty() && self.dice.chance(3, 4) {
-            leaders = elected;
-            kind = if kind == Kind::Lead { self.dice.pick(&self.walk.episode.kinds) } else { kind };
-        }
-        let needs_leader = matches!(kind, Kind::Write | Kind::Retry | Kind::Transfer | Kind::Members);
-        let (node, request) = match if needs_leader && leaders.is_empty() { Kind::Lead } else { kind } {
-            Kind::Lead => return self.election(),
-            Kind::Timer => {
-                let node = self.dice.favouring(up, leaders | victim)?;
-                let mut talk = self.talk(node);
-                // A leader keeps a few followers, until the timers of the others have run out.
-                if leaders.has(node) && self.dice.chance(1, 2) {
-                    talk = Talk { among: talk.among, ..Talk::default() };
-                    self.walk.planned = vec![Large::Talk(Some(Target::Node(node)), talk); self.dice.pick(&[3, 6, 9])];
-                }
-                return Some(Act::Large(Large::Talk(Some(Target::Node(node)), talk)));
+        let new_leader = std::mem::take(&mut self.walk.last_candidate) & leaders;
+        if !new_leader.is_empty() && self.dice.chance(3, 4) {
+            leaders = new_leader;
+            if kind == Kind::Lead {
+                kind = self.dice.pick(&self.walk.episode.kinds);
             }
-            Kind::InterruptSnapshot => return self.interrupt_snapshot(),
-            Kind::InterruptRequest => return self.interrupt_request(),
-            Kind::Redeliver => return self.redelivery(victim),
+        }
+
+        let needs_leader = matches!(kind, Kind::Write | Kind::Retry | Kind::Transfer | Kind::Members);
+        if needs_leader && leaders.is_empty() { self.draw_election() } else { self.draw_of_kind(kind, leaders) }
+    }
+
+    fn draw_of_kind(&mut self, kind: Kind, leaders: NodeSet) -> Option<Act> {
+        let up = self.raft.up();
+        let victim = self.walk.episode.victim;
+        match kind {
+            Kind::Lead => self.draw_election(),
+            Kind::Timer => self.draw_timeout(leaders),
+            Kind::Redeliver => self.draw_redelivery(victim),
+            Kind::InterruptSnapshot => self.interrupt_snapshot(),
+            Kind::InterruptRequest => self.interrupt_request(),
+
+            // Crashes and disks.
             Kind::Reboot => {
-                let unsynced = up.filter(|node| self.unsynced(node) > 0);
-                let node = self.dice.favouring(up, if unsynced.is_empty() { victim } else { unsynced })?;
-                return Some(self.reboot(node));
+                let unsynced = up.filter(|node| self.disks.unsynced(node).operations() > 0);
+                let node = self.dice.node_favouring(up, if unsynced.is_empty() { victim } else { unsynced })?;
+                Some(self.draw_reboot(node))
             }
             Kind::Stall => {
-                let node = if stalled.is_empty() {
-                    self.dice.favouring(up, victim)
-                } else {
-                    self.dice.favouring(up, stalled)
-                }?;
+                let stalled = self.stalled_nodes();
+                let node = self.dice.node_favouring(up, if stalled.is_empty() { victim } else { stalled })?;
                 let syncs = Syncs::Of(Target::Node(node));
-                return Some(if stalled.has(node) { Act::Complete(syncs) } else { Act::Stall(syncs) });
+                Some(if stalled.has(node) { Act::Complete(syncs) } else { Act::Stall(syncs) })
             }
-            Kind::SyncFails => return Some(Act::Fail(Syncs::Of(Target::Node(self.dice.favouring(up, victim)?)))),
-            Kind::WriteFails => {
-                return Some(Act::Disk(Target::Node(self.dice.favouring(up, victim)?), Damage::FailWrite));
-            }
+            Kind::SyncFails => Some(Act::Fail(Syncs::Of(Target::Node(self.dice.node_favouring(up, victim)?)))),
+            Kind::WriteFails => Some(Act::Disk(Target::Node(self.dice.node_favouring(up, victim)?), Damage::FailWrite)),
             Kind::Rot => {
-                let node = self.dice.node(up).filter(|_| self.walk.damaged.is_empty() && self.dice.chance(1, 4))?;
+                let node = self.dice.node(up)?;
+                if !self.walk.damaged.is_empty() || !self.dice.chance(1, 4) {
+                    return None;
+                }
                 self.walk.damaged = NodeSet::only(node);
-                return Some(Act::Disk(Target::Node(node), Damage::Rot(None)));
+                Some(Act::Disk(Target::Node(node), Damage::Rot(None)))
             }
-            Kind::Write => (self.dice.node(leaders)?, Request::Write),
-            Kind::Retry => (self.dice.node(leaders).filter(|_| self.scheduler.workload.can_retry())?, Request::Retry),
+
+            // Requests.
+            Kind::Write => {
+                let leader = self.dice.node(leaders)?;
+                Some(self.ask(leader, Request::Write))
+            }
+            Kind::Retry => {
+                let leader = self.dice.node(leaders)?;
+                if self.workload.can_retry() { Some(self.ask(leader, Request::Retry)) } else { None }
+            }
             Kind::Read if self.walk.has_leases && self.dice.chance(1, 2) => {
-                (self.dice.node(leaders)?, Request::LeaseRead)
+                let leader = self.dice.node(leaders)?;
+                Some(self.ask(leader, Request::LeaseRead))
             }
-            Kind::Read => (self.dice.favouring(up, leaders | victim)?, Request::Read),
+            Kind::Read => {
+                let node = self.dice.node_favouring(up, leaders | victim)?;
+                Some(self.ask(node, Request::Read))
+            }
             Kind::Snapshot => {
-                let has_entries = large.those(|node| node.commit >= node.log.first());
-                (self.dice.favouring(up & has_entries, leaders | victim)?, Request::Snapshot)
+                let can_compact = self.raft.nodes_where(|node| node.commit >= node.log.first());
+                let node = self.dice.node_favouring(up & can_compact, leaders | victim)?;
+                Some(self.ask(node, Request::Snapshot))
             }
             Kind::Transfer => {
                 let leader = self.dice.node(leaders)?;
-                (leader, Request::Transfer(self.dice.node(large.members(leader).voters - NodeSet::only(leader))?))
+                let successor = self.dice.node(self.raft.members(leader).voters - NodeSet::only(leader))?;
+                Some(self.ask(leader, Request::Transfer(successor)))
             }
-            Kind::Members => {
-                let leader = self.dice.node(leaders)?;
-                return self.members(leader);
-            }
+            Kind::Members => self.draw_membership_change(leaders),
+        }
+    }
+
+    fn stalled_nodes(&self) -> NodeSet {
+        self.raft.started().filter(|node| self.disks.is_stalled(node))
+    }
+
+    /// Returns the step that sends a request to a node, with a random talk.
+    fn ask(&mut self, node: NodeId, request: Request) -> Act {
+        Act::Large(Large::Ask(Target::Node(node), request, self.draw_talk(node)))
+    }
+
+    /// Draws a reboot. Of the unsynced writes, a prefix survives, or a single one, or all with the last one torn.
+    fn draw_reboot(&mut self, node: NodeId) -> Act {
+        let write_count = self.disks.unsynced(node).operations().min(LISTED_WRITES_MAX);
+        let last_survivor = self.dice.below(write_count + 1);
+        let kept = match self.dice.below(8) {
+            _ if last_survivor == 0 => Kept::Named(Survive::None),
+            0 => Kept::Named(Survive::Torn),
+            1..4 => Kept::Listed(1 << (last_survivor - 1)),
+            _ if last_survivor == write_count => Kept::Named(Survive::All),
+            _ => Kept::Listed((1 << last_survivor) - 1),
         };
-        Some(Act::Large(Large::Ask(Target::Node(node), request, self.talk(node))))
+        Act::Large(Large::Reboot(Target::Node(node), kept))
+    }
+
+    fn draw_timeout(&mut self, leaders: NodeSet) -> Option<Act> {
+        let node = self.dice.node_favouring(self.raft.up(), leaders | self.walk.episode.victim)?;
+        let mut talk = self.draw_talk(node);
+
+        // A leader keeps a few followers with heartbeats, until the timers of the others have run out.
+        if leaders.has(node) && self.dice.chance(1, 2) {
+            talk = Talk { among: talk.among, ..Talk::default() };
+            self.walk.planned = vec![Large::Talk(Some(Target::Node(node)), talk); self.dice.pick(&[3, 6, 9])];
+        }
+        Some(Act::Large(Large::Talk(Some(Target::Node(node)), talk)))
     }
 
     /// Draws an election. It prefers a candidate that can win and is not the leader yet.
-    fn election(&mut self) -> Option<Act> {
-        let (large, mut tries) = (self.large(), if self.dice.chance(3, 4) { 6 } else { 1 });
-        let voters = large.up().filter(|node| large.members(node).voting().has(node));
+    fn draw_election(&mut self) -> Option<Act> {
+        let voters = self.raft.up().filter(|node| self.raft.is_voter(node));
+        let mut tries_left = if self.dice.chance(3, 4) { 6 } else { 1 };
         loop {
-            let node = self.dice.node(voters)?;
-            let talk = self.talk(node);
-            tries -= 1;
-            if tries == 0
-                || self.scheduler.obstacle(node, self.walk.side).is_none() && large.newest_leader() != Some(node)
-            {
-                self.walk.elected = NodeSet::only(node);
-                return Some(Act::Large(Large::Lead(Target::Node(node), talk)));
+            let candidate = self.dice.node(voters)?;
+            let talk = self.draw_talk(candidate);
+            tries_left -= 1;
+
+            let can_win = self.raft.election_obstacle(candidate, self.walk.last_participants, self.disks).is_none();
+            if tries_left == 0 || (can_win && self.raft.newest_leader() != Some(candidate)) {
+                self.walk.last_candidate = NodeSet::only(candidate);
+                return Some(Act::Large(Large::Lead(Target::Node(candidate), talk)));
             }
         }
-    }
-
-    /// Draws the nodes that talk with a node, and the rounds.
-    fn talk(&mut self, node: NodeId) -> Talk {
-        self.talk_under(self.large().members(node), node)
-    }
-
-    /// Like `talk`, but a majority is one of `members`.
-    fn talk_under(&mut self, members: Members, node: NodeId) -> Talk {
-        let (all, own) = (NodeSet::first(self.scheduler.servers), NodeSet::only(node));
-        let majority = |mut among: NodeSet, dice: &mut Dice| {
-            while let Some(next) = dice.node(members.voting() - among).filter(|_| !members.is_quorum(among)) {
-                among = among | NodeSet::only(next);
-            }
-            among
-        };
-        let among = match self.dice.below(8) {
-            _ if self.walk.episode.is_pivot && self.dice.chance(3, 4) => {
-                majority(own | self.walk.episode.victim, self.dice)
-            }
-            _ if !self.walk.changed.is_empty() && self.dice.chance(3, 8) => all - self.walk.changed,
-            _ if self.dice.chance(self.walk.episode.whole, 8) => all,
-            0 | 1 if !self.walk.episode.victim.is_empty() => all - self.walk.episode.victim,
-            2 if self.walk.side.has(node) => self.walk.side,
-            3 => own,
-            // A smallest majority leaves the most nodes behind.
-            5.. => majority(own, self.dice),
-            _ => all.filter(|_| self.dice.chance(1, 2)),
-        };
-        self.walk.side = among | own;
-        let rounds = self.dice.chance(self.walk.episode.brief, 8).then(|| self.dice.pick(&[0, 0, 1, 1, 2, 3, 4, 6]));
-        let holds = rounds.is_some() && self.walk.episode.holds && self.dice.chance(3, 4);
-        Talk { among: if self.walk.side == all { NodeSet::EMPTY } else { self.walk.side }, rounds, holds }
     }
 
     /// Draws a membership change for one or two nodes.
-    fn members(&mut self, leader: NodeId) -> Option<Act> {
-        let (members, all) = (self.large().members(leader), NodeSet::first(self.scheduler.servers));
-        let (mut changed, mut left) = ([NodeSet::EMPTY; 3], all);
+    fn draw_membership_change(&mut self, leaders: NodeSet) -> Option<Act> {
+        let leader = self.dice.node(leaders)?;
+        let members = self.raft.members(leader);
         let favoured = match self.walk.episode.victim {
-            NodeSet::EMPTY if members.voters.len() < 4 => all - members.voters,
+            // Without a victim, a small cluster tends to grow.
+            NodeSet::EMPTY if members.voters.len() < 4 => self.raft.servers() - members.voters,
             victim => victim,
         };
+
+        let mut change = [NodeSet::EMPTY; 3];
+        let mut unchanged = self.raft.servers();
         for _ in 0..self.dice.pick(&[1, 1, 1, 2]) {
-            let (node, [voter, learner, gone]) = (self.dice.favouring(left, favoured)?, [0, 1, 2]);
-            let place = match (members.voters.has(node), members.learners.has(node)) {
-                (true, _) => self.dice.pick(&[gone, gone, gone, learner]),
-                (_, true) => self.dice.pick(&[voter, voter, voter, gone]),
-                _ => self.dice.pick(&[voter, voter, voter, learner]),
+            let node = self.dice.node_favouring(unchanged, favoured)?;
+            let destination = if members.voters.has(node) {
+                self.dice.pick(&[REMOVED, REMOVED, REMOVED, LEARNERS])
+            } else if members.learners.has(node) {
+                self.dice.pick(&[VOTERS, VOTERS, VOTERS, REMOVED])
+            } else {
+                self.dice.pick(&[VOTERS, VOTERS, VOTERS, LEARNERS])
             };
-            (changed[place], left) = (changed[place] | NodeSet::only(node), left - NodeSet::only(node));
+            change[destination] = change[destination] | NodeSet::only(node);
+            unchanged = unchanged - NodeSet::only(node);
         }
-        let voters = Some(members.voters & left | changed[0]).filter(|voters| !voters.is_empty())?;
-        let talk = self.talk_under(Members { voters, ..members }, leader);
-        Some(Act::Large(Large::Ask(Target::Node(leader), Request::Members(changed), talk)))
+
+        let voters = (members.voters & unchanged) | change[VOTERS];
+        if voters.is_empty() {
+            return None;
+        }
+        let talk = self.draw_talk_under(Members { voters, ..members }, leader);
+        Some(Act::Large(Large::Ask(Target::Node(leader), Request::Members(change), talk)))
     }
 
-    /// Plans that a node gets many old messages, and that its answers are lost: the last ones, or a few of each kind.
-    fn flood(&mut self, node: NodeId) -> Option<Act> {
-        let its = self.large().history.old.iter().rev().filter(|old| old.message.to == node && old.may_arrive());
-        let mut chosen = Vec::from_iter(its.take(if self.dice.chance(1, 2) { FLOOD_MAX } else { 8 * FLOOD_MAX }));
-        while chosen.len() > FLOOD_MAX {
-            let [one, other] = [(); 2].map(|()| self.dice.below(chosen.len()));
-            let count = |place: usize| chosen.iter().filter(|old| old.bytes == chosen[place].bytes).count();
-            chosen.remove(if count(one) > count(other) { one } else { other });
+    // The nodes that talk.
+
+    /// Draws the nodes that talk with an actor, and the limit of their rounds.
+    fn draw_talk(&mut self, actor: NodeId) -> Talk {
+        self.draw_talk_under(self.raft.members(actor), actor)
+    }
+
+    /// Like `draw_talk`, but a majority is one of `members`.
+    fn draw_talk_under(&mut self, members: Members, actor: NodeId) -> Talk {
+        let participants = self.draw_peers(members, actor) | NodeSet::only(actor);
+        self.walk.last_participants = participants;
+
+        // The default is a talk of all nodes, without a limit.
+        let mut talk = Talk::default();
+        if participants != self.raft.servers() {
+            talk.among = participants;
         }
-        let talk = Talk { among: self.walk.side | NodeSet::only(node), rounds: Some(0), holds: false };
-        self.walk.planned = Vec::from_iter(chosen.iter().map(|old| Large::Redeliver(old.message, talk)));
+        if self.dice.chance(self.walk.episode.limit_eighths, 8) {
+            talk.rounds = Some(self.dice.pick(&[0, 0, 1, 1, 2, 3, 4, 6]));
+            talk.holds = self.walk.episode.may_keep_leftovers && self.dice.chance(3, 4);
+        }
+        talk
+    }
+
+    fn draw_peers(&mut self, members: Members, actor: NodeId) -> NodeSet {
+        let servers = self.raft.servers();
+        let victim = self.walk.episode.victim;
+        let roll = self.dice.below(8);
+
+        if self.walk.episode.is_victim_pivot && self.dice.chance(3, 4) {
+            return self.grow_to_quorum(NodeSet::only(actor) | victim, members);
+        }
+        if !self.walk.last_changed.is_empty() && self.dice.chance(3, 8) {
+            return servers - self.walk.last_changed;
+        }
+        if self.dice.chance(self.walk.episode.all_talk_eighths, 8) {
+            return servers;
+        }
+
+        match roll {
+            0 | 1 if !victim.is_empty() => servers - victim,
+            2 if self.walk.last_participants.has(actor) => self.walk.last_participants,
+            3 => NodeSet::only(actor),
+            // A smallest majority leaves the most nodes behind.
+            5.. => self.grow_to_quorum(NodeSet::only(actor), members),
+            _ => servers.filter(|_| self.dice.chance(1, 2)),
+        }
+    }
+
+    fn grow_to_quorum(&mut self, mut nodes: NodeSet, members: Members) -> NodeSet {
+        while let Some(voter) = self.dice.node(members.voting() - nodes)
+            && !members.is_quorum(nodes)
+        {
+            nodes = nodes | NodeSet::only(voter);
+        }
+        nodes
+    }
+
+    // Old messages.
+
+    /// Plans that a node gets many old messages, and that its answers are lost: the last ones, or a few of each kind.
+    fn draw_flood(&mut self, node: NodeId) -> Option<Act> {
+        let newest_first = self.rounds.history().kept().iter().rev();
+        let deliverable = newest_first.filter(|message| message.id.to == node && message.may_arrive());
+        let pool_size = if self.dice.chance(1, 2) { FLOOD_MAX } else { 8 * FLOOD_MAX };
+        let mut messages = Vec::from_iter(deliverable.take(pool_size));
+
+        // Of two random messages, drop the one whose size is more common. So rare kinds tend to stay.
+        while messages.len() > FLOOD_MAX {
+            let first = self.dice.below(messages.len());
+            let second = self.dice.below(messages.len());
+            let frequency = |index: usize| messages.iter().filter(|other| other.size == messages[index].size).count();
+            messages.remove(if frequency(first) > frequency(second) { first } else { second });
+        }
+
+        let talk = Talk { among: self.walk.last_participants | NodeSet::only(node), rounds: Some(0), holds: false };
+        self.walk.planned = Vec::from_iter(messages.iter().map(|message| Large::Redeliver(message.id, talk)));
         self.walk.planned.pop().map(Act::Large)
     }
 
     /// Draws an old message: mostly one of this episode, and from or to a victim.
-    fn redelivery(&mut self, victims: NodeSet) -> Option<Act> {
-        let (all, up) = (&self.large().history.old, self.large().up());
-        let old =
-            &all[self.dice.pick(&[0, self.walk.episode.old, self.walk.episode.old, all.len().saturating_sub(12)])..];
-        let (wants_lost, wants_leader, leaders) =
-            (self.dice.chance(1, 2), self.dice.chance(1, 2), self.large().leaders());
-        let rank = |Old { message, copies, .. }: &Old| {
-            let is_for_leader = wants_leader && leaders.has(message.to);
-            (victims.has(message.from) || victims.has(message.to), is_for_leader, wants_lost && *copies == 0)
+    fn draw_redelivery(&mut self, victims: NodeSet) -> Option<Act> {
+        let kept = self.rounds.history().kept();
+        let episode_start = self.walk.episode.first_message;
+        let start = self.dice.pick(&[0, episode_start, episode_start, kept.len().saturating_sub(RECENT_MESSAGES)]);
+        let pool = &kept[start..];
+
+        let prefers_lost = self.dice.chance(1, 2);
+        let preferred_receivers = if self.dice.chance(1, 2) { self.raft.leaders() } else { NodeSet::EMPTY };
+        let rank = |KeptMessage { id, deliveries, .. }: &KeptMessage| {
+            let concerns_victim = victims.has(id.from) || victims.has(id.to);
+            (concerns_victim, preferred_receivers.has(id.to), prefers_lost && *deliveries == 0)
         };
-        let some = (0..old.len().min(8)).map(|_| old[self.dice.below(old.len())]);
-        let message = some.filter(|old| up.has(old.message.to) && old.may_arrive()).max_by_key(rank)?.message;
-        Some(Act::Large(Large::Redeliver(message, self.talk(message.to))))
+
+        let up = self.raft.up();
+        let sample = (0..pool.len().min(SAMPLE_MAX)).map(|_| self.dice.pick(pool));
+        let best = sample.filter(|message| up.has(message.id.to) && message.may_arrive()).max_by_key(rank)?;
+        Some(Act::Large(Large::Redeliver(best.id, self.draw_talk(best.id.to))))
     }
 }

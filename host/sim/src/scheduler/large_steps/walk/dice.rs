@@ -1,4 +1,4 @@
-//! The random numbers of a walk.
+//! The random numbers of a walk of large steps. Each step has its own generator, from the seed and a key.
 
 use raftbox_event::NodeId;
 use raftbox_event::draw::{Concern, Draw};
@@ -8,10 +8,11 @@ use raftbox_observe::members::NodeSet;
 pub(super) struct Dice(Draw);
 
 impl Dice {
-    pub(super) fn new(seed: u64, number: u64) -> Self {
-        Self(Draw::new(seed, Concern::Fault, [u64::MAX - 1, number, 0]))
+    pub(super) fn new(seed: u64, key: u64) -> Self {
+        Self(Draw::new(seed, Concern::Fault, [u64::MAX - 1, key, 0]))
     }
 
+    /// Returns `true` in `times` out of `of` cases.
     pub(super) fn chance(&mut self, times: u64, of: u64) -> bool {
         self.0.below(of) < times
     }
@@ -24,12 +25,13 @@ impl Dice {
         items[self.below(items.len())]
     }
 
+    /// Picks one of the nodes. It uses up a random number even if there is none.
     pub(super) fn node(&mut self, nodes: NodeSet) -> Option<NodeId> {
         nodes.iter().nth(self.below(nodes.len() as usize))
     }
 
     /// Picks a node, in three of four cases a favoured one.
-    pub(super) fn favouring(&mut self, nodes: NodeSet, favoured: NodeSet) -> Option<NodeId> {
+    pub(super) fn node_favouring(&mut self, nodes: NodeSet, favoured: NodeSet) -> Option<NodeId> {
         let is_favoured = self.chance(3, 4) && !(nodes & favoured).is_empty();
         self.node(if is_favoured { nodes & favoured } else { nodes })
     }

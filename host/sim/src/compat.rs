@@ -1,0 +1,20 @@
+//! Everything that only earlier releases need: their runs must repeat, and their users' code must compile.
+//!
+//! | file | content |
+//! |---|---|
+//! | `quirks` | the ways in which an old run is scheduled differently. The rest of the crate uses only this file |
+//! | [`plans`] | released functions that take stored scenarios and plans |
+//! | `failures` | the results of a run, in their released form |
+//! | `methods` | released methods of the parts of the scheduler |
+//! | [`unsynced`] | the released model of a disk's unsynced writes |
+
+mod failures;
+mod methods;
+pub mod plans;
+pub(crate) mod quirks;
+pub mod unsynced;
+
+/// The name of release 0.1.0.
+pub use crate::scheduler::Scheduler as Agenda;
+/// The name of release 0.1.0.
+pub use crate::simulation::SavedState as Moment;

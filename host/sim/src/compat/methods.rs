@@ -1,0 +1,29 @@
+//! Released methods of the scheduler's parts that raftbox itself does not call.
+
+use crate::scheduler::network::Network;
+use crate::scheduler::script::{IGNORED, Remark};
+use crate::scheduler::workload::Workload;
+use raftbox_event::Endpoint;
+
+impl Network {
+    /// Whether a link carries messages.
+    #[inline]
+    pub fn is_up(&mut self, from: Endpoint, to: Endpoint) -> bool {
+        self.connects(from, to)
+    }
+}
+
+impl Workload {
+    /// Counts refusals as release 0.1.0 did: it compared the number of replies with that of the next attempt.
+    pub fn counts_as_0_1_0(&mut self) {
+        self.quirks_mut().counts_refusing_replies = true;
+    }
+}
+
+impl Remark {
+    /// Whether the step did nothing.
+    #[must_use]
+    pub fn is_ignored(&self) -> bool {
+        self.why.starts_with(IGNORED)
+    }
+}

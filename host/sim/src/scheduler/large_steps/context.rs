@@ -1,0 +1,37 @@
+//! The interface between the scheduler and a large step, which is a state machine that takes many events.
+//!
+//! The step makes simple causes ready by itself. For work that involves other steps or more parts of the scheduler, it
+//! returns a [`Directive`]. So it never calls back into the scheduler.
+
+use crate::scheduler::disks::Disks;
+use crate::scheduler::network::Network;
+use crate::scheduler::nodes::Nodes;
+use crate::scheduler::script::{StepId, StepResult};
+use crate::scheduler::timeline::Timeline;
+use raftbox_observe::members::NodeSet;
+
+/// The parts of the scheduler that a large step borrows.
+pub(in crate::scheduler) struct Context<'a> {
+    pub(crate) timeline: &'a mut Timeline,
+    pub(crate) nodes: &'a mut Nodes,
+    pub(crate) disks: &'a Disks,
+    pub(crate) network: &'a Network,
+}
+
+/// The work that the scheduler must do before it advances the large steps again.
+pub(crate) enum Directive {
+    /// Take the next scheduled item.
+    Wait,
+    /// Only return the actions that are ready.
+    Proceed,
+    /// Schedule the messages of the round that the step has prepared.
+    SendRound,
+    /// End the faults of these nodes, and crash the others.
+    Calm(NodeSet),
+    /// Let the cluster run freely.
+    EndHold,
+    /// Record the result of a step that has ended.
+    Finish(StepId, StepResult),
+    /// Perform the step that follows at once.
+    Perform(StepId),
+}

@@ -1,0 +1,253 @@
+//! The parts for a cluster of programs. A *program* is an ordinary server or client on a simulated machine.
+//!
+//! Unlike a Raft guest, a program can start late, exit by itself, and be removed or shut down by an administrator. So
+//! this part tells the scheduler which machines may boot, and when the run is over. In a run of guests it is empty.
+//!
+//! | file | content |
+//! |---|---|
+//! | `starts` | starts programs, restarts them after an exit, and counts the clients that still run |
+//! | `failpoints` | switches the programs' failpoints on and off, and kills servers there |
+//! | `replicas` | finds the servers that have not caught up |
+//! | `operator` | the simulated administrator, which changes, replaces and upgrades servers |
+
+mod failpoints;
+mod operator;
+mod replicas;
+mod starts;
+
+use super::disks::Disks;
+use super::nodes::Nodes;
+use super::rot_files::RotFiles;
+use super::script::{Script, StepId, StepResult, Targets};
+use super::timeline::Timeline;
+use crate::compat::quirks::Quirks;
+use failpoints::Failpoints;
+use operator::{Assignment, Context, Operator};
+use raftbox_event::{Micros, NodeId};
+use raftbox_observe::Observed;
+use raftbox_observe::roster::Roster;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::step::Act;
+use replicas::Replicas;
+use starts::Starts;
+
+/// The page only opens recorded runs of programs, and never runs them. Checks of this let its build leave the code out.
+const CAN_RUN: bool = !cfg!(target_family = "wasm");
+
+/// The time between two checks whether lagging replicas have caught up, and the operator has finished.
+const END_CHECK_INTERVAL: Micros = 100_000;
+
+/// Whether a scenario has programs, and this build can run them.
+pub(super) fn are_run_in(scenario: &Scenario) -> bool {
+    CAN_RUN && scenario.has_programs()
+}
+
+/// The parts for programs. Each optional one exists only if the scenario has work for it.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Programs {
+    starts: Starts,
+    failpoints: Option<Failpoints>,
+    replicas: Option<Box<Replicas>>,
+    rot_files: Option<Box<RotFiles>>,
+    operator: Option<Box<Operator>>,
+    /// Whether the fault window has ended.
+    is_healed: bool,
+}
+
+impl Programs {
+    pub(super) fn new(scenario: &Scenario, seed: u64, quirks: Quirks) -> Self {
+        if !are_run_in(scenario) {
+            return Self::default();
+        }
+        Self {
+            starts: Starts::new(scenario),
+            failpoints: Failpoints::new(scenario, seed),
+            replicas: Replicas::new(scenario),
+            rot_files: RotFiles::new(scenario),
+            operator: if quirks.has_no_operator { None } else { Operator::new(scenario) },
+            is_healed: false,
+        }
+    }
+
+    pub(super) fn reseed(&mut self, seed: u64) {
+        if let Some(failpoints) = &mut self.failpoints {
+            failpoints.reseed(seed);
+        }
+    }
+
+    /// Schedules the first boots, and records the servers that do not start as voters.
+    pub(super) fn start(&mut self, scenario: &Scenario, timeline: &mut Timeline) {
+        // Steps at time 0, such as those that set the clocks, come before the programs.
+        self.starts.schedule_ready_machines(1, timeline);
+        operator::record_first_standings(scenario, timeline);
+    }
+
+    pub(super) fn observe(
+        &mut self,
+        observed: &Observed<'_>,
+        targets: Targets,
+        script: &Script,
+        timeline: &mut Timeline,
+    ) {
+        if !CAN_RUN {
+            return;
+        }
+        self.starts.observe(observed, targets, timeline);
+        if let Some(replicas) = &mut self.replicas {
+            replicas.observe(observed);
+        }
+        if let Some(rot_files) = &mut self.rot_files {
+            rot_files.observe(observed);
+        }
+        if let Some(failpoints) = &mut self.failpoints
+            && let Some(start_of_faults) = script.start_of_faults()
+            && !self.is_healed
+        {
+            failpoints.observe(observed, start_of_faults, timeline);
+        }
+        if let Some(operator) = &mut self.operator {
+            operator.observe(observed, timeline);
+        }
+    }
+
+    pub(super) fn observe_exit(&mut self, at: Micros, node: NodeId, code: u32, nodes: &Nodes, timeline: &mut Timeline) {
+        // The operator's program exits after each request, and a removed server is not needed any more.
+        if !self.is_operator(node) && !self.roster().server(node).is_removed() {
+            self.starts.observe_exit(at, node, code, nodes, timeline);
+        }
+    }
+
+    /// Whether the program of `[setup]` has yet to succeed. Clients and random faults wait for that.
+    pub(super) fn awaits_setup(&self) -> bool {
+        self.starts.awaits_setup()
+    }
+
+    pub(super) fn rot_files(&self) -> Option<&RotFiles> {
+        if CAN_RUN { self.rot_files.as_deref() } else { None }
+    }
+
+    // The machines that may boot.
+
+    /// Whether a scheduled boot no longer applies. A machine that has crashed since its program exited stays off.
+    pub(super) fn cancels_boot(&self, node: NodeId, nodes: &Nodes) -> bool {
+        let has_crashed = nodes.are_programs() && nodes[node].has_booted() && !nodes[node].is_up;
+        has_crashed || self.is_retired(node)
+    }
+
+    /// Checks that a step may restart a node.
+    pub(super) fn check_restart(&self, node: NodeId, nodes: &Nodes) -> StepResult {
+        if nodes.are_programs() && !nodes[node].has_booted() {
+            return Err(format!("S{node} has not started yet"));
+        }
+        if self.is_shut_down(node) {
+            return Err(format!("the operator has shut S{node} down"));
+        }
+        Ok(())
+    }
+
+    /// Whether healing must not boot a node, because no fault has stopped it.
+    pub(super) fn stays_down(&self, node: NodeId, nodes: &Nodes) -> bool {
+        let has_exited_by_itself = nodes[node].has_exited && !nodes[node].had_fault;
+        let awaits_first_start = nodes.are_programs() && !nodes[node].has_booted();
+        has_exited_by_itself || awaits_first_start || self.is_retired(node)
+    }
+
+    /// Whether the operator keeps a machine off.
+    pub(super) fn is_shut_down(&self, node: NodeId) -> bool {
+        self.roster().server(node).is_off
+    }
+
+    fn is_retired(&self, node: NodeId) -> bool {
+        self.is_shut_down(node) || self.roster().server(node).is_removed()
+    }
+
+    // The operator.
+
+    fn operator(&self) -> Option<&Operator> {
+        if CAN_RUN { self.operator.as_deref() } else { None }
+    }
+
+    fn operator_mut(&mut self) -> Option<&mut Operator> {
+        if CAN_RUN { self.operator.as_deref_mut() } else { None }
+    }
+
+    /// Returns the members of the cluster. Without an operator, they never change.
+    fn roster(&self) -> Roster {
+        self.operator().map(Operator::roster).unwrap_or_default()
+    }
+
+    /// Whether a machine is the one that sends the operator's requests.
+    pub(super) fn is_operator(&self, node: NodeId) -> bool {
+        self.operator().is_some_and(|operator| operator.runs_on(node))
+    }
+
+    pub(super) fn assign_to_operator(
+        &mut self,
+        step: StepId,
+        act: &Act,
+        targets: Targets,
+        timeline: &mut Timeline,
+    ) -> StepResult {
+        let assignment = Assignment::from_act(step, act, targets).ok_or("only Raft guests take this request")?;
+        let operator = self.operator_mut().ok_or("the cluster has no operator")?;
+        operator.assign(assignment, timeline);
+        Ok(())
+    }
+
+    pub(super) fn poll_operator(
+        &mut self,
+        nodes: &mut Nodes,
+        disks: &Disks,
+        script: &mut Script,
+        timeline: &mut Timeline,
+    ) {
+        if let Some(operator) = self.operator_mut() {
+            operator.poll(&mut Context { nodes, disks, script, timeline });
+        }
+    }
+
+    /// Tells the built-in client that the random faults begin, if it waits for that.
+    pub(super) fn announce_faults(&self, timeline: &mut Timeline) {
+        if let Some(operator) = self.operator() {
+            operator.announce_faults(timeline);
+        }
+    }
+
+    /// Drops the operator's tasks that have not begun.
+    pub(super) fn drop_operator_tasks(&mut self, script: &mut Script, timeline: &mut Timeline) {
+        if let Some(operator) = self.operator_mut() {
+            operator.drop_pending_tasks(script, timeline);
+        }
+    }
+
+    // The end.
+
+    pub(super) fn end_fault_window(&mut self, script: &mut Script, timeline: &mut Timeline) {
+        self.is_healed = true;
+        if let Some(operator) = self.operator_mut() {
+            operator.end_fault_window(script, timeline);
+        }
+    }
+
+    /// Returns the time until which a run must go on although its clients have ended, or `None` if it is over.
+    pub(super) fn next_end_check(&mut self, now: Micros, deadline: Micros, nodes: &Nodes) -> Option<Micros> {
+        if !CAN_RUN || now >= deadline || self.awaits_setup() {
+            return None;
+        }
+        if now < self.starts.restarts_proven_at() {
+            return Some(self.starts.restarts_proven_at().min(deadline));
+        }
+
+        let must_wait = self.has_lagging_member(nodes)
+            || (self.is_healed && self.operator().is_some_and(|operator| operator.has_work(nodes)));
+        if must_wait { Some((now + END_CHECK_INTERVAL).min(deadline)) } else { None }
+    }
+
+    /// Whether a member lacks entries, and can still catch up. One that is down can, if healing will restart it.
+    fn has_lagging_member(&mut self, nodes: &Nodes) -> bool {
+        let roster = self.roster();
+        let Some(replicas) = &mut self.replicas else { return false };
+        let mut members = replicas.lagging_servers().into_iter().filter(|node| roster.server(*node).is_member());
+        members.any(|node| !nodes[node].has_exited && (nodes[node].is_up || !self.is_healed))
+    }
+}

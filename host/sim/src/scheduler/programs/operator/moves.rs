@@ -1,0 +1,227 @@
+//! Performs the moves of the operator, a simulated administrator.
+//!
+//! A *job*, such as the replacement of a server, is a list of *moves* on one machine. The operator cannot block, so
+//! each poll advances the first move again, until that is done. Some moves wait for servers to apply entries. The
+//! operator knows about that only if the servers print their applied indexes. Otherwise it waits for a fixed time.
+
+use super::{Context, Operator};
+use raftbox_event::{Cause, Change, DiskFault, Micros, NodeId, Operation, Signal, Standing};
+use raftbox_observe::logs::progress::{APPLIED, Goal};
+use raftbox_observe::members::NodeSet;
+use raftbox_observe::roster::Server;
+
+/// A part of a job. It concerns the machine of that job.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Move {
+    /// Ask for a change until a server confirms it.
+    Change(Change),
+    /// Wait for the line which says that the server has joined.
+    AwaitJoin,
+    /// Wait until other servers have applied a new entry. Then they know each earlier change.
+    Settle(Others),
+    /// Give the server some time to apply the entries that others have.
+    CatchUp,
+    Pause(Micros),
+    /// End the program with SIGTERM, and with SIGKILL if that takes too long.
+    Terminate,
+    ShutDown,
+    /// Shut down all removed servers.
+    ShutDownRemoved,
+    Wipe,
+    Start,
+    Record(Operation<'static>),
+}
+
+/// The other servers for which a move waits.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Others {
+    MostVoters,
+    AllMembers,
+}
+
+/// The state of a move that has begun.
+#[derive(Clone, Debug)]
+pub(super) struct MoveState {
+    /// The start of the move, or the time of its SIGTERM.
+    since: Micros,
+    /// The highest applied index of each Raft group, when the move began.
+    goal: Goal,
+    /// The boot of the machine, when the move began.
+    boot: u32,
+    last_signal: Option<Signal>,
+}
+
+impl Operator {
+    /// Returns how long the operator waits for a server to make progress, or to exit.
+    fn patience(&self) -> Micros {
+        2 * self.timeout
+    }
+
+    /// Begins a move or goes on with it, and returns whether it is done.
+    pub(super) fn advance_move(&mut self, current_move: Move, context: &mut Context<'_>) -> bool {
+        if let Move::Change(change) = current_move
+            && self.move_state.is_none()
+        {
+            return self.begin_change(change, context);
+        }
+
+        let mut state = self.move_state.take().unwrap_or_else(|| self.new_move_state(context));
+        let is_done = self.continue_move(current_move, &mut state, context);
+        self.move_state = Some(state);
+        is_done
+    }
+
+    pub(super) fn end_move(&mut self) {
+        self.moves.pop_front();
+        self.move_state = None;
+        self.last_called_leader = None;
+    }
+
+    fn new_move_state(&self, context: &Context<'_>) -> MoveState {
+        let boot = context.nodes[self.job_node].boot;
+        MoveState { since: context.timeline.now(), goal: self.progress.goal(), boot, last_signal: None }
+    }
+
+    /// Records that a change begins, as soon as that is safe. Returns `true` only if the job is given up instead.
+    fn begin_change(&mut self, change: Change, context: &mut Context<'_>) -> bool {
+        // Some servers need a leader for their first start. If a majority depended on them, they would wait for ever.
+        if let Some(voter) = self.needed_blank_voter(change) {
+            let is_late = context.timeline.now() >= self.heals_at + self.patience();
+            if is_late {
+                self.give_up_job(&format!("S{voter} has applied nothing yet, and a majority would need it"), context);
+            }
+            return is_late;
+        }
+
+        self.move_state = Some(self.new_move_state(context));
+        context.timeline.apply(Operation::Requests(change).on(self.job_node));
+        self.poll_after(1, context.timeline);
+        false
+    }
+
+    fn continue_move(&mut self, current_move: Move, state: &mut MoveState, context: &mut Context<'_>) -> bool {
+        let node = self.job_node;
+        let now = context.timeline.now();
+        let is_off = self.roster.server(node).is_off;
+        match current_move {
+            // A reply or a printed line ends these moves.
+            Move::Change(change) => {
+                self.request_change(change, context);
+                return false;
+            }
+            Move::AwaitJoin => return false,
+
+            // A machine that is off needs neither a shutdown, nor the wait before it.
+            Move::Settle(Others::MostVoters) | Move::ShutDown if is_off => {}
+
+            Move::Settle(others) => return self.settle(others, state, context),
+            Move::CatchUp => {
+                let has_caught_up = self.sees_progress(state) && self.servers_beyond(&state.goal, 0).has(node);
+                return has_caught_up || now >= state.since + self.patience();
+            }
+            Move::Pause(duration) => return now >= state.since + duration,
+            Move::Terminate => return self.terminate(state, context),
+
+            // These moves are done at once.
+            Move::ShutDown => shut_down(node, context),
+            Move::ShutDownRemoved => {
+                for removed in self.roster.those(self.group, |server| server.is_removed() && !server.is_off).iter() {
+                    shut_down(removed, context);
+                }
+            }
+            Move::Wipe => context.timeline.apply(Cause::Disk { node, fault: DiskFault::Wiped }),
+            Move::Start => {
+                if is_off {
+                    context.timeline.apply(Operation::SwitchesOn.on(node));
+                }
+                context.boot(node);
+            }
+            Move::Record(operation) => context.timeline.apply(operation.on(node)),
+        }
+        true
+    }
+
+    /// Returns whether [`Move::Settle`] is done. If the others still lag behind after the faults, the job ends here.
+    fn settle(&mut self, others: Others, state: &MoveState, context: &mut Context<'_>) -> bool {
+        let sees_progress = self.sees_progress(state);
+        let outlasts_faults = sees_progress || others == Others::AllMembers;
+        let patience_from = if outlasts_faults { self.heals_at.max(state.since) } else { state.since };
+        let is_late = context.timeline.now() >= patience_from + self.patience();
+        if !sees_progress {
+            return is_late;
+        }
+
+        // After the faults, the clients soon stop. Then the old entries are enough, unless there are newer ones.
+        let needs_new_entry = !is_late || self.progress.goal() != state.goal;
+        let settled = self.servers_beyond(&state.goal, needs_new_entry.into());
+        let node = self.job_node;
+        let other_machines = self.group - NodeSet::only(node);
+        let have_settled = match others {
+            Others::AllMembers => (self.roster.those(other_machines, Server::is_member) - settled).is_empty(),
+            Others::MostVoters => self.roster.is_majority(other_machines, settled),
+        };
+
+        if is_late && !have_settled {
+            self.give_up_job(&format!("the others lag behind, so the operator keeps S{node}"), context);
+        }
+        have_settled || is_late
+    }
+
+    /// Sends the next signal if it is due, and returns whether the program has ended.
+    fn terminate(&self, state: &mut MoveState, context: &mut Context<'_>) -> bool {
+        let server = &context.nodes[self.job_node];
+        if !server.is_alive() || server.boot != state.boot {
+            return true;
+        }
+
+        let now = context.timeline.now();
+        let is_overdue = state.last_signal.is_some() && now >= state.since + self.patience();
+        let signal = if is_overdue { Signal::Kill } else { Signal::Terminate };
+        if !server.is_paused && state.last_signal != Some(signal) {
+            state.last_signal = Some(signal);
+            if signal == Signal::Terminate {
+                state.since = now;
+            }
+            context.timeline.apply(signal.to(self.job_node));
+        }
+        false
+    }
+
+    fn give_up_job(&mut self, reason: &str, context: &mut Context<'_>) {
+        context.script.report_skipped(self.job_step, reason);
+        self.moves.clear();
+    }
+
+    /// Whether any server had printed an applied index when the move began.
+    fn sees_progress(&self, state: &MoveState) -> bool {
+        self.progress.has_rule(APPLIED) && !state.goal.is_empty()
+    }
+
+    /// Returns the servers that have applied at least `extra_entries` beyond `goal`.
+    fn servers_beyond(&self, goal: &Goal, extra_entries: u64) -> NodeSet {
+        let goal = goal.iter().map(|(group, index)| (group.clone(), index.saturating_add(extra_entries))).collect();
+        self.group - self.progress.lags(&goal).map(|lag| lag.node).collect()
+    }
+
+    /// Returns an added voter that has applied nothing yet, if a majority would need it after this change.
+    fn needed_blank_voter(&self, change: Change) -> Option<NodeId> {
+        let goal = self.progress.goal();
+        let blank_lags = self.progress.lags(&goal).filter(|lag| lag.has.unwrap_or(0) == 0);
+        let blank_servers: NodeSet = blank_lags.map(|lag| lag.node).collect();
+        let other_voters = self.roster.those(self.group, Server::votes) - NodeSet::only(self.job_node);
+        let blank_voters = self.roster.those(other_voters & blank_servers, |server| server.installs > 0);
+
+        // The changed server helps only if it is a promoted learner that has entries.
+        let will_vote = change.result() == Standing::Voter;
+        let will_help = change == Change::Promote && !blank_servers.has(self.job_node);
+        let voter_count = other_voters.len() + u32::from(will_vote);
+        let ready_count = (other_voters - blank_voters).len() + u32::from(will_help);
+        if 2 * ready_count > voter_count { None } else { blank_voters.iter().next() }
+    }
+}
+
+fn shut_down(node: NodeId, context: &mut Context<'_>) {
+    context.nodes.cancel_pending_crash(node, context.script, context.timeline);
+    context.timeline.apply(Operation::ShutsDown.on(node));
+    context.nodes.crash_if_up(node, context.timeline);
+}

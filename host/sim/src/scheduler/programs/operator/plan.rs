@@ -1,0 +1,191 @@
+//! Turns a job of the operator into moves, in the order that a careful administrator would use.
+//!
+//! The steps of a file can ask for anything, and shrinking removes some of them. So each job is checked when it begins,
+//! against the *standing* of its server: voter, learner, spare or removed. A machine is *used* if it has ever run.
+
+use super::Operator;
+use super::moves::{Move, Others};
+use raftbox_event::{Change, Micros, NodeId, Operation, Standing};
+use raftbox_observe::roster::{NUMBER_STEP, NUMBERS_MAX, Server, change_to};
+use raftbox_scenario::Replacement;
+use raftbox_scenario::step::Task;
+
+/// The work on one machine. A duration is the time for which the server stays down.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Job {
+    SetStanding(Standing),
+    /// Remove the server, and shut it down.
+    Retire,
+    Replace(Replacement, Micros),
+    Upgrade(Micros),
+}
+
+impl Job {
+    pub(super) fn from_task(task: &Task) -> Option<Self> {
+        match *task {
+            Task::Retire(_) => Some(Self::Retire),
+            Task::Replace(_, method, downtime) => Some(Self::Replace(method, downtime.0)),
+            Task::Upgrade(_, downtime) => Some(Self::Upgrade(downtime.0)),
+            Task::Send(..) => None,
+        }
+    }
+}
+
+/// Moves, or the reason why the operator does not make them.
+type Planned = Result<Vec<Move>, String>;
+
+const SHUT_DOWN: [Move; 2] = [Move::Settle(Others::MostVoters), Move::ShutDown];
+
+impl Operator {
+    /// Returns the moves of a job.
+    pub(super) fn plan(&self, node: NodeId, job: Job, is_used: bool) -> Planned {
+        if self.abandoned_change.is_some() {
+            return Err("the operator has given up a change, so it does not know the members".into());
+        }
+        if !self.group.has(node) {
+            return Err(format!("S{node} is not in the Raft group of [program]"));
+        }
+
+        let Server { standing, is_off, program, .. } = self.roster.server(node);
+        match job {
+            Job::SetStanding(wanted) if wanted == standing || (!wanted.is_member() && !standing.is_member()) => {
+                Err(format!("S{node} is {} already", standing.words()))
+            }
+            Job::SetStanding(Standing::Removed) => self.plan_removal(node),
+            Job::SetStanding(wanted) if standing.is_member() => Ok(vec![self.plan_change(node, change_to(wanted))?]),
+            Job::SetStanding(wanted) => self.plan_join(node, wanted, self.config.renewal(), 0, is_used),
+
+            Job::Retire if standing.is_member() => self.plan_retirement(node),
+            Job::Retire | Job::Replace(Replacement::NewAddress, _) | Job::Upgrade(_) if is_off || !is_used => {
+                Err(format!("S{node} is off"))
+            }
+            Job::Retire => Ok(SHUT_DOWN.into()),
+
+            Job::Replace(Replacement::NewAddress, downtime) => {
+                let new_address = Move::Record(Operation::Moves);
+                Ok(vec![Move::ShutDown, Move::Pause(downtime), new_address, Move::Start, Move::CatchUp])
+            }
+            Job::Replace(method, downtime) if standing.is_member() => {
+                Ok([self.plan_removal(node)?, self.plan_join(node, standing, method, downtime, is_used)?].concat())
+            }
+            Job::Replace(method, downtime) => self.plan_join(node, Standing::Voter, method, downtime, is_used),
+
+            Job::Upgrade(downtime) => match self.upgrade_program {
+                Some(new_program) if program != Some(new_program) => {
+                    let upgrade = Move::Record(Operation::Upgrades(new_program));
+                    Ok(vec![upgrade, Move::Terminate, Move::Pause(downtime), Move::Start, Move::CatchUp])
+                }
+                _ => Err(format!("S{node} is upgraded already")),
+            },
+        }
+    }
+
+    fn voter_count(&self) -> u32 {
+        self.roster.those(self.group, Server::votes).len()
+    }
+
+    fn plan_change(&self, node: NodeId, change: Change) -> Result<Move, String> {
+        if !self.config.can(change) {
+            return Err(format!("[operator] has no `{}`", change.key()));
+        }
+        let loses_vote = matches!(change, Change::Demote | Change::Remove) && self.roster.server(node).votes();
+        if loses_vote && self.voter_count() == 1 {
+            return Err(format!("S{node} is the only voter"));
+        }
+        if change == Change::Remove && !loses_vote && !self.config.removes_learners() {
+            return Err("`remove` names only the voters, so it cannot remove a learner".into());
+        }
+        Ok(Move::Change(change))
+    }
+
+    fn plan_removal(&self, node: NodeId) -> Planned {
+        // A server that joins by itself would join again at its next start, so it is shut down too.
+        if self.config.joins_by_itself() {
+            return self.plan_retirement(node);
+        }
+        Ok(vec![self.plan_change(node, Change::Remove)?])
+    }
+
+    /// Shuts a member down and removes it. The removal comes first if the others need its vote for that.
+    fn plan_retirement(&self, node: NodeId) -> Planned {
+        let removal = self.plan_change(node, Change::Remove)?;
+        let mut moves = Vec::from(SHUT_DOWN);
+        if self.roster.server(node).votes() && self.voter_count() < 3 {
+            moves.insert(0, removal);
+        } else {
+            moves.push(removal);
+        }
+        Ok(moves)
+    }
+
+    /// Puts a new server on a machine without a member, and adds it.
+    fn plan_join(
+        &self,
+        node: NodeId,
+        wanted: Standing,
+        method: Replacement,
+        downtime: Micros,
+        is_used: bool,
+    ) -> Planned {
+        let changes = match wanted {
+            Standing::Voter if self.config.joins_by_itself() => Vec::new(),
+            Standing::Voter if !self.config.can(Change::Add) => vec![Change::AddLearner, Change::Promote],
+            Standing::Voter => vec![Change::Add],
+            _ => vec![Change::AddLearner],
+        };
+        let mut joining = changes.iter().map(|change| self.plan_change(node, *change)).collect::<Planned>()?;
+        let old_number = self.roster.server(node).number;
+        let number = if is_used { self.successor_number(node, method)? } else { old_number };
+
+        // Clear the machine.
+        let mut moves = Vec::new();
+        if is_used {
+            moves.extend(SHUT_DOWN);
+            // A server that has missed the removal would take the empty disk for the old member, and count its vote.
+            if number == old_number {
+                moves.extend([Move::Settle(Others::AllMembers), Move::ShutDownRemoved]);
+            }
+            moves.extend([Move::Wipe, Move::Pause(downtime)]);
+        }
+
+        // Install the new server. Once any server is upgraded, new ones get the upgraded program.
+        let is_in_use =
+            |program: &u8| self.group.iter().any(|other| self.roster.server(other).program == Some(*program));
+        let upgraded_program = self.upgrade_program.filter(is_in_use);
+        let starts_as_founder =
+            method == Replacement::FoundingFlags && self.founders.has(node) && NodeId::from(number) == node;
+        moves.push(Move::Record(if starts_as_founder {
+            Operation::Installs { number, joins_as: None, program: upgraded_program }
+        } else {
+            let first_standing = changes.first().map_or(wanted, |change| change.result());
+            Operation::Installs { number, joins_as: Some(first_standing), program: upgraded_program.or(Some(0)) }
+        }));
+
+        // Start it, and make it a member.
+        if joining.is_empty() {
+            joining = vec![Move::Record(Operation::Requests(Change::Add)), Move::Start, Move::AwaitJoin];
+        } else if self.config.add_first {
+            joining.insert(1, Move::Start);
+        } else {
+            joining.insert(0, Move::Start);
+        }
+        moves.extend(joining);
+        moves.push(Move::CatchUp);
+        Ok(moves)
+    }
+
+    /// Returns the number that names the next server on a used machine.
+    fn successor_number(&self, node: NodeId, method: Replacement) -> Result<u8, String> {
+        if !self.config.reuses_machines() {
+            return Err(format!("S{node} would need a new number"));
+        }
+        let old_number = self.roster.server(node).number;
+        match method {
+            Replacement::NewName if old_number / NUMBER_STEP == NUMBERS_MAX => {
+                Err(format!("S{node} has had {NUMBERS_MAX} new names"))
+            }
+            Replacement::NewName => Ok(old_number + NUMBER_STEP),
+            _ => Ok(old_number),
+        }
+    }
+}

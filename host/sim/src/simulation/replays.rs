@@ -1,0 +1,75 @@
+//! Repeats a recorded run from its causes, without a scheduler.
+//!
+//! A *cause* is an input of the world, such as a message that arrives. The causes alone reproduce every effect.
+//!
+//! One kind is special. A [`Cause::Decide`] records a fault in the middle of a node's turn, such as a failed write. It
+//! begins no step of its own. The world's injector gets all such decisions in advance, and repeats each in its turn.
+
+use super::record::Record;
+use crate::engine::{Abort, Engine};
+use crate::world::World;
+use crate::world::injector::Injector;
+use crate::world::turn::{LogLine, Turn};
+use raftbox_event::trace::Keep;
+use raftbox_event::{Cause, Micros};
+use raftbox_observe::Observed;
+use raftbox_scenario::plan::Header;
+use std::rc::Rc;
+
+/// Runs recorded causes again. Returns the record, whose digest starts with `identity`, and the number of turns.
+///
+/// # Errors
+/// If the engine failed.
+pub fn replay<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    identity: &[u8],
+    causes: &[(Micros, Cause)],
+    keep: Keep,
+    mut observer: impl FnMut(&Observed<'_>, &[LogLine]),
+) -> Result<(Record, u64), Abort> {
+    let mut world = recorded_world(engine, header, causes)?;
+    let mut record = Record::with_identity(header, identity, keep);
+    for (at, cause) in causes {
+        if begins_step(cause) {
+            world.apply(*at, cause)?;
+            record.add_step(world.last_turn(), *at, cause.clone(), None, &mut observer);
+        }
+    }
+    record.checkers.finish();
+    Ok((record, world.turns()))
+}
+
+/// Returns the world after the first `steps` steps of recorded causes.
+///
+/// # Errors
+/// If the engine failed.
+pub fn world_after<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    causes: &[(Micros, Cause)],
+    steps: usize,
+) -> Result<World<E>, Abort> {
+    let mut world = recorded_world(engine, header, causes)?;
+    for (at, cause) in causes.iter().filter(|(_, cause)| begins_step(cause)).take(steps) {
+        world.apply(*at, cause)?;
+    }
+    Ok(world)
+}
+
+/// Creates a world in its initial state, whose injector repeats the decisions among these recorded causes.
+pub(crate) fn recorded_world<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    causes: &[(Micros, Cause)],
+) -> Result<World<E>, Abort> {
+    let decisions = causes.iter().filter_map(|(_, cause)| match cause {
+        Cause::Decide { node, boot, call, n, decision } => Some(((*node, *boot, *call, *n), *decision)),
+        _ => None,
+    });
+    World::new(engine, Rc::new(header.setup()), Injector::recorded(decisions))
+}
+
+fn begins_step(cause: &Cause) -> bool {
+    !matches!(cause, Cause::Decide { .. })
+}
