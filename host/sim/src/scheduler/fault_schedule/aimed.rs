@@ -1,15 +1,26 @@
-//! Draws the faults of programs that have a target: the leader (`leader`), a majority (`blackout`), all links but those of one
-//! server (`bridge`), or the moment after a printed line (`after`) or after a rare action (`rare`).
+//! Draws the random faults of programs that have an aim.
+//!
+//! | kind | aim |
+//! |---|---|
+//! | `blackout` | a majority of the servers, or more |
+//! | `bridge` | the links between two groups that one server still connects |
+//! | `leader` | the server that leads at that time |
+//! | `rare` | the moment after a rare action of a server |
+//! | `after` | the moment after a server prints a line |
+//!
+//! The last two wait for a *fact*, a condition on the run. A step starts to wait for its fact when the previous step
+//! has run. So these faults begin with an extra step at their drawn time, which normally does nothing.
 
-use super::{EFFECTS_MAX, FaultKind, Schedule};
+use super::schedule::{HALF, Schedule, heal_all_links, only, random_crash_point, random_index};
 use raftbox_event::draw::Draw;
-use raftbox_event::units::{Ratio, Span};
+use raftbox_event::units::Span;
 use raftbox_event::{Micros, NodeId};
 use raftbox_scenario::fact::Fact;
-use raftbox_scenario::step::{Act, CrashPoint, Step, Target, When};
-use raftbox_scenario::{AfterLines, Faults, Recurring};
+use raftbox_scenario::step::{Act, Target, When};
+use raftbox_scenario::{AfterLines, FaultKind, Recurring};
 
-const HALF: Ratio = Ratio { times: 1, of: 2 };
+/// The number of other servers that stay with an isolated one.
+const ALONE: u32 = 0;
 
 /// Returns the moment at which a server prints a line.
 #[must_use]
@@ -18,100 +29,117 @@ pub fn after_line(node: NodeId, line: &str) -> Option<When> {
 }
 
 impl Schedule<'_> {
-    pub(super) fn aimed(&mut self) {
-        let Faults { blackout, bridge, leader, after, rare, .. } = self.scenario.faults.clone();
-        let mut each = |kind, fault: Option<Recurring>, steps: fn(&mut Self, [Micros; 2], &mut Draw)| {
-            let Some(Recurring { every, lasts }) = fault else { return };
-            self.recur(kind, every, |schedule, at, draw| steps(schedule, [at, at + draw.within(lasts.range())], draw));
-        };
-        each(FaultKind::Blackout, blackout, Self::blackout);
-        each(FaultKind::Bridge, bridge, Self::bridge);
-        each(FaultKind::Leader, leader, Self::leader);
-        each(FaultKind::Rare, rare, Self::rare);
-        if let Some(after) = after {
-            self.recur(FaultKind::After, after.every, |schedule, at, draw| schedule.after(at, &after, draw));
+    pub(super) fn draw_aimed_faults(&mut self) {
+        let faults = &self.scenario.faults;
+        self.recur_with_duration(FaultKind::Blackout, faults.blackout.as_ref(), Self::add_blackout);
+        self.recur_with_duration(FaultKind::Bridge, faults.bridge.as_ref(), Self::add_bridge);
+        self.recur_with_duration(FaultKind::Leader, faults.leader.as_ref(), Self::add_leader_fault);
+        self.recur_with_duration(FaultKind::Rare, faults.rare.as_ref(), Self::add_crash_after_rare_action);
+        if let Some(spec) = &faults.after {
+            self.recur(FaultKind::After, spec.every, |schedule, at, draw| {
+                schedule.add_fault_after_line(at, spec, draw);
+            });
         }
+    }
+
+    fn recur_with_duration(
+        &mut self,
+        kind: FaultKind,
+        spec: Option<&Recurring>,
+        add_steps: fn(&mut Self, Micros, Micros, &mut Draw),
+    ) {
+        let Some(spec) = spec else { return };
+        self.recur(kind, spec.every, |schedule, at, draw| {
+            let duration = draw.within(spec.lasts.range());
+            add_steps(schedule, at, duration, draw);
+        });
     }
 
     /// Returns the servers that the scenario exempts from neither of these kinds of fault.
-    fn exposed(&self, kinds: [FaultKind; 2]) -> Vec<NodeId> {
+    fn exposed_servers(&self, kinds: [FaultKind; 2]) -> Vec<NodeId> {
         (1..=self.scenario.nodes).filter(|node| !kinds.iter().any(|kind| self.scenario.spares(*node, *kind))).collect()
     }
 
-    /// Crashes the node after half of the `rot` faults. A program reads from the page cache, so it sees the damage only after a crash.
-    pub(super) fn empty_cache(&mut self, at: Micros, node: Target, draw: &mut Draw) {
-        let can_crash = matches!(node, Target::Node(number) if !self.scenario.spares(number, FaultKind::Crash));
-        if self.scenario.has_programs() && self.scenario.faults.crash.is_some() && can_crash && draw.happens(HALF) {
-            self.step(at + 1, Act::Crash(node, None));
-            self.end(at + 2, Act::Restart(node, None));
+    fn add_blackout(&mut self, at: Micros, duration: Micros, draw: &mut Draw) {
+        // Fewer than half of the servers keep their power.
+        let mut servers = self.exposed_servers([FaultKind::Blackout, FaultKind::Crash]);
+        let survivor_count = draw.below(servers.len().div_ceil(2).max(1) as u64);
+        for _ in 0..survivor_count {
+            servers.remove(random_index(draw, servers.len()));
+        }
+
+        // The others come back one by one, after 4/8 to 8/8 of the duration.
+        for node in servers.into_iter().map(Target::Node) {
+            let downtime = duration * (4 + draw.below(5)) / 8;
+            self.act_at(at, Act::Crash(node, None));
+            self.end_at(at + downtime, Act::Restart(node, None));
         }
     }
 
-    fn blackout(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
-        let mut nodes = self.exposed([FaultKind::Blackout, FaultKind::Crash]);
-        for _ in 0..draw.below(nodes.len().div_ceil(2).max(1) as u64) {
-            nodes.remove(usize::try_from(draw.below(nodes.len() as u64)).expect("there are few nodes"));
-        }
-        for node in nodes.into_iter().map(Target::Node) {
-            self.step(at, Act::Crash(node, None));
-            // The machines come back one by one.
-            self.end(at + (end - at) * (4 + draw.below(5)) / 8, Act::Restart(node, None));
+    fn add_bridge(&mut self, at: Micros, duration: Micros, draw: &mut Draw) {
+        let bridge = self.random_node(draw);
+        let mut others = self.all_except(bridge);
+        let rotation = random_index(draw, others.len());
+        others.rotate_left(rotation);
+
+        let (left, right) = others.split_at(others.len() / 2);
+        if !left.is_empty() {
+            self.cut_during(at..at + duration, left, right);
+            self.cut_during(at..at + duration, right, left);
         }
     }
 
-    fn bridge(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
-        let (_, mut one) = self.one_and_others(self.number(draw));
-        let turns = usize::try_from(draw.below(one.len().max(1) as u64)).expect("there are few nodes");
-        one.rotate_left(turns);
-        let other = one.split_off(one.len() / 2);
-        for (from, to) in [(&one, &other), (&other, &one)].into_iter().filter(|_| !one.is_empty()) {
-            self.step(at, Act::Cut(from.clone(), to.clone()));
-            self.end(end, Act::Heal(from.clone(), to.clone()));
-        }
-    }
-
-    /// The leader is not known before the run. So the fault ends by restarting or resuming all servers, or by healing all links.
-    fn leader(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
-        let can = |kind| self.exposed([FaultKind::Leader, kind]).len() == self.scenario.nodes as usize;
-        let all = (1..=self.scenario.nodes).map(Target::Node);
-        let (fault, ends) = match draw.below(3) {
-            0 if can(FaultKind::Crash) => {
-                (Act::Crash(Target::Leader, None), all.map(|node| Act::Restart(node, None)).collect())
+    /// The leader is not known before the run. So any server must be allowed this fault, and it ends for all of them.
+    fn add_leader_fault(&mut self, at: Micros, duration: Micros, draw: &mut Draw) {
+        let is_allowed = |kind| self.exposed_servers([FaultKind::Leader, kind]).len() == self.scenario.nodes as usize;
+        let servers = (1..=self.scenario.nodes).map(Target::Node);
+        match draw.below(3) {
+            0 if is_allowed(FaultKind::Crash) => {
+                self.act_at(at, Act::Crash(Target::Leader, None));
+                servers.for_each(|node| self.end_at(at + duration, Act::Restart(node, None)));
             }
-            1 if can(FaultKind::Pause) => (Act::Pause(Target::Leader), all.map(Act::Resume).collect()),
-            _ => (Act::Isolate(Target::Leader, 0), vec![Act::Heal(Vec::new(), Vec::new())]),
-        };
-        self.step(at, fault);
-        ends.into_iter().for_each(|act| self.end(end, act));
+            1 if is_allowed(FaultKind::Pause) => {
+                self.act_at(at, Act::Pause(Target::Leader));
+                servers.for_each(|node| self.end_at(at + duration, Act::Resume(node)));
+            }
+            _ => {
+                self.act_at(at, Act::Isolate(Target::Leader, ALONE));
+                self.end_at(at + duration, heal_all_links());
+            }
+        }
     }
 
-    fn rare(&mut self, [at, end]: [Micros; 2], draw: &mut Draw) {
-        let number = self.number(draw);
-        if !self.exposed([FaultKind::Rare, FaultKind::Crash]).contains(&number) {
+    fn add_crash_after_rare_action(&mut self, at: Micros, downtime: Micros, draw: &mut Draw) {
+        let node = self.random_node(draw);
+        if !self.exposed_servers([FaultKind::Rare, FaultKind::Crash]).contains(&node) {
             return;
         }
-        let (node, (own, _)) = (Target::Node(number), self.one_and_others(number));
-        // A step starts to wait for its fact when the previous step has run. So this no-op starts the wait at `at`.
-        self.step(at, Act::Heal(own.clone(), own));
-        self.steps.push(Step { when: When::Once(Fact::of_rare_moment(number)), act: Act::Crash(node, None) });
-        self.steps.push(Step { when: When::Then(Span(end - at)), act: Act::Restart(node, None) });
+        let start_waiting = Act::Heal(only(node), only(node));
+        self.act_at(at, start_waiting);
+        self.add_step(When::Once(Fact::of_rare_moment(node)), Act::Crash(Target::Node(node), None));
+        self.add_step(When::Then(Span(downtime)), Act::Restart(Target::Node(node), None));
     }
 
-    fn after(&mut self, at: Micros, AfterLines { lasts, lines, .. }: &AfterLines, draw: &mut Draw) {
-        let (number, lasts) = (self.number(draw), Span(draw.within(lasts.range())));
-        let line = &lines[usize::try_from(draw.below(lines.len() as u64)).expect("there are few lines")];
-        let Some(when) = after_line(number, line) else { return };
-        let (node, can) = (Target::Node(number), |kind| !self.scenario.spares(number, kind));
-        let effect = CrashPoint::Nth(u32::try_from(draw.below(EFFECTS_MAX)).expect("it is below the bound"));
-        let (fault, end) = match draw.below(3) {
-            0 if can(FaultKind::Crash) => {
-                (Act::Crash(node, draw.happens(HALF).then_some(effect)), Act::Restart(node, None))
+    fn add_fault_after_line(&mut self, at: Micros, spec: &AfterLines, draw: &mut Draw) {
+        let node = self.random_node(draw);
+        let duration = Span(draw.within(spec.lasts.range()));
+        let line = &spec.lines[random_index(draw, spec.lines.len())];
+        let Some(once_printed) = after_line(node, line) else { return };
+
+        let target = Target::Node(node);
+        let point = random_crash_point(draw);
+        let (harm, repair) = match draw.below(3) {
+            0 if !self.scenario.spares(node, FaultKind::Crash) => {
+                let within_turn = if draw.happens(HALF) { Some(point) } else { None };
+                (Act::Crash(target, within_turn), Act::Restart(target, None))
             }
-            1 if can(FaultKind::Pause) => (Act::Pause(node), Act::Resume(node)),
-            _ => (Act::Isolate(node, 0), Act::Heal(Vec::new(), Vec::new())),
+            1 if !self.scenario.spares(node, FaultKind::Pause) => (Act::Pause(target), Act::Resume(target)),
+            _ => (Act::Isolate(target, ALONE), heal_all_links()),
         };
-        // A step starts to wait for its fact when the previous step has run. So this step starts the wait at `at`.
-        self.step(at, Act::Resume(node));
-        self.steps.extend([Step { when, act: fault }, Step { when: When::Then(lasts), act: end }]);
+
+        let start_waiting = Act::Resume(target);
+        self.act_at(at, start_waiting);
+        self.add_step(once_printed, harm);
+        self.add_step(When::Then(duration), repair);
     }
 }

@@ -1,75 +1,74 @@
 //! Bursts: two or three faults of different kinds at nearly the same time.
 //!
-//! Many bugs need a second fault while a node still handles the first one, for example within an election timeout or within a
-//! sync. Faults that are drawn on their own are seconds apart. So a burst adds faults of the kinds that a seed has. It changes
-//! no other fault.
+//! Many bugs need a second fault while a node still handles the first one, for example within an election timeout or
+//! within a sync. Faults that are drawn on their own are seconds apart. So a burst adds occurrences to some of the
+//! kinds that a seed has. It has no steps of its own, and changes no other fault.
 
-use super::{FaultKind, Schedule};
 use raftbox_abi::hash;
-use raftbox_event::Micros;
 use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::sorted::SharedSort as _;
-use raftbox_event::units::Ratio;
-use raftbox_scenario::FaultTrait;
+use raftbox_event::units::{Ratio, Span};
+use raftbox_event::{Micros, NodeId};
+use raftbox_scenario::{FaultKind, FaultTrait, Scenario};
 
-#[derive(Clone, Copy)]
+/// The share of bursts that have a third fault.
+const THIRD_FAULT: Ratio = Ratio { times: 1, of: 2 };
+
 pub(super) struct Burst {
-    /// Its number, from 0.
+    /// Its number, from 1.
     number: u64,
-    /// When it begins.
-    at: Micros,
+    begins_at: Micros,
     /// The most time between its faults.
-    within: Micros,
-    /// The kinds of its faults.
-    kinds: [Option<FaultKind>; 3],
+    length: Micros,
+    kinds: Vec<FaultKind>,
 }
 
 impl Burst {
-    pub(super) fn has_two_kinds(&self) -> bool {
-        self.kinds[1].is_some()
-    }
-}
-
-/// The share of bursts that have a third fault.
-const HALF: Ratio = Ratio { times: 1, of: 2 };
-
-impl Schedule<'_> {
-    /// Draws the bursts, before all other faults.
-    pub(super) fn bursts(&mut self) {
-        let Some(burst) = &self.scenario.faults.burst else { return };
-        let fits = |kind: &FaultKind| match kind {
+    /// Returns the kinds of a scenario that can be part of a burst, given the nodes that may be damaged permanently.
+    pub(super) fn eligible_kinds(scenario: &Scenario, damageable: &[NodeId]) -> Vec<FaultKind> {
+        let mut kinds = Vec::from_iter(scenario.faults.clone().every().into_iter().map(|(kind, _)| kind));
+        kinds.retain(|kind| match kind {
             // The steps of `replace` wait for each other, and take longer than a burst.
             FaultKind::Burst | FaultKind::Replace => false,
-            _ if kind.is(FaultTrait::Lasting) => !self.damaged.is_empty(),
+            _ if kind.is(FaultTrait::Lasting) => !damageable.is_empty(),
             _ => !kind.is(FaultTrait::OfPrograms),
-        };
-        let kinds = Vec::from_iter(self.scenario.faults.clone().every().into_iter().map(|(kind, _)| kind).filter(fits));
-        let mut number = 0;
-        self.recur(FaultKind::Burst, burst.every, |schedule, at, draw| {
-            let count = 2 + usize::from(draw.happens(HALF));
-            // Between all of `within` and 1/64 of it: about an election timeout, or about a sync.
-            let within = burst.within.0 >> (2 * draw.below(4));
-            let mut order = kinds.clone();
-            // Each kind draws its own sort key, so adding or removing a kind does not reorder the others.
-            let seed = schedule.seed;
-            order.shared_sort_by_key(|kind| {
-                Draw::new(seed, Concern::Burst, [1 + number, hash(kind.word().as_bytes()), 0]).number()
-            });
-            let mut order = order.into_iter().take(count);
-            let kinds = [order.next(), order.next(), order.next()];
-            schedule.bursts.push(Burst { number, at, within, kinds });
-            number += 1;
         });
+        kinds
     }
 
-    /// The faults of a kind that belong to bursts: when each happens, and its draw.
-    pub(super) fn in_bursts(&self, kind: FaultKind) -> Vec<(Micros, Draw)> {
-        let has = |burst: &&Burst| burst.kinds.contains(&Some(kind));
-        let fault = |burst: &Burst| {
-            let mut draw = Draw::new(self.seed, Concern::Burst, [1 + burst.number, kind as u64, 1]);
-            (burst.at + draw.below(burst.within + 1), draw)
-        };
-        self.bursts.iter().filter(has).map(fault).filter(|(at, _)| *at < self.until()).collect()
+    pub(super) fn draw(
+        seed: u64,
+        number: u64,
+        begins_at: Micros,
+        length_max: Span,
+        eligible: &[FaultKind],
+        draw: &mut Draw,
+    ) -> Self {
+        let kind_count = if draw.happens(THIRD_FAULT) { 3 } else { 2 };
+        // All of the maximum, or 1/4, 1/16 or 1/64 of it: from about an election timeout to about a sync.
+        let length = length_max.0 >> (2 * draw.below(4));
+
+        // Each kind draws its own sort key, so adding or removing a kind does not reorder the others.
+        let mut kinds = eligible.to_vec();
+        kinds.shared_sort_by_key(|kind| {
+            Draw::new(seed, Concern::Burst, [number, hash(kind.word().as_bytes()), 0]).number()
+        });
+        kinds.truncate(kind_count);
+        Self { number, begins_at, length, kinds }
+    }
+
+    /// Whether it has several kinds. A seed may have too few for that.
+    pub(super) fn is_mixed(&self) -> bool {
+        self.kinds.len() > 1
+    }
+
+    /// Returns the time and the generator of its fault of this kind, if it has one.
+    pub(super) fn occurrence(&self, kind: FaultKind, seed: u64) -> Option<(Micros, Draw)> {
+        if !self.kinds.contains(&kind) {
+            return None;
+        }
+        let mut draw = Draw::new(seed, Concern::Burst, [self.number, kind as u64, 1]);
+        Some((self.begins_at + draw.below(self.length + 1), draw))
     }
 }
 

@@ -1,193 +1,236 @@
-//! Random tasks for the operator of programs: changes of the members, replacements and upgrades.
+//! Draws the random tasks for the operator of programs: changes of the members, replacements and upgrades.
 //!
-//! The operator performs its tasks in their order. So each is drawn for the members that the earlier ones leave.
+//! The *operator* is a simulated administrator, and performs its tasks in their order. So the three kinds are sorted by
+//! time first, and each task is drawn for the members that the earlier ones leave.
 
-use super::{FaultKind, Schedule};
+use super::requests::membership_change;
+use super::schedule::{Schedule, heal_all_links, random_index};
 use raftbox_event::draw::Draw;
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::units::{Ratio, Span};
-use raftbox_event::{Change, NodeId, Standing};
+use raftbox_event::{Change, Micros, NodeId, Standing};
 use raftbox_observe::members::NodeSet;
 use raftbox_scenario::fact::Fact;
-use raftbox_scenario::step::{Act, Ask, Question, Step, Target, Task, When};
-use raftbox_scenario::{Operator, Replacement, Scenario};
+use raftbox_scenario::step::{Act, Ask, Target, Task, When};
+use raftbox_scenario::{FaultKind, Operator, Replacement, Scenario};
 
 /// The share of the membership changes that begin by isolating the leader.
-const CUT_IN_CHANGE: Ratio = Ratio { times: 1, of: 3 };
-
+const ISOLATES_LEADER: Ratio = Ratio { times: 1, of: 3 };
 /// The share of the replacements that concern all voters.
 const REPLACES_ALL: Ratio = Ratio { times: 1, of: 4 };
+/// The share of the replaced voters that are dead before their removal.
+const IS_DEAD: Ratio = Ratio { times: 1, of: 3 };
 
-/// The members after the tasks so far.
-struct Members {
-    table: Operator,
-    voters: NodeSet,
-    learners: NodeSet,
-    others: NodeSet,
-    upgraded: NodeSet,
-    min_voters: u32,
-}
-
-fn pick<T: Copy>(all: impl IntoIterator<Item = T>, draw: &mut Draw) -> Option<T> {
-    let all = Vec::from_iter(all);
-    all.get(usize::try_from(draw.below(all.len() as u64)).expect("there are few")).copied()
-}
-
-fn request(node: NodeId, standing: Standing) -> Act {
-    let those = |wanted| Vec::from_iter((standing == wanted).then_some(node));
-    let [voters, learners, gone] = [Standing::Voter, Standing::Learner, Standing::Removed].map(those);
-    Act::Request(1, Ask::new("", Question::Members { voters, learners, gone }), None)
-}
-
-impl Members {
-    fn new(scenario: &Scenario) -> Self {
-        let table = scenario.operator.clone().unwrap_or_default();
-        let those = |wanted| scenario.first_standings().filter(|(_, is)| *is == wanted).map(|(node, _)| node).collect();
-        let [voters, learners, others]: [NodeSet; 3] = [Standing::Voter, Standing::Learner, Standing::Spare].map(those);
-        let usual = 3.min(voters.len()).min(scenario.main_group().len().saturating_sub(1)).max(1);
-        Self {
-            min_voters: table.min_voters.unwrap_or(usual),
-            table,
-            voters,
-            learners,
-            others,
-            upgraded: NodeSet::EMPTY,
-        }
-    }
-
-    /// Records new servers on these machines. Once any server is upgraded, new ones start with the upgraded program.
-    fn install(&mut self, nodes: NodeSet) {
-        if !self.upgraded.is_empty() {
-            self.upgraded = self.upgraded | nodes;
-        }
-    }
-
-    /// Makes a server a voter or a learner, or removes it.
-    fn place(&mut self, node: NodeId, standing: Standing) {
-        let one = NodeSet::only(node);
-        self.install(self.others & one);
-        let all = [
-            (&mut self.voters, Standing::Voter),
-            (&mut self.learners, Standing::Learner),
-            (&mut self.others, Standing::Removed),
-        ];
-        all.into_iter().for_each(|(set, own)| *set = if own == standing { *set | one } else { *set - one });
-        if !self.table.reuses_machines() {
-            self.others = self.others - one;
-        }
-    }
-
-    /// Whether a voter can be added. Without `add` it joins as a learner first, and servers such as etcd allow only one learner.
-    fn has_room_for_voter(&self) -> bool {
-        self.table.adds_voters()
-            && (self.learners.is_empty() || !self.table.can(Change::AddLearner) || self.table.can(Change::Add))
-    }
-
-    fn change(&mut self, draw: &mut Draw) -> Vec<Act> {
-        let (can, has_no_learner) = (|change| self.table.can(change), self.learners.is_empty());
-        let has_spare_voter = self.voters.len() > self.min_voters;
-        let choices = [
-            (self.has_room_for_voter(), 2, self.others, Standing::Voter),
-            (can(Change::AddLearner) && has_no_learner, 2, self.others, Standing::Learner),
-            (can(Change::Promote), 4, self.learners, Standing::Voter),
-            (can(Change::Demote) && has_no_learner && has_spare_voter, 1, self.voters, Standing::Learner),
-            (can(Change::Remove) && has_spare_voter, 3, self.voters, Standing::Removed),
-            (self.table.removes_learners(), 1, self.learners, Standing::Removed),
-        ];
-        let possible = choices.into_iter().filter(|(is_possible, _, nodes, _)| *is_possible && !nodes.is_empty());
-        let weighted = possible.flat_map(|(_, weight, nodes, standing)| std::iter::repeat_n((nodes, standing), weight));
-        let Some((nodes, standing)) = pick(weighted, draw) else { return Vec::new() };
-        let node = pick(nodes.iter(), draw).expect("there is one");
-        self.place(node, standing);
-        let retire = Act::Operate(Task::Retire(Target::Node(node)));
-        // A removed server keeps running, or is shut down after its removal, or before.
-        match draw.below(4) {
-            0 if standing == Standing::Removed => vec![request(node, standing), retire],
-            1 if standing == Standing::Removed => vec![retire],
-            _ => vec![request(node, standing)],
-        }
-    }
-
-    fn replace(&mut self, lasts: Span, draw: &mut Draw) -> Vec<Act> {
-        let Some(how) = pick(self.table.replacements().iter().copied(), draw) else { return Vec::new() };
-        let keeps_disk = how == Replacement::NewAddress;
-        let has_voters = keeps_disk || self.has_room_for_voter() && self.voters.len() >= self.min_voters.max(2);
-        let has_learners = keeps_disk || self.table.can(Change::AddLearner) && self.table.removes_learners();
-        let those = |is_possible, nodes| if is_possible { nodes } else { NodeSet::EMPTY };
-        let Some(node) = pick((those(has_voters, self.voters) | those(has_learners, self.learners)).iter(), draw)
-        else {
-            return Vec::new();
-        };
-        if !keeps_disk && has_voters && draw.happens(REPLACES_ALL) {
-            return self.replace_all(how, lasts, draw);
-        }
-        if !keeps_disk {
-            self.install(NodeSet::only(node));
-        }
-        // Often a server is replaced because it is dead.
-        let is_dead = !keeps_disk && self.voters.has(node) && draw.below(3) == 0;
-        let tasks = is_dead.then_some(Task::Retire(Target::Node(node))).into_iter();
-        tasks.chain([Task::Replace(Target::Node(node), how, lasts)]).map(Act::Operate).collect()
-    }
-
-    /// Replaces one voter after the other, as a move to new machines does.
-    fn replace_all(&mut self, how: Replacement, lasts: Span, draw: &mut Draw) -> Vec<Act> {
-        let (mut rest, mut all) = (self.voters, Vec::new());
-        while let Some(node) = pick(rest.iter(), draw) {
-            rest = rest - NodeSet::only(node);
-            all.push(Act::Operate(Task::Replace(Target::Node(node), how, lasts)));
-        }
-        self.install(self.voters);
-        all
-    }
-
-    fn upgrade(&mut self, lasts: Span, draw: &mut Draw) -> Vec<Act> {
-        let next = pick(((self.voters | self.learners) - self.upgraded).iter(), draw);
-        self.upgraded = self.upgraded | next.into_iter().collect();
-        Vec::from_iter(next.map(|node| Act::Operate(Task::Upgrade(Target::Node(node), lasts))))
-    }
+/// A task whose time is drawn, and whose server is not.
+struct Occurrence {
+    at: Micros,
+    kind: FaultKind,
+    downtime: Span,
+    draw: Draw,
 }
 
 impl Schedule<'_> {
-    pub(super) fn changes(&mut self) {
-        let faults = &self.scenario.faults;
-        let kinds = [
-            faults.members.as_ref().map(|fault| (FaultKind::Members, fault.every, None)),
-            faults.replace.as_ref().map(|fault| (FaultKind::Replace, fault.every, Some(fault.lasts))),
-            faults.upgrade.as_ref().map(|fault| (FaultKind::Upgrade, fault.every, Some(fault.lasts))),
-        ];
-        let mut all = Vec::new();
-        for (kind, every, lasts) in kinds.into_iter().flatten() {
-            all.extend(self.occurrences(kind, every).into_iter().map(|(at, draw)| (at, kind, lasts, draw)));
-        }
-        all.shared_sort_by_key(|(at, kind, ..)| (*at, *kind as u64));
-        let mut members = Members::new(self.scenario);
-        for (at, kind, lasts, mut draw) in all {
-            let lasts = Span(lasts.map_or(0, |lasts| draw.within(lasts.range())));
+    pub(super) fn draw_operator_tasks(&mut self) {
+        let mut members = PlannedMembers::new(self.scenario);
+        for Occurrence { at, kind, downtime, mut draw } in self.task_occurrences() {
             let acts = match kind {
-                FaultKind::Members => members.change(&mut draw),
-                FaultKind::Replace => members.replace(lasts, &mut draw),
-                _ => members.upgrade(lasts, &mut draw),
+                FaultKind::Members => members.draw_change(&mut draw),
+                FaultKind::Replace => members.draw_replacement(downtime, &mut draw),
+                _ => members.draw_upgrade(downtime, &mut draw),
             };
-            let cut = acts.last().and_then(|act| self.cut_in_change(act, &mut draw));
-            self.add(kind, &mut |schedule| {
-                acts.iter().for_each(|act| schedule.step(at, act.clone()));
-                schedule.steps.extend(cut.iter().flatten().cloned());
+            self.add_fault(kind, &mut |schedule| {
+                for act in &acts {
+                    schedule.act_at(at, act.clone());
+                }
+                if let Some(last_act) = acts.last() {
+                    schedule.maybe_isolate_leader(last_act, &mut draw);
+                }
             });
         }
     }
 
-    /// With the fault `leader`, some changes cut the leader off at their start. It gets the request, and cannot commit it.
-    fn cut_in_change(&self, act: &Act, draw: &mut Draw) -> Option<[Step; 2]> {
-        let keeps_members =
-            matches!(act, Act::Operate(Task::Upgrade(..) | Task::Replace(_, Replacement::NewAddress, _)));
-        let node = *act.operated().first().filter(|_| !keeps_members)?;
-        let lasts = self.scenario.faults.leader.as_ref().filter(|_| draw.happens(CUT_IN_CHANGE))?.lasts;
-        // In half of the cuts, one follower stays on the leader's side.
-        let cut = Act::Isolate(Target::Leader, draw.below(2).try_into().expect("it is small"));
-        Some([
-            Step { when: When::Once(Fact::of_membership(node, "unknown")), act: cut },
-            Step { when: When::Then(Span(draw.within(lasts.range()))), act: Act::Heal(Vec::new(), Vec::new()) },
-        ])
+    /// Returns the occurrences of all three kinds, in the order of time.
+    fn task_occurrences(&self) -> Vec<Occurrence> {
+        let faults = &self.scenario.faults;
+        let mut tasks = Vec::new();
+        if let Some(spec) = &faults.members {
+            for (at, draw) in self.occurrences(FaultKind::Members, spec.every) {
+                tasks.push(Occurrence { at, kind: FaultKind::Members, downtime: Span(0), draw });
+            }
+        }
+        for (kind, spec) in [(FaultKind::Replace, &faults.replace), (FaultKind::Upgrade, &faults.upgrade)] {
+            let Some(spec) = spec else { continue };
+            for (at, mut draw) in self.occurrences(kind, spec.every) {
+                let downtime = Span(draw.within(spec.lasts.range()));
+                tasks.push(Occurrence { at, kind, downtime, draw });
+            }
+        }
+        tasks.shared_sort_by_key(|task| (task.at, task.kind as u64));
+        tasks
     }
+
+    /// With the fault `leader`, cuts the leader off when some changes start. It gets the request, and cannot commit it.
+    fn maybe_isolate_leader(&mut self, task: &Act, draw: &mut Draw) {
+        let Some(spec) = &self.scenario.faults.leader else { return };
+        let Some(&node) = task.operated().first() else { return };
+        let keeps_members =
+            matches!(task, Act::Operate(Task::Upgrade(..) | Task::Replace(_, Replacement::NewAddress, _)));
+        if keeps_members || !draw.happens(ISOLATES_LEADER) {
+            return;
+        }
+
+        // In half of the cuts, one follower stays on the leader's side.
+        let companions = draw.below(2).try_into().expect("it is small");
+        let once_change_starts = When::Once(Fact::of_membership(node, "unknown"));
+        self.add_step(once_change_starts, Act::Isolate(Target::Leader, companions));
+        self.add_step(When::Then(Span(draw.within(spec.lasts.range()))), heal_all_links());
+    }
+}
+
+/// The members after the tasks so far. Each `draw_` method returns no act if the members allow no such task.
+struct PlannedMembers {
+    /// The table `[operator]` of the scenario.
+    config: Operator,
+    min_voters: u32,
+    voters: NodeSet,
+    learners: NodeSet,
+    /// The machines that can get a new server.
+    free_machines: NodeSet,
+    upgraded: NodeSet,
+}
+
+impl PlannedMembers {
+    fn new(scenario: &Scenario) -> Self {
+        let starting_as = |wanted| -> NodeSet {
+            scenario.first_standings().filter(|(_, standing)| *standing == wanted).map(|(node, _)| node).collect()
+        };
+        let config = scenario.operator.clone().unwrap_or_default();
+        let voters = starting_as(Standing::Voter);
+
+        // By default three voters stay. They are fewer if the cluster starts with fewer, or could not change otherwise.
+        let all_but_one = scenario.main_group().len().saturating_sub(1);
+        let default_min_voters = voters.len().min(all_but_one).clamp(1, 3);
+        Self {
+            min_voters: config.min_voters.unwrap_or(default_min_voters),
+            config,
+            voters,
+            learners: starting_as(Standing::Learner),
+            free_machines: starting_as(Standing::Spare),
+            upgraded: NodeSet::EMPTY,
+        }
+    }
+
+    fn draw_change(&mut self, draw: &mut Draw) -> Vec<Act> {
+        let Some((candidates, standing)) = pick(self.possible_changes(), draw) else { return Vec::new() };
+        let node = pick(candidates.iter(), draw).expect("there is one");
+        self.set_standing(node, standing);
+
+        // The operator sends this request, so its client does not matter.
+        let request = Act::Request(1, Ask::new("", membership_change(&[(node, standing)])), None);
+        let retire = Act::Operate(Task::Retire(Target::Node(node)));
+        // A removed server is shut down after its removal, or before, or it keeps running.
+        match draw.below(4) {
+            0 if standing == Standing::Removed => vec![request, retire],
+            1 if standing == Standing::Removed => vec![retire],
+            _ => vec![request],
+        }
+    }
+
+    /// Returns each possible kind of change as often as its weight: its candidates, and what one of them becomes.
+    fn possible_changes(&self) -> Vec<(NodeSet, Standing)> {
+        let can = |change| self.config.can(change);
+        let has_no_learner = self.learners.is_empty();
+        let has_extra_voter = self.voters.len() > self.min_voters;
+
+        let mut changes = Vec::new();
+        for (candidates, standing, weight, is_possible) in [
+            (self.free_machines, Standing::Voter, 2, self.can_add_voter()),
+            (self.free_machines, Standing::Learner, 2, can(Change::AddLearner) && has_no_learner),
+            (self.learners, Standing::Voter, 4, can(Change::Promote)),
+            (self.voters, Standing::Learner, 1, can(Change::Demote) && has_no_learner && has_extra_voter),
+            (self.voters, Standing::Removed, 3, can(Change::Remove) && has_extra_voter),
+            (self.learners, Standing::Removed, 1, self.config.removes_learners()),
+        ] {
+            if is_possible && !candidates.is_empty() {
+                changes.extend(std::iter::repeat_n((candidates, standing), weight));
+            }
+        }
+        changes
+    }
+
+    /// Without `add`, a voter joins as a learner first. Servers such as etcd allow only one learner.
+    fn can_add_voter(&self) -> bool {
+        let joins_as_learner = self.config.can(Change::AddLearner) && !self.config.can(Change::Add);
+        self.config.adds_voters() && (self.learners.is_empty() || !joins_as_learner)
+    }
+
+    fn draw_replacement(&mut self, downtime: Span, draw: &mut Draw) -> Vec<Act> {
+        let Some(method) = pick(self.config.replacements().iter().copied(), draw) else { return Vec::new() };
+        let replace = |node| Act::Operate(Task::Replace(Target::Node(node), method, downtime));
+
+        // A server that only gets a new address keeps its disk, and stays a member.
+        if method == Replacement::NewAddress {
+            return Vec::from_iter(pick((self.voters | self.learners).iter(), draw).map(replace));
+        }
+
+        let can_replace_voter = self.can_add_voter() && self.voters.len() >= self.min_voters.max(2);
+        let mut candidates = if can_replace_voter { self.voters } else { NodeSet::EMPTY };
+        if self.config.can(Change::AddLearner) && self.config.removes_learners() {
+            candidates = candidates | self.learners;
+        }
+        let Some(node) = pick(candidates.iter(), draw) else { return Vec::new() };
+
+        let mut acts = Vec::new();
+        if can_replace_voter && draw.happens(REPLACES_ALL) {
+            // One voter after the other, as in a move to new machines.
+            let mut remaining = self.voters;
+            while let Some(voter) = pick(remaining.iter(), draw) {
+                remaining = remaining - NodeSet::only(voter);
+                acts.push(replace(voter));
+            }
+            self.install(self.voters);
+        } else {
+            if self.voters.has(node) && draw.happens(IS_DEAD) {
+                acts.push(Act::Operate(Task::Retire(Target::Node(node))));
+            }
+            acts.push(replace(node));
+            self.install(NodeSet::only(node));
+        }
+        acts
+    }
+
+    fn draw_upgrade(&mut self, downtime: Span, draw: &mut Draw) -> Vec<Act> {
+        let outdated = (self.voters | self.learners) - self.upgraded;
+        let Some(node) = pick(outdated.iter(), draw) else { return Vec::new() };
+        self.upgraded = self.upgraded | NodeSet::only(node);
+        vec![Act::Operate(Task::Upgrade(Target::Node(node), downtime))]
+    }
+
+    /// Makes a server a voter or a learner, or removes it.
+    fn set_standing(&mut self, node: NodeId, standing: Standing) {
+        let machine = NodeSet::only(node);
+        self.install(self.free_machines & machine);
+
+        self.voters = self.voters - machine;
+        self.learners = self.learners - machine;
+        self.free_machines = self.free_machines - machine;
+        match standing {
+            Standing::Voter => self.voters = self.voters | machine,
+            Standing::Learner => self.learners = self.learners | machine,
+            Standing::Removed if self.config.reuses_machines() => self.free_machines = self.free_machines | machine,
+            _ => {}
+        }
+    }
+
+    /// Records new servers on these machines. Once any server is upgraded, new ones start with the upgraded program.
+    fn install(&mut self, machines: NodeSet) {
+        if !self.upgraded.is_empty() {
+            self.upgraded = self.upgraded | machines;
+        }
+    }
+}
+
+fn pick<T: Copy>(choices: impl IntoIterator<Item = T>, draw: &mut Draw) -> Option<T> {
+    let choices = Vec::from_iter(choices);
+    choices.get(random_index(draw, choices.len())).copied()
 }
