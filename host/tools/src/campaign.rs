@@ -324,7 +324,7 @@ impl<E: Engine<Turn>> Campaign<E> {
         let mut summary =
             Summary::of(self.about(), report.seeds, report.broken.iter().map(|(seed, broken)| (*seed, load(broken))));
         summary.tally = report.tally.clone();
-        summary.problems()
+        summary.failure_message()
     }
 
     /// Returns the timeline of a seed, like `raftbox run`.

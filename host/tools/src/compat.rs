@@ -1,15 +1,20 @@
-//! Keeps the API of earlier releases working. `tests/released/api` lists that API.
+//! Keeps the API and the files of earlier releases working. `tests/released/api` lists that API.
 //!
-//! Each function converts its arguments to the types that raftbox works on, and calls the current function.
+//! Each released function converts its arguments to the types that raftbox works on, and calls the current function.
 //!
 //! | file | contents |
 //! |---|---|
 //! | `failures` | `Outcome`, `Cause` and `Verdict`, whose failures are text |
+//! | `formats` | the quirks of old run files and share links |
+//! | `ledgers` | the quirks of old ledgers, and the names that runs had in them |
 //! | `plans` | the functions that take stored scenarios and plans |
 //! | `shrinking` | the shrinker for stored plans |
 
 #[cfg(not(target_family = "wasm"))]
 pub mod failures;
+pub mod formats;
+#[cfg(not(target_family = "wasm"))]
+pub(crate) mod ledgers;
 #[cfg(not(target_family = "wasm"))]
 pub mod plans;
 #[cfg(not(target_family = "wasm"))]

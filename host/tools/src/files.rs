@@ -1,5 +1,7 @@
 //! Reads and writes files. Each error has its own message, and raftbox overwrites only files that it wrote itself.
 
+pub use crate::compat::formats::CLUSTER_MARK;
+
 use crate::error::{Error, wrong};
 use crate::run_file::{MARK, RunFile};
 use raftbox_check::history::edn::is_written_by_raftbox;
@@ -103,9 +105,6 @@ fn decode(bytes: Vec<u8>) -> Result<String, String> {
         _ => Err("it starts as UTF-16, but is not valid UTF-16; save it as UTF-8".into()),
     }
 }
-
-/// The start of the runs of clusters that release 0.1.1 saved.
-pub const CLUSTER_MARK: &str = "{\"raftbox_cluster\":";
 
 /// The start of every pack.
 pub const PACK_MARK: &str = "{\"raftbox_pack\":";

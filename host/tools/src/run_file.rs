@@ -10,14 +10,14 @@
 //! The plan is enough to run the run again. The causes replay it even with another scheduler. With all events, raftbox
 //! compares two runs without running them.
 //!
-//! Release 0.1.0 wrote files of format 1, which have no identity line and no guests. Their identity is the header in
-//! the first line. Files of the formats 2 to 4, of the releases 0.1.1 to 0.1.4, differ only in their [identity](Header::format_of).
+//! `compat/formats.rs` describes the files of earlier releases.
 //!
 //! The reader does not trust a file. It checks the head like a scenario file, decodes every event, and compares counts
 //! and digests with the head.
 
 mod guests;
 
+use crate::compat::formats::{RunFileQuirks, identity_in_head};
 use raftbox_event::codec::Decoder;
 use raftbox_event::trace::{CHECKPOINT_EVENTS, Checkpoint, Digest, Keep, Trace};
 use raftbox_event::{Event, Micros};
@@ -156,18 +156,10 @@ impl PackedGuest {
 }
 
 /// Splits a file into its first line and the rest. Returns `None` if the line is too long.
-fn line(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
+fn split_line(bytes: &[u8]) -> Option<(&[u8], &[u8])> {
     const LINE_MAX: usize = 16 << 20;
     let end = bytes.iter().take(LINE_MAX).position(|byte| *byte == b'\n')?;
     Some((&bytes[..end], &bytes[end + 1..]))
-}
-
-/// Returns the bytes of the header in the first line of a file of format 1.
-fn header_of(line: &[u8]) -> Option<&[u8]> {
-    // JSON escapes quotes within strings, and a header has no key `body`.
-    let text = std::str::from_utf8(line).ok()?;
-    let (_, rest) = text.split_once("\"header\":")?;
-    rest.split_once(",\"body\":\"").map(|(header, _)| header.as_bytes())
 }
 
 /// A valid run file.
@@ -257,12 +249,16 @@ impl RunFile {
         if bytes[0] != b'{' {
             return Err(foreign("it does not start with a line of JSON; `raftbox run --out` writes one"));
         }
-        let cut = || foreign("its first line has no end; the file may be incomplete");
-        let (line, rest) = line(bytes).ok_or_else(cut)?;
-        let head = Self::head(line)?;
-        let (identity, rest) = match head.raftbox_run {
-            1 => (header_of(line).ok_or_else(|| foreign("its first line has no header"))?, rest),
-            _ => self::line(rest).ok_or_else(cut)?,
+
+        let unterminated = || foreign("its first line has no end; the file may be incomplete");
+        let (first_line, rest) = split_line(bytes).ok_or_else(unterminated)?;
+        let head = Self::read_head(first_line)?;
+        let quirks = RunFileQuirks::from_format(head.raftbox_run);
+
+        let (identity, rest) = if quirks.has_identity_in_head {
+            (identity_in_head(first_line).ok_or_else(|| foreign("its first line has no header"))?, rest)
+        } else {
+            split_line(rest).ok_or_else(unterminated)?
         };
         // The identity is separate from the header, so that the digest hashes its recorded bytes.
         let recorded = Header::of_identity(identity);
@@ -272,10 +268,11 @@ impl RunFile {
                 what: "it describes another run than the first line".into(),
             });
         }
+
         let length = |how| Broken::Length(how, head.bytes, rest.len() as u64);
         let size = usize::try_from(head.bytes).ok().filter(|size| *size <= rest.len());
         let (body, rest) = rest.split_at(size.ok_or_else(|| length("cut short"))?);
-        if head.raftbox_run == 1 && !rest.is_empty() {
+        if quirks.lacks_guests && !rest.is_empty() {
             return Err(length("too long"));
         }
         let file = Self { body: body.to_vec(), guests: guests::read(rest)?, identity: identity.to_vec(), head };
@@ -283,7 +280,7 @@ impl RunFile {
         Ok(file)
     }
 
-    fn head(line: &[u8]) -> Result<Head, Broken> {
+    fn read_head(line: &[u8]) -> Result<Head, Broken> {
         // The version is checked first, so that a file of a newer version is not reported as damaged.
         let mark: Mark = serde_json::from_slice(line).map_err(|error| {
             let what = if error.is_data() { "has no \"raftbox_run\"" } else { "is not JSON" };

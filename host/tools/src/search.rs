@@ -1,40 +1,58 @@
 //! A search runs many seeds of a cluster or a test on all cores. The command, the library and campaigns all use it.
 //!
+//! The cluster or test is the search's *subject*. Several machines can share a search: each runs one *shard*, every
+//! n-th seed. A *ledger* is a file that keeps the result of each seed, for the next search and for `raftbox merge`.
+//!
+//! A search has two rounds. The first one retries the seeds that the ledger has as failed. The second one runs the
+//! seeds of the shard that the ledger does not know. In each round, a [`Hunt`] hands the seeds to a pool of threads,
+//! and the calling thread collects their outcomes.
+//!
+//! ```text
+//! seeds 0..10, shard 2 of 2     1, 3, 5, 7, 9
+//! the ledger                    3 passed, 7 failed
+//! first round                   7
+//! second round                  1, 5, 9
+//! ```
+//!
 //! | file | contents |
 //! |---|---|
 //! | `subject` | the thing that runs, and its description |
-//! | `summary` | the results of all seeds |
-//! | `book` | writes the ledger |
+//! | `variables` | `RAFTBOX_SEED` and similar variables |
 //! | `shard` | finds the share of this machine in an array of jobs |
+//! | `collector` | receives the outcomes from the threads, and decides when to stop |
+//! | `observer` | lets the command follow a search |
+//! | `summary` | the results of all seeds |
+//! | `ledger_writer` | finds the seeds to skip, and writes the ledger |
 //! | `merge` | reads the results of several machines from their ledgers |
+//! | `examples` | chooses the seeds to save, explain and shrink |
 
-mod book;
+mod collector;
 pub mod examples;
+mod ledger_writer;
 pub mod merge;
+mod observer;
 pub mod shard;
 mod subject;
 mod summary;
+mod variables;
 
-pub use book::without_program;
+pub use ledger_writer::without_program;
+pub use observer::Observer;
 pub use subject::{About, Inputs, Searchable, Worker};
 pub use summary::{Conclusion, Stop, Summary};
 
 use crate::error::{Error, wrong};
-use crate::hunt::ledger::Before;
 use crate::hunt::{Hunt, Outcome, cores};
-use book::Book;
-use raftbox_scenario::judgement::Failure;
+use collector::Collector;
+use ledger_writer::{EarlierResults, LedgerWriter};
 use raftbox_scenario::released::failures::Broken;
 use raftbox_sim::bug;
 use raftbox_sim::engine::Abort;
 use std::collections::{BTreeMap, BTreeSet};
-use std::iter::Peekable;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError};
 use std::time::{Duration, Instant};
-use subject::Forecast;
 
 /// Many seeds of a cluster or a test. [`check`](Self::check) runs them in a test, and [`run`](Self::run) returns their results.
 ///
@@ -47,10 +65,12 @@ use subject::Forecast;
 /// | `RAFTBOX_JOBS=4` | use this number of threads |
 #[must_use = "`check` or `run` starts a search"]
 pub struct Search<'a> {
+    /// An error of the build waits here until the search runs, so that callers can chain the setters.
     subject: Result<Searchable<'a>, Error>,
     settings: Settings,
 }
 
+/// The values of the setters of [`Search`], which describe them.
 #[derive(Default)]
 struct Settings {
     seeds: Range<u64>,
@@ -62,27 +82,45 @@ struct Settings {
     ledger: Option<PathBuf>,
 }
 
-/// Follows a search while it runs.
-pub trait Observer {
-    /// The search begins, with the results in its ledger and the number of seeds to run.
-    fn begin(&mut self, _before: &Before, _wanted: u64) {}
-    /// A seed has failed, with a new cause or not. Seeds arrive in order.
-    fn fail(&mut self, seed: u64, failures: &[Failure], is_new: bool);
-    /// Returns a reason to stop. The search asks after each seed, and when it has waited for some time.
-    fn poll(&mut self, _summary: &Summary, _has_waited: bool) -> Option<Stop> {
-        None
+impl Settings {
+    /// Applies `RAFTBOX_SEED` and similar variables, which override the settings in the code.
+    fn apply_environment(&mut self) -> Result<(), Error> {
+        let single_seed = variables::read_number(variables::SEED)?;
+        let seed_count = variables::read_number(variables::SEED_COUNT)?;
+        if let Some(seed) = single_seed {
+            self.seeds = seed..seed.saturating_add(1);
+            self.shard = None;
+        } else if let Some(count) = seed_count {
+            self.seeds.end = self.seeds.start.saturating_add(count);
+        }
+
+        if let Some(jobs) = variables::read_number(variables::JOBS)?
+            && let Ok(jobs) = usize::try_from(jobs)
+        {
+            self.jobs = Some(jobs);
+        }
+        if self.shard.is_none() {
+            self.shard = Some(shard::of_this_process(&self.seeds, &mut std::io::stderr()));
+        }
+        Ok(())
+    }
+
+    /// Checks the settings, and copies them into the description that reports and the ledger get.
+    fn fill_description(&self, about: &mut About) -> Result<(), Error> {
+        let (shard_number, shard_count) = self.shard.unwrap_or(About::UNSHARDED);
+        if !(1..=shard_count).contains(&shard_number) {
+            return Err(wrong(format!("there is no shard {shard_number} of {shard_count}; the first one is 1")));
+        }
+
+        // A reversed range becomes an empty one, so that `end - start` is always the number of seeds.
+        about.seeds = self.seeds.start..self.seeds.end.max(self.seeds.start);
+        about.shard = (shard_number, shard_count);
+        about.has_budget = self.budget.is_some();
+        about.fails_fast = self.fail_fast;
+        about.twice = Some(self.twice);
+        Ok(())
     }
 }
-
-/// Reads a variable that selects seeds. It does not change their runs.
-pub(crate) fn variable(name: &str) -> Result<Option<u64>, Error> {
-    let Some(text) = std::env::var_os(name) else { return Ok(None) };
-    let number = text.to_str().and_then(|text| text.parse().ok());
-    number.map(Some).ok_or_else(|| wrong(format!("{name} is {text:?}; expected a whole number")))
-}
-
-/// The variable that selects a single seed.
-pub(crate) const SEED: &str = "RAFTBOX_SEED";
 
 impl<'a> Search<'a> {
     #[doc(hidden)]
@@ -136,15 +174,24 @@ impl<'a> Search<'a> {
     /// reachable that no seed has reached.
     #[track_caller]
     pub fn check(self) {
-        let checked = || {
-            if let (Ok(subject), Some(seed)) = (&self.subject, variable(SEED)?) {
-                println!("{}", bug::catch_in(Some(seed), || (subject.story)(seed))?);
-            }
-            self.run().map(|summary| summary.problems())
+        let failure_message = match self.print_selected_seed().and_then(|()| self.run()) {
+            Ok(summary) => summary.failure_message(),
+            Err(error) => Some(error.to_string()),
         };
-        if let Some(message) = checked().unwrap_or_else(|error| Some(error.to_string())) {
+        if let Some(message) = failure_message {
             panic!("{message}");
         }
+    }
+
+    /// Prints the timeline of the seed that `RAFTBOX_SEED` selects, if that is set.
+    fn print_selected_seed(&self) -> Result<(), Error> {
+        if let Some(seed) = variables::read_number(variables::SEED)?
+            && let Ok(subject) = &self.subject
+        {
+            let timeline = bug::catch_in(Some(seed), || (subject.story)(seed))?;
+            println!("{timeline}");
+        }
+        Ok(())
     }
 
     /// Runs the seeds, and returns their results.
@@ -160,182 +207,107 @@ impl<'a> Search<'a> {
     /// # Errors
     /// As for `run`.
     pub fn run_with(mut self, mut report: impl FnMut(u64, &[Broken])) -> Result<Summary, Error> {
-        let Settings { seeds, jobs, shard, .. } = &mut self.settings;
-        match (variable(SEED)?, variable("RAFTBOX_SEEDS")?) {
-            (Some(seed), _) => (*seeds, *shard) = (seed..seed.saturating_add(1), None),
-            (None, Some(count)) => seeds.end = seeds.start.saturating_add(count),
-            (None, None) => {}
-        }
-        *jobs = variable("RAFTBOX_JOBS")?.and_then(|jobs| usize::try_from(jobs).ok()).or(*jobs);
-        if shard.is_none() {
-            *shard = Some(shard::of_this_process(seeds, &mut std::io::stderr()));
-        }
+        self.settings.apply_environment()?;
         let (summary, errors) = self.follow(&mut report)?;
-        errors.into_iter().next().map_or(Ok(summary), Err)
+        match errors.into_iter().next() {
+            Some(error) => Err(error),
+            None => Ok(summary),
+        }
     }
 
-    /// Runs the seeds, and ignores `RAFTBOX_SEED` and similar variables. Errors of a seed or the ledger are returned beside the summary.
+    /// Runs the seeds, and ignores `RAFTBOX_SEED` and similar variables.
+    ///
+    /// Once the seeds have begun, errors of a seed or of the ledger are returned beside the summary of the others.
     #[doc(hidden)]
+    // RENAME: run_observed
     pub fn follow(self, observer: &mut dyn Observer) -> Result<(Summary, Vec<Error>), Error> {
-        let (mut subject, Settings { seeds, jobs, shard, budget, fail_fast, twice, ledger }) =
-            (self.subject?, self.settings);
-        let (index, shards) = shard.unwrap_or((1, 1));
-        if !(1..=shards).contains(&index) {
-            return Err(wrong(format!("there is no shard {index} of {shards}; the first one is 1")));
-        }
-        let seeds = seeds.start..seeds.end.max(seeds.start);
-        let about = &mut subject.about;
-        (about.seeds, about.shard) = (seeds.clone(), (index, shards));
-        (about.has_budget, about.fails_fast, about.twice) = (budget.is_some(), fail_fast, Some(twice));
-        let (mut book, before) = Book::open(ledger.map(|file| shard::fill(&file, (index, shards))), &subject)?;
-        let (again, stop, jobs) = (&before.broke, AtomicBool::new(false), jobs.unwrap_or_else(cores));
-        let known: BTreeSet<u64> = before.held.iter().chain(again).copied().collect();
-        let all = Hunt { seeds: seeds.clone(), shard: index - 1, shards, jobs, stop: &stop };
-        let skipped = known.iter().filter(|seed| subject.about.has(**seed)).count();
-        let wanted = all.count() - skipped as u64 + again.len() as u64;
-        observer.begin(&before, wanted);
-        let order = again.iter().copied().chain(all.each().filter(|seed| !known.contains(seed))).peekable();
-        let (mut summary, waiting) = (Summary::new(subject.about.clone(), wanted), BTreeMap::new());
-        summary.skipped = std::mem::take(&mut book.skipped);
-        let mut results = Results {
-            summary,
-            order,
-            waiting,
-            again,
-            book,
+        let mut subject = self.subject?;
+        let settings = self.settings;
+        settings.fill_description(&mut subject.about)?;
+        let about = &subject.about;
+
+        let ledger_path = settings.ledger.as_ref().map(|pattern| shard::fill(pattern, about.shard));
+        let (ledger, EarlierResults { seeds: earlier, skipped_tally }) = LedgerWriter::open(ledger_path, &subject)?;
+
+        // Choose the seeds. Those that failed before run again even if they are outside of this shard.
+        let stop = AtomicBool::new(false);
+        let jobs = settings.jobs.unwrap_or_else(cores);
+        let (shard_number, shard_count) = about.shard;
+        let whole_shard =
+            Hunt { seeds: about.seeds.clone(), shard: shard_number - 1, shards: shard_count, jobs, stop: &stop };
+        let retried_seeds = &earlier.broke;
+        let known_seeds: BTreeSet<u64> = earlier.held.iter().chain(retried_seeds).copied().collect();
+        let new_seeds = whole_shard.each().filter(|seed| !known_seeds.contains(seed));
+        let known_in_shard = known_seeds.iter().filter(|seed| about.has(**seed)).count();
+        let seed_count = whole_shard.count() - known_in_shard as u64 + retried_seeds.len() as u64;
+        observer.begin(&earlier, seed_count);
+
+        let mut collector = Collector {
+            summary: Summary { skipped: skipped_tally, ..Summary::new(about.clone(), seed_count) },
+            unreported_seeds: retried_seeds.iter().copied().chain(new_seeds).peekable(),
+            held_back: BTreeMap::new(),
+            retried_seeds,
+            ledger,
             inputs: subject.inputs.as_deref(),
             observer,
             stop: &stop,
-            budget,
-            started: now(),
-            jobs: jobs as u64,
+            budget: settings.budget,
+            started_at: now(),
+            thread_count: jobs as u64,
             forecast: subject.forecast.as_ref(),
         };
-        results.report_forecast(0);
-        let worker = || bug::catch_in(None, || (subject.worker)(twice));
-        let one = |worker: &mut Worker<'_>, seed: u64| {
-            // After an error the worker is unusable, so it must not start another seed.
-            let outcome =
-                bug::catch_in(Some(seed), || worker(seed)).inspect_err(|_| stop.store(true, Ordering::Relaxed))?;
-            if fail_fast && outcome.as_ref().is_some_and(|outcome| !outcome.is_well()) {
-                // This thread must not start another seed before the result is known.
-                stop.store(true, Ordering::Relaxed);
-            }
-            Ok(outcome)
-        };
-        let earlier =
-            Hunt { seeds: 0..again.len() as u64, shard: 0, shards: 1, jobs: jobs.min(again.len()), stop: &stop };
-        let seed_at = |place: u64| again[usize::try_from(place).expect("it is the place of one of them")];
-        let mut ended = Ok(());
-        if !again.is_empty() {
-            ended = earlier.collect(worker, |own, place| one(own, seed_at(place)), |new| results.follow(&new));
+        collector.report_forecast(0);
+        let create_worker = || bug::catch_in(None, || (subject.worker)(settings.twice));
+
+        // The first round. A hunt takes only a range, so this one runs over the indexes of the retried seeds.
+        let mut result = Ok(());
+        if !retried_seeds.is_empty() {
+            let count = retried_seeds.len();
+            let retries = Hunt { seeds: 0..count as u64, shard: 0, shards: 1, jobs: jobs.min(count), stop: &stop };
+            let retry = |worker: &mut Worker<'_>, index: u64| {
+                let index = usize::try_from(index).expect("it is an index of `retried_seeds`");
+                run_seed(worker, retried_seeds[index], &settings, &stop)
+            };
+            result = retries.collect(create_worker, retry, |outcomes| collector.receive_all(&outcomes));
         }
-        let unknown = |own: &mut Worker<'_>, seed| if known.contains(&seed) { Ok(None) } else { one(own, seed) };
-        let ended = ended.and_then(|()| all.collect(worker, unknown, |new| results.follow(&new)));
-        let (summary, unwritten) = results.finish();
-        Ok((summary, ended.err().map(Error::from).into_iter().chain(unwritten).collect()))
+
+        // The second round.
+        if result.is_ok() {
+            let run_if_new = |worker: &mut Worker<'_>, seed| {
+                if known_seeds.contains(&seed) { Ok(None) } else { run_seed(worker, seed, &settings, &stop) }
+            };
+            result = whole_shard.collect(create_worker, run_if_new, |outcomes| collector.receive_all(&outcomes));
+        }
+
+        let (summary, ledger_error) = collector.finish();
+        let seed_error = result.err().map(Error::from);
+        Ok((summary, seed_error.into_iter().chain(ledger_error).collect()))
     }
 }
 
-/// The time without a result after which a search asks its observer, and looks at its budget.
-const PATIENCE: Duration = Duration::from_millis(100);
+/// Runs one seed on a thread of the pool. A broken assertion of raftbox itself becomes an error.
+fn run_seed(
+    worker: &mut Worker<'_>,
+    seed: u64,
+    settings: &Settings,
+    stop: &AtomicBool,
+) -> Result<Option<Outcome>, Abort> {
+    let result = bug::catch_in(Some(seed), || worker(seed));
+
+    // The collector would stop the search too, but this thread could have started its next seed by then.
+    let must_stop = match &result {
+        // After an error the worker is unusable.
+        Err(_) => true,
+        Ok(Some(outcome)) => settings.fail_fast && !outcome.is_well(),
+        Ok(None) => false,
+    };
+    if must_stop {
+        stop.store(true, Ordering::Relaxed);
+    }
+    result
+}
 
 #[allow(clippy::disallowed_methods, reason = "the wall time only limits the number of seeds")]
 fn now() -> Instant {
     Instant::now()
-}
-
-/// Collects the results of a search while it runs.
-struct Results<'a, I: Iterator<Item = u64>> {
-    summary: Summary,
-    /// The seeds that the observer has not seen, in order.
-    order: Peekable<I>,
-    /// The seeds that wait for earlier ones.
-    waiting: BTreeMap<u64, Vec<Failure>>,
-    /// The seeds that failed before.
-    again: &'a [u64],
-    book: Book,
-    inputs: Option<&'a dyn Inputs>,
-    observer: &'a mut dyn Observer,
-    /// Whether no more seeds start.
-    stop: &'a AtomicBool,
-    budget: Option<Duration>,
-    started: Instant,
-    jobs: u64,
-    forecast: Option<&'a Forecast<'a>>,
-}
-
-impl<I: Iterator<Item = u64>> Results<'_, I> {
-    /// Takes all results, until the last seed has ended. Returns the first error.
-    fn follow(&mut self, results: &Receiver<Result<Option<Outcome>, Abort>>) -> Result<(), Abort> {
-        let (mut failed, mut has_waited) = (Ok(()), false);
-        loop {
-            self.poll(failed.is_err(), std::mem::take(&mut has_waited));
-            match results.recv_timeout(PATIENCE) {
-                Ok(Ok(outcome)) => outcome.into_iter().for_each(|outcome| self.take(outcome)),
-                Ok(Err(abort)) => failed = failed.and(Err(abort)),
-                Err(RecvTimeoutError::Timeout) => has_waited = true,
-                Err(RecvTimeoutError::Disconnected) => return failed,
-            }
-        }
-    }
-
-    /// Stops the search if there is a reason.
-    fn poll(&mut self, has_error: bool, has_waited: bool) {
-        let summary = &mut self.summary;
-        summary.wall = self.started.elapsed();
-        let reasons = [
-            has_error.then_some(Stop::Error),
-            self.observer.poll(summary, has_waited),
-            (summary.about.fails_fast && summary.first().is_some()).then_some(Stop::FailFast),
-            self.budget.filter(|budget| summary.wall > *budget).map(|_| Stop::Budget),
-        ];
-        summary.stopped = summary.stopped.or(reasons.into_iter().flatten().next());
-        if summary.stopped.is_some() {
-            self.stop.store(true, Ordering::Relaxed);
-        }
-    }
-
-    /// Passes the number of seeds that will probably follow to the programs.
-    fn report_forecast(&self, started_seeds: u64) {
-        let Some(forecast) = self.forecast else { return };
-        // Any seed can be the last one of a search that stops at a failure.
-        if self.summary.about.fails_fast || self.summary.stopped.is_some() {
-            return;
-        }
-
-        let mut remaining_seeds = self.summary.wanted.saturating_sub(started_seeds);
-        if let Some(budget) = self.budget {
-            let elapsed = self.started.elapsed();
-            let affordable =
-                u128::from(started_seeds) * budget.saturating_sub(elapsed).as_micros() / elapsed.as_micros().max(1);
-            remaining_seeds = remaining_seeds.min(u64::try_from(affordable).unwrap_or(u64::MAX));
-        }
-        forecast(started_seeds, remaining_seeds);
-    }
-
-    fn take(&mut self, outcome: Outcome) {
-        self.book.write(&outcome, &self.summary, self.inputs);
-        if outcome.is_well() && self.again.binary_search(&outcome.seed).is_ok() {
-            self.summary.mended.insert(outcome.seed);
-        }
-        self.summary.count(&outcome);
-        // The other threads are in the middle of their seeds.
-        self.report_forecast(self.summary.seeds + self.jobs.saturating_sub(1));
-        self.waiting.insert(outcome.seed, outcome.failures);
-        while let Some((seed, failures)) = self.order.peek().and_then(|next| self.waiting.remove_entry(next)) {
-            self.order.next();
-            self.summary.report(seed, &failures, self.observer);
-        }
-    }
-
-    fn finish(mut self) -> (Summary, Option<Error>) {
-        for (seed, failures) in self.waiting {
-            self.summary.report(seed, &failures, self.observer);
-        }
-        let Summary { seeds, wanted, stopped, .. } = self.summary;
-        (self.summary.wall, self.summary.stopped) = (self.started.elapsed(), stopped.filter(|_| seeds < wanted));
-        self.book.finish(&self.summary);
-        (self.summary, self.book.problem)
-    }
 }

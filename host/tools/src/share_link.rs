@@ -12,14 +12,9 @@
 //! the guest. It has the first bytes of the guest's hash and of the run's digest, so raftbox can check whether the run
 //! is the same.
 //!
-//! | format | written by | difference |
-//! |---|---|---|
-//! | 1 | 0.1.0 | no hash of the scenario: its names mean the scenarios of 0.1.0; the digest includes the whole header |
-//! | 2 | 0.1.1 | the digest begins with the [identity of format 2](Header::bytes_of_format_2) |
-//! | 3 | 0.1.2 | clients follow every redirect at once |
-//! | 4 | 0.1.3 and 0.1.4 | walks interrupt no snapshots or requests |
-//! | 5 | since 0.1.5 | |
+//! `compat/formats.rs` describes the links of earlier releases.
 
+use crate::compat::formats::LinkQuirks;
 use crate::run_file::RunFile;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -193,8 +188,8 @@ impl Written {
         out.extend(digest.iter().flatten());
         cursor.map_or(0, |event| event.saturating_add(1)).pack(&mut out);
         let packed = |library: Library<'_>| pack_scenario(library, &plan.scenario);
-        if *format == 1 {
-            out.extend(RELEASES[0].texts().with(packed));
+        if let Some(release) = LinkQuirks::from_format(*format).implied_release {
+            out.extend(release.texts().with(packed));
         } else {
             out.extend_from_slice(&hash(&plan.scenario));
             let then = release::with_guest(*guest).map(|release| release.texts().with(packed));
@@ -238,12 +233,15 @@ impl Written {
             return Err(Broken::Damaged);
         }
         match format {
-            1..=FORMAT => Ok(Self { link: Self::read(today, *format, &mut Reader(rest))?, format: *format }),
+            1..=FORMAT => {
+                let link = Self::read(today, LinkQuirks::from_format(*format), &mut Reader(rest))?;
+                Ok(Self { link, format: *format })
+            }
             newer => Err(Broken::Version(*newer)),
         }
     }
 
-    fn read(today: Library<'_>, format: u8, from: &mut Reader<'_>) -> Result<ShareLink, Broken> {
+    fn read(today: Library<'_>, quirks: LinkQuirks, from: &mut Reader<'_>) -> Result<ShareLink, Broken> {
         let unknown = |what: &str| Broken::Unknown(what.into());
         let heads = |from: &mut Reader<'_>| {
             let (seed, guest) = (u64::unpack(from)?, from.take(4)?.try_into().ok()?);
@@ -253,11 +251,14 @@ impl Written {
                 _ => return None,
             };
             let cursor = u64::unpack(from)?.checked_sub(1);
-            let hash: Option<[u8; 4]> = if format == 1 { None } else { Some(from.take(4)?.try_into().ok()?) };
-            Some((seed, guest, digest, cursor, hash))
+            let version = match quirks.implied_release {
+                Some(release) => ScenarioVersion::InRelease(release),
+                None => ScenarioVersion::WithHash(from.take(4)?.try_into().ok()?),
+            };
+            Some((seed, guest, digest, cursor, version))
         };
-        let (seed, guest, digest, cursor, hash) = heads(from).ok_or_else(|| unknown("its head"))?;
-        let scenario = unpack_scenario(from, today, guest, hash)?;
+        let (seed, guest, digest, cursor, version) = heads(from).ok_or_else(|| unknown("its head"))?;
+        let scenario = unpack_scenario(from, today, guest, version)?;
         let interventions = unpack_steps(from)?;
         if !from.0.is_empty() {
             return Err(unknown("the data after its end"));
@@ -327,13 +328,20 @@ fn pack_scenario(library: Library<'_>, scenario: &Scenario) -> Vec<u8> {
     out
 }
 
-/// Reads a scenario with the built-in scenarios and profiles for which it has the hash `wanted`: those of the release
-/// with this guest, of `today`, or of any release. Without a hash, it uses those of the first release.
+/// Says which version of the built-in scenarios and profiles the names in a link mean.
+#[derive(Clone, Copy)]
+enum ScenarioVersion {
+    /// The version in which the link's scenario has this hash.
+    WithHash([u8; 4]),
+    InRelease(&'static Release),
+}
+
+/// Reads a scenario. To find a hash, it tries the release with this guest, then `today`, and then each release.
 fn unpack_scenario(
     from: &mut Reader<'_>,
     today: Library<'_>,
     guest: [u8; 4],
-    wanted: Option<[u8; 4]>,
+    version: ScenarioVersion,
 ) -> Result<Scenario, Broken> {
     let unknown = |what: &str| Broken::Unknown(what.into());
     let kind = u64::unpack(from).ok_or_else(|| unknown("its scenario"))?;
@@ -353,7 +361,10 @@ fn unpack_scenario(
         }
     };
     let released = |release: &Release| release.texts().with(read);
-    let Some(wanted) = wanted else { return released(&RELEASES[0]) };
+    let wanted = match version {
+        ScenarioVersion::WithHash(hash) => hash,
+        ScenarioVersion::InRelease(release) => return released(release),
+    };
     let fits = |scenario: &Result<Scenario, Broken>| scenario.as_ref().is_ok_and(|scenario| hash(scenario) == wanted);
     if let Some(scenario) = release::with_guest(guest).map(released).filter(fits) {
         return scenario;

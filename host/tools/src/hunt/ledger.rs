@@ -1,30 +1,33 @@
-//! The ledger of a hunt: the result of each seed as a line of JSON.
+//! The ledger of a search: a file with the result of each seed as a line of JSON.
 //!
-//! A line identifies the plan and the guests of its run, so one file can contain results of several scenarios and
-//! guests. To merge two files, append one to the other. An incomplete last line is ignored. If two lines have the same
-//! seed, the later one counts.
+//! This module names runs, and reads their earlier results. `search/ledger_writer.rs` writes the lines, and
+//! `compat/ledgers.rs` describes those of earlier releases.
 //!
-//! A hunt skips seeds that passed with the same plan and the same guests. It runs failed seeds first, even if they failed
-//! with another guest: the new guest may have fixed the bug, or may have the same bug.
+//! The *name of a run* identifies its plan without the seed, and its guests, the modules that the nodes run. Each line
+//! has that name, so one file can contain results of several scenarios and guests. To merge two files, append one to
+//! the other. An incomplete last line is ignored. If two lines have the same seed, the later one counts.
 //!
-//! A built-in scenario can change between releases, and so the hash of its plan changes. To find the results of an
-//! earlier release, raftbox computes the hash that the plan had there.
+//! A search skips seeds that passed with the same plan and the same guests. It runs failed seeds first, even if they
+//! failed with another guest: the new guest may have fixed the bug, or may have the same bug.
 //!
-//! | format | `run` in a line | written by |
-//! |---|---|---|
-//! | 1 | a hash of plan and guests together, 16 digits | 0.1.0 |
-//! | 2 | a hash of the plan, `-`, and a hash of the guests | 0.1.1 and 0.1.2. For programs: one hash of 32 digits |
-//! | 3 | the same for guests, programs and tests. A line also has counts, for `raftbox merge` | 0.1.3 |
-//! | 4 | the same. A line also has the key of the cause of each failure, and the scope. A search without a seed has a line too, and so has the end of a budget | since 0.1.4 |
+//! ```text
+//! run        seed  result   the next search of plan-new
+//! plan-old   1     failed   runs it first
+//! plan-old   2     passed   runs it, because another guest has passed
+//! plan-old   3     failed
+//! plan-new   3     passed   skips it
+//! ```
 
 use crate::scope::Scope;
-use raftbox_scenario::plan::{Header, Plan, sha256};
-use raftbox_scenario::release::RELEASES;
+use raftbox_scenario::plan::{Header, sha256};
 use raftbox_scenario::released::failures::Broken;
 use raftbox_scenario::{Library, Scenario};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
+
+/// The number of hexadecimal digits in a hash.
+const HASH_DIGITS: usize = 16;
 
 /// A line of a ledger.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,24 +63,21 @@ pub fn name_of(plan: &[u8], modules: &str) -> String {
 #[doc(hidden)]
 #[must_use]
 pub fn short_hash(bytes: &[u8]) -> String {
-    sha256(bytes)[..16].to_owned()
+    sha256(bytes)[..HASH_DIGITS].to_owned()
 }
 
-/// Returns a hash of all that a scenario expects and demands, and of the sources of its `files`. Its steps can expect facts and answers.
+/// Returns the *variant* of a run: a hash of the inputs that decide its result, and are no part of its name.
+///
+/// These are the scenario's expectations, the faults and checks that it demands, and the sources of its `files`. The
+/// steps count too, because they can expect facts and answers.
 #[doc(hidden)]
 #[must_use]
+// RENAME: variant_hash
 pub fn variant(scenario: &Scenario, demanded: &Scope) -> String {
     let files = Vec::from_iter(scenario.programs().map(|(_, program)| &program.files));
     let parts = (&scenario.expect, scenario.store().step, demanded, files);
     let bytes = serde_json::to_vec(&parts).expect("every field has a JSON form");
     short_hash(&bytes)
-}
-
-/// Returns the name of the run of a header in format 1.
-fn name_of_format_1(header: &Header) -> String {
-    let mut header = header.clone();
-    header.plan.seed = 0;
-    short_hash(&header.bytes_of_format_1())
 }
 
 impl Entry {
@@ -102,22 +102,29 @@ pub const MARK: &str = "{\"run\":\"";
 /// # Errors
 /// The number, from 1, of the first line that is not an entry.
 pub fn read(text: &str, run: &str) -> Result<BTreeMap<u64, Entry>, usize> {
-    entries(text, |name| name == run)
+    last_entries(text, |name| name == run)
 }
 
-/// Reads the lines of a ledger, each with its text. An error has the number of its line. An incomplete last line is none.
-pub(crate) fn lines<T: DeserializeOwned>(text: &str) -> impl Iterator<Item = Result<(&str, T), usize>> {
+/// Parses the lines of a ledger, and returns each with its text. An error is the number of an invalid line, from 1.
+pub(crate) fn parse_lines<T: DeserializeOwned>(text: &str) -> impl Iterator<Item = Result<(&str, T), usize>> {
     (1..).zip(text.split_inclusive('\n')).filter_map(|(number, line)| match serde_json::from_str(line) {
         Ok(entry) => Some(Ok((line, entry))),
+        // A killed process or a full disk can leave half of the last line.
         Err(_) if !line.ends_with('\n') || line.trim().is_empty() => None,
         Err(_) => Some(Err(number)),
     })
 }
 
-fn entries(text: &str, is_wanted: impl Fn(&str) -> bool) -> Result<BTreeMap<u64, Entry>, usize> {
-    let all = lines::<Entry>(text)
-        .filter(|line| line.as_ref().map_or(true, |(_, entry)| is_wanted(&entry.run) && entry.digest != NO_RUN));
-    all.map(|line| line.map(|(_, entry)| (entry.seed, entry))).collect()
+/// Returns the last result of each seed, among the runs with a wanted name.
+fn last_entries(text: &str, is_wanted_run: impl Fn(&str) -> bool) -> Result<BTreeMap<u64, Entry>, usize> {
+    let mut entries = BTreeMap::new();
+    for line in parse_lines::<Entry>(text) {
+        let (_, entry) = line?;
+        if is_wanted_run(&entry.run) && entry.digest != NO_RUN {
+            entries.insert(entry.seed, entry);
+        }
+    }
+    Ok(entries)
 }
 
 /// The earlier results of the seeds of a run.
@@ -130,40 +137,23 @@ pub struct Before {
 }
 
 /// The names that the results of a run can have in a ledger.
-struct Names {
-    /// The names of this plan with the same guests.
-    same: Vec<String>,
-    /// The starts of the names of this plan, and of the versions that it had in earlier releases, with any guests.
-    any: Vec<String>,
+pub(crate) struct RunNames {
+    /// The names of this plan with the same guests. Their passes and their failures count.
+    pub(crate) identical: Vec<String>,
+    /// The starts of the names of this plan, and of its earlier versions, with any guests. Only their failures count.
+    pub(crate) related_prefixes: Vec<String>,
 }
 
-impl Names {
+impl RunNames {
     /// Returns the names of a run that has this [`name`] in the current format.
-    fn of(name: &str) -> Self {
-        Self { same: vec![name.to_owned()], any: vec![plan_of(name).to_owned()] }
-    }
-
-    /// Returns the names of the run of a header. `today` has the built-in scenarios of this version.
-    fn of_header(header: &Header, today: Library<'_>) -> Self {
-        let mut names = Self::of(&name(header));
-        names.same.push(name_of_format_1(header));
-        for release in RELEASES {
-            let Some(scenario) = release.version_from(today, &header.plan.scenario) else { continue };
-            let own = release.guest_hashes(&scenario);
-            let then = Header { plan: Plan { scenario, ..header.plan.clone() }, ..header.clone() };
-            names.any.push(plan_of(&name(&then)).to_owned());
-            // Format 1 has the texts of the scenario and the guests in the same hash.
-            let list = if then.bytes() == header.bytes() { &mut names.same } else { &mut names.any };
-            list.push(name_of_format_1(&then));
-            names.any.extend(own.map(|guests| name_of_format_1(&Header { guests, ..then })));
-        }
-        names
+    pub(crate) fn new(name: &str) -> Self {
+        Self { identical: vec![name.to_owned()], related_prefixes: vec![plan_prefix(name).to_owned()] }
     }
 }
 
-/// Returns the part of a [`name`] that identifies the plan.
-pub(crate) fn plan_of(name: &str) -> &str {
-    name.get(..17).unwrap_or(name)
+/// Returns the part of a [`name`] that identifies the plan: the first hash, and the `-` after it.
+pub(crate) fn plan_prefix(name: &str) -> &str {
+    name.get(..=HASH_DIGITS).unwrap_or(name)
 }
 
 impl Before {
@@ -173,8 +163,9 @@ impl Before {
     /// # Errors
     /// The number, from 1, of the first line that is not an entry.
     #[doc(hidden)]
+    // RENAME: read_for_header
     pub fn of_run(text: &str, header: &Header) -> Result<Self, usize> {
-        Self::of(text, &Names::of_header(header, Library::CURRENT))
+        Self::read_for_names(text, &RunNames::in_all_releases(header, Library::CURRENT))
     }
 
     /// Reads the earlier results for the run with this name, which has the form of [`name`].
@@ -182,25 +173,21 @@ impl Before {
     /// # Errors
     /// The number, from 1, of the first line that is not an entry.
     pub fn named(text: &str, name: &str) -> Result<Self, usize> {
-        Self::of(text, &Names::of(name))
+        Self::read_for_names(text, &RunNames::new(name))
     }
 
-    /// Does the same as [`named`](Self::named) for a run of programs. Release 0.1.2 named it by a hash of the text `earlier`.
-    #[doc(hidden)]
-    pub fn of_programs(text: &str, name: &str, earlier: &str) -> Result<Self, usize> {
-        let (mut names, earlier) = (Names::of(name), sha256(earlier.as_bytes())[..32].to_owned());
-        names.same.push(earlier.clone());
-        names.any.push(earlier);
-        Self::of(text, &names)
-    }
+    pub(crate) fn read_for_names(text: &str, names: &RunNames) -> Result<Self, usize> {
+        let is_identical = |run: &str| names.identical.iter().any(|name| name == run);
+        let is_related = |run: &str| names.related_prefixes.iter().any(|prefix| run.starts_with(prefix));
+        let own_results = last_entries(text, is_identical)?;
 
-    fn of(text: &str, names: &Names) -> Result<Self, usize> {
-        let same = entries(text, |run| names.same.iter().any(|name| name == run))?;
-        let mut last = entries(text, |run| names.any.iter().any(|start| run.starts_with(start)))?;
-        last.extend(same.clone());
-        let broke = last.into_values().filter(|entry| !entry.broken.is_empty()).map(|entry| entry.seed).collect();
-        let held = same.into_values().filter(|entry| entry.broken.is_empty()).map(|entry| entry.seed).collect();
-        Ok(Self { held, broke })
+        // A result of this very run counts more than one of another guest, even if that one is later.
+        let mut all_results = last_entries(text, is_related)?;
+        all_results.extend(own_results.clone());
+
+        let passed = own_results.into_values().filter(|entry| entry.broken.is_empty());
+        let failed = all_results.into_values().filter(|entry| !entry.broken.is_empty());
+        Ok(Self { held: passed.map(|entry| entry.seed).collect(), broke: failed.map(|entry| entry.seed).collect() })
     }
 }
 
@@ -208,6 +195,8 @@ impl Before {
 mod tests {
     use super::*;
     use raftbox_scenario::Setting;
+    use raftbox_scenario::plan::Plan;
+    use raftbox_scenario::release::RELEASES;
 
     #[test]
     fn what_broke_with_another_guest_comes_first_and_what_held_is_run_again() {
@@ -252,14 +241,14 @@ mod tests {
             let text = entry(&then, 1, "1").line() + &Entry { broken, ..entry(&then, 2, "2") }.line();
             for guest in ["a", "b"] {
                 let changed = header(now.clone(), guest);
-                assert_ne!(plan_of(&name(&changed)), plan_of(&then));
-                let before = Before::of(&text, &Names::of_header(&changed, next));
+                assert_ne!(plan_prefix(&name(&changed)), plan_prefix(&then));
+                let before = Before::read_for_names(&text, &RunNames::in_all_releases(&changed, next));
                 assert_eq!(before, Ok(Before { held: [].into(), broke: vec![2] }), "{guest}");
             }
             // With other settings it is another run.
             let mut other = header(now, "a");
             other.plan.scenario.node.clear();
-            assert_eq!(Before::of(&text, &Names::of_header(&other, next)), Ok(Before::default()));
+            assert_eq!(Before::read_for_names(&text, &RunNames::in_all_releases(&other, next)), Ok(Before::default()));
         }
     }
 

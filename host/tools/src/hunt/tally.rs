@@ -1,6 +1,19 @@
-//! The counts of runs under their released names: faults by kind, actions of the cluster, and the properties that the guest reports.
+//! Counts the faults, the actions of the cluster, and the assertions in one run or in many.
+//!
+//! A run creates its [`Tally`] from its plan, passes each event to it, and concludes it at the end. A search then
+//! merges the tallies of its seeds. A ledger, the file with the result of each seed, stores them in a short form.
+//!
+//! A tally has two views of the same runs. The public maps have the counts under their released names. The *scope*
+//! also knows which faults and checks the user has asked for, and so decides whether runs without a failure pass.
+//!
+//! A map of names is too slow to update for each event. So events go to a `Counter` with plain numbers, and a *flush*
+//! moves those into the maps.
+//!
+//! A *note* is a guest's report of its state. A *property* here is an assertion in the user's own code, of a kind such
+//! as `always` or `sometimes`.
 
 use super::coverage::Coverage;
+use crate::compat;
 use crate::scope::{Absence, Counter, Item, List, Numbers, Scope, Topic};
 use raftbox_abi::note::{Body, PropertyKind};
 use raftbox_check::programs::Programs;
@@ -78,35 +91,46 @@ impl ScriptResults {
 /// The counts of one run in a ledger.
 #[derive(Default, Serialize, Deserialize)]
 #[serde(default)]
-pub(crate) struct Saved {
+pub(crate) struct StoredTally {
     faults: Counts,
     notes: u64,
-    /// The counts of [`List::Faults`] and of [`List::Actions`] in their order. Others follow with their names.
-    occurred: (Vec<u64>, Counts),
-    reached: (Vec<u64>, Counts),
+    /// The counts of [`List::Faults`].
+    occurred: PackedCounts,
+    /// The counts of [`List::Actions`].
+    reached: PackedCounts,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     properties: Vec<((String, String), [u64; 2])>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     ignored: Vec<(u32, (u64, String))>,
-    /// Since format 4.
     #[serde(skip_serializing_if = "Scope::is_empty")]
     scope: Scope,
 }
 
-impl Saved {
-    pub(crate) fn tally(self) -> Tally {
-        let named = |list: List, (numbers, others): (Vec<u64>, Counts)| {
-            list.names().map(str::to_owned).zip(numbers).chain(others).collect()
-        };
-        let (befell, reached) = (named(List::Faults, self.occurred), named(List::Actions, self.reached));
-        let (properties, ignored) = (self.properties.into_iter().collect(), self.ignored.into_iter().collect());
+/// Counts without most of their names: first those of a [`List`] in its order, and then the others by name.
+///
+/// If the list has the names `a` and `b`, then `{a: 4, b: 0, x: 1}` becomes `([4, 0], {x: 1})`.
+type PackedCounts = (Vec<u64>, Counts);
+
+fn pack_counts(list: List, counts: &Counts) -> PackedCounts {
+    let mut by_name = counts.clone();
+    // A missing name would shift all later positions, so it ends the first part.
+    let by_position = list.names().map_while(|name| by_name.remove(name)).collect();
+    (by_position, by_name)
+}
+
+fn unpack_counts(list: List, (by_position, by_name): PackedCounts) -> Counts {
+    list.names().map(str::to_owned).zip(by_position).chain(by_name).collect()
+}
+
+impl StoredTally {
+    pub(crate) fn load(self) -> Tally {
         Tally {
             drawn: self.faults,
-            befell,
-            reached,
+            befell: unpack_counts(List::Faults, self.occurred),
+            reached: unpack_counts(List::Actions, self.reached),
             notes: self.notes,
-            properties,
-            ignored,
+            properties: self.properties.into_iter().collect(),
+            ignored: self.ignored.into_iter().collect(),
             runs: 1,
             recorded: self.scope,
             ..Tally::default()
@@ -114,49 +138,72 @@ impl Saved {
     }
 }
 
-/// Adds to a count.
-fn add(counts: &mut Counts, name: &str, by: u64) {
-    match counts.get_mut(name) {
-        Some(count) => *count += by,
-        None => drop(counts.insert(name.to_owned(), by)),
+/// Adds to a count. Unlike `entry`, this allocates the name only if it is new.
+fn add_count(counts: &mut Counts, name: &str, amount: u64) {
+    if let Some(count) = counts.get_mut(name) {
+        *count += amount;
+    } else {
+        counts.insert(name.to_owned(), amount);
     }
 }
 
+fn merge_counts(counts: &mut Counts, others: &Counts) {
+    for (name, count) in others {
+        add_count(counts, name, *count);
+    }
+}
+
+/// Returns a remark for each step of the scenario that had no effect.
+fn ignored_step_remarks(scenario: &Scenario, misses: &[Miss]) -> Vec<Remark> {
+    let mut remarks = Vec::new();
+    for miss in misses.iter().filter(|miss| miss.origin == Origin::Scenario) {
+        remarks.push(Remark {
+            origin: miss.origin,
+            number: u32::try_from(miss.place + 1).expect("there are few steps"),
+            step: scenario.step[miss.place].store(),
+            why: format!("{IGNORED}{}", miss.why),
+        });
+    }
+    remarks
+}
+
 /// The start of the name under which a tally counts a rule for logs. Released JSON has that name.
-const LOG_RULE: &str = "`log.";
+const LOG_RULE_PREFIX: &str = "`log.";
 
 impl Tally {
     /// Creates the counts of a plan before its first event.
     #[doc(hidden)]
     #[must_use]
     pub fn for_plan(plan: &Plan) -> Self {
-        // Guests start with a count of 0 for each name. Programs do not: raftbox cannot see most of these events in them.
-        let zero = |list: List| {
-            if plan.scenario.has_programs() {
-                Counts::new()
-            } else {
-                list.names().map(|name| (name.to_owned(), 0)).collect()
+        let mut tally = Self::default();
+        for (name, count) in fault_schedule::count(plan) {
+            let is_possible = FaultKind::named(name).is_some_and(|kind| !plan.scenario.lacks_fault(kind));
+            if is_possible {
+                tally.drawn.insert(name.to_owned(), count);
             }
-        };
-        let is_possible =
-            |(word, _): &(&str, u64)| FaultKind::named(word).is_some_and(|kind| !plan.scenario.lacks_fault(kind));
-        let drawn =
-            fault_schedule::count(plan).into_iter().filter(is_possible).map(|(kind, count)| (kind.to_owned(), count));
-        Self { drawn: drawn.collect(), befell: zero(List::Faults), reached: zero(List::Actions), ..Self::default() }
+        }
+
+        // Guests start with a count of 0 for each name. Programs do not: raftbox cannot see most of these events
+        // in them.
+        if !plan.scenario.has_programs() {
+            let zero_counts = |list: List| list.names().map(|name| (name.to_owned(), 0)).collect();
+            tally.befell = zero_counts(List::Faults);
+            tally.reached = zero_counts(List::Actions);
+        }
+        tally
     }
 
-    /// Returns the counts of one run of a cluster, or of a test with assertions, for a ledger.
-    pub(crate) fn saved(&self) -> Option<Saved> {
-        let numbered = |list: List, counts: &Counts| {
-            let mut others = counts.clone();
-            (list.names().map_while(|name| others.remove(name)).collect(), others)
-        };
-        (self.runs == 1 || !self.properties.is_empty() || !self.recorded.is_empty()).then(|| Saved {
+    /// Returns the counts of one seed for a ledger, or `None` for a test that has counted nothing.
+    pub(crate) fn store(&self) -> Option<StoredTally> {
+        if self.runs != 1 && self.properties.is_empty() && self.recorded.is_empty() {
+            return None;
+        }
+        Some(StoredTally {
             faults: self.drawn.clone(),
             scope: self.recorded.clone(),
             notes: self.notes,
-            occurred: numbered(List::Faults, &self.befell),
-            reached: numbered(List::Actions, &self.reached),
+            occurred: pack_counts(List::Faults, &self.befell),
+            reached: pack_counts(List::Actions, &self.reached),
             properties: self.properties.clone().into_iter().collect(),
             ignored: self.ignored.clone().into_iter().collect(),
         })
@@ -168,10 +215,11 @@ impl Tally {
         self.flush();
     }
 
+    /// Adds the events since the last flush to the public maps.
     fn flush(&mut self) {
         self.counter.report_news(&mut self.flushed, |list, name, count| match list {
-            List::Faults | List::OtherFaults => add(&mut self.befell, name, count),
-            List::Actions => add(&mut self.reached, name, count),
+            List::Faults | List::OtherFaults => add_count(&mut self.befell, name, count),
+            List::Actions => add_count(&mut self.reached, name, count),
             // `count_programs` adds them.
             List::OfPrograms => {}
         });
@@ -180,14 +228,15 @@ impl Tally {
     /// Counts an event more quickly. The counts are complete only after [`finish`](Self::finish).
     #[inline]
     #[doc(hidden)]
+    // RENAME: observe_without_flush
     pub fn count(&mut self, observed: &Observed<'_>) {
         self.counter.observe(observed);
         let Some(note) = observed.note else { return };
         self.notes += 1;
         if let Body::Property { kind, value, name } = &note.body {
-            let [reports, held] = self.properties.entry((kind.word().to_owned(), name.clone())).or_default();
+            let [reports, times_true] = self.properties.entry((kind.word().to_owned(), name.clone())).or_default();
             *reports += 1;
-            *held += u64::from(*value);
+            *times_true += u64::from(*value);
         }
     }
 
@@ -200,27 +249,27 @@ impl Tally {
         }
     }
 
-    /// Completes the counts and the scope of a run.
+    /// Completes the counts and the scope of a run. `rulings` has the result of each property. A replay has no `script`.
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
         self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());
-        if rulings.iter().all(|ruling| !ruling.is_violated() || Known::accept(&plan.scenario.known, ruling)) {
+        // The properties that were off qualify a pass, so a run with a real violation does not list them.
+        let is_acceptable = |ruling: &Ruling| !ruling.is_violated() || Known::accept(&plan.scenario.known, ruling);
+        if rulings.iter().all(is_acceptable) {
             self.recorded.add_off(checkers.off(rulings));
         }
         if let Some(programs) = checkers.programs() {
             self.recorded.add_programs(plan, programs);
             self.count_programs(&plan.scenario, programs);
         }
-        let Some(script) = script else { return self.count_run(&[]) };
-        let remark = |miss: &Miss| Remark {
-            origin: miss.origin,
-            number: u32::try_from(miss.place + 1).expect("there are few steps"),
-            step: plan.scenario.step[miss.place].store(),
-            why: format!("{IGNORED}{}", miss.why),
+
+        let Some(script) = script else {
+            self.count_run(&[]);
+            return;
         };
-        self.count_run(&Vec::from_iter(
-            script.misses.iter().filter(|miss| miss.origin == Origin::Scenario).map(remark),
-        ));
+
+        // Only a live run knows which of its steps and random faults had an effect.
+        self.count_run(&ignored_step_remarks(&plan.scenario, &script.misses));
         self.counter.met = Some(script.met);
         self.recorded.add_script(plan, &script.misses, &self.counter);
         self.recorded.add_walk(&script.walked);
@@ -233,34 +282,39 @@ impl Tally {
     #[must_use]
     pub fn scope(&self) -> Scope {
         let mut scope = self.recorded.clone();
-        for ((kind, name), [reports, held]) in &self.properties {
-            let is_rule = name.starts_with(LOG_RULE) && self.recorded.total(Topic::LogRule).is_some();
-            if is_rule || kind == PropertyKind::Unreachable.word() {
+        for ((kind, name), [reports, times_true]) in &self.properties {
+            // The scope has its own items for log rules. An `unreachable` assertion should never run, so it is no gap.
+            let is_log_rule = name.starts_with(LOG_RULE_PREFIX) && self.recorded.total(Topic::LogRule).is_some();
+            if is_log_rule || kind == PropertyKind::Unreachable.word() {
                 continue;
             }
-            let (count, verb) =
-                if kind == PropertyKind::Always.word() { (reports, "never ran") } else { (held, "was never true") };
-            let why = format_args!("the assertion \"{name}\" ({kind}) {verb}");
-            scope.add(Topic::Assertion, name, Item::counted(*count).or_else(Absence::Notable, why));
+
+            // An `always` assertion is tested when it runs. The other kinds must have been true.
+            let is_invariant = kind == PropertyKind::Always.word();
+            let count = if is_invariant { *reports } else { *times_true };
+            let complaint = if is_invariant { "never ran" } else { "was never true" };
+            let why = format_args!("the assertion \"{name}\" ({kind}) {complaint}");
+            scope.add(Topic::Assertion, name, Item::counted(count).or_else(Absence::Notable, why));
         }
-        // Ledgers before format 4 have no scope.
-        for remark in self.never_happened().into_iter().filter(|_| self.recorded.is_empty()) {
-            scope.add(Topic::Step, remark, Item::counted(0).or_else(Absence::Notable, remark));
-        }
+
+        compat::ledgers::add_steps_if_scope_is_missing(self, &mut scope);
         scope
     }
 
     /// Counts what the output of programs shows. Each rule for logs is a property that must be true in some run.
     fn count_programs(&mut self, scenario: &Scenario, programs: &Programs) {
         for key in scenario.logs().unmatched().chain(scenario.progress().unmatched()) {
-            let name = (PropertyKind::Sometimes.word().to_owned(), format!("{LOG_RULE}{key}` matches a line"));
-            self.properties.insert(name, [1, u64::from(programs.has_matched(key))]);
+            let name = (PropertyKind::Sometimes.word().to_owned(), format!("{LOG_RULE_PREFIX}{key}` matches a line"));
+            let times_true = u64::from(programs.has_matched(key));
+            self.properties.insert(name, [1, times_true]);
         }
         self.properties.extend(programs.assertions().clone());
         self.reached.extend(programs.reached());
+
+        // A flush leaves out this list, so all of its counts are new.
         self.counter.report_news(&mut Numbers::default(), |list, name, count| {
             if list == List::OfPrograms {
-                add(&mut self.reached, name, count);
+                add_count(&mut self.reached, name, count);
                 self.recorded.add(Topic::Reached, name, Item::counted(count));
             }
         });
@@ -278,33 +332,37 @@ impl Tally {
         self.notes += other.notes;
         self.recorded.merge(&other.recorded);
         self.coverage.merge(&other.coverage);
-        for (counts, others) in
-            [(&mut self.drawn, &other.drawn), (&mut self.befell, &other.befell), (&mut self.reached, &other.reached)]
-        {
-            others.iter().for_each(|(name, count)| add(counts, name, *count));
-        }
+        merge_counts(&mut self.drawn, &other.drawn);
+        merge_counts(&mut self.befell, &other.befell);
+        merge_counts(&mut self.reached, &other.reached);
         self.runs += other.runs;
-        for (step, (runs, remark)) in &other.ignored {
-            let mine = self.ignored.entry(*step).or_insert_with(|| (0, remark.clone()));
-            mine.0 += runs;
+
+        for (step, (other_runs, other_remark)) in &other.ignored {
+            let (runs, remark) = self.ignored.entry(*step).or_insert_with(|| (0, other_remark.clone()));
+            *runs += other_runs;
             // Threads add their runs in any order, and the text must not depend on it.
-            if *remark < mine.1 {
-                mine.1.clone_from(remark);
+            if *other_remark < *remark {
+                remark.clone_from(other_remark);
             }
         }
-        for (property, counts) in &other.properties {
-            let mine = self.properties.entry(property.clone()).or_default();
-            (mine[0], mine[1]) = (mine[0] + counts[0], mine[1] + counts[1]);
+
+        for (property, [other_reports, other_times_true]) in &other.properties {
+            let [reports, times_true] = self.properties.entry(property.clone()).or_default();
+            *reports += other_reports;
+            *times_true += other_times_true;
         }
     }
 
     /// Returns the properties that the guest reports as reachable, and that were never true.
     #[must_use]
     pub fn never(&self) -> Vec<(&str, &str)> {
-        let wanted = [PropertyKind::Sometimes, PropertyKind::Reachable].map(PropertyKind::word);
-        let never =
-            |((kind, _), counts): &(&(String, String), &[u64; 2])| wanted.contains(&kind.as_str()) && counts[1] == 0;
-        let names = self.properties.iter().filter(never);
-        names.map(|((kind, name), _)| (kind.as_str(), name.as_str())).collect()
+        let reachable_kinds = [PropertyKind::Sometimes, PropertyKind::Reachable].map(PropertyKind::word);
+        let mut unreached = Vec::new();
+        for ((kind, name), [_, times_true]) in &self.properties {
+            if reachable_kinds.contains(&kind.as_str()) && *times_true == 0 {
+                unreached.push((kind.as_str(), name.as_str()));
+            }
+        }
+        unreached
     }
 }

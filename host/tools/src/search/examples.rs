@@ -1,4 +1,12 @@
-//! Chooses the seeds of a search that get saved, explained and shrunk.
+//! Chooses the seeds of a finished search that the command saves, explains and shrinks.
+//!
+//! Each of these needs more runs, and one bug fails many seeds. So a few examples stand for all failures with the same
+//! *cause*. The terms:
+//!
+//! - An *account* explains a violation by the events that led to it. It needs the checker's record, the [`Breach`].
+//! - A *walk* is a run of random large steps, such as "S2 wins an election".
+//! - A *wrong step* breaks a rule of Raft, such as a second vote in one term. Its *harm* is a later violation of a
+//!   guarantee, such as two leaders in that term.
 
 use super::Summary;
 use crate::hunt::DETERMINISM;
@@ -7,7 +15,6 @@ use raftbox_check::{Breach, is_step_rule};
 use raftbox_scenario::Scenario;
 use raftbox_scenario::judgement::Failure;
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 /// The most causes of a search that get an account. Each needs a run.
 const EXPLAINED_MAX: usize = 5;
@@ -17,69 +24,115 @@ const SHRUNK_EVENTS_MAX: u64 = 1_000_000;
 /// Returns the seed whose files a search writes: the first one that failed, or its only one.
 #[must_use]
 pub fn to_save(summary: &Summary) -> Option<u64> {
-    let Range { start, end } = summary.about.seeds;
-    summary.first().or((end - start == 1 && summary.stopped.is_none()).then_some(start))
+    let seeds = &summary.about.seeds;
+    let ran_single_seed = seeds.end - seeds.start == 1 && summary.stopped.is_none();
+    match summary.first() {
+        None if ran_single_seed => Some(seeds.start),
+        first_failed => first_failed,
+    }
 }
 
-/// Returns the violations that get an account, each with its seed: that of a failing seed which the user has `asked` about, and those
-/// of the first other causes in their shortest runs.
+/// Returns the violations that get an account, each with its seed.
+///
+/// The seed that the user has asked about comes first, if it failed. The shortest runs of the other causes follow.
 #[must_use]
-pub fn to_explain(summary: &Summary, asked: Option<u64>) -> Vec<(u64, &Breach)> {
-    let asked =
-        asked.and_then(|seed| Some((seed, summary.failures.get(&seed)?.iter().find(|one| one.breach.is_some())?)));
-    let shortest = summary.by_cause().into_iter().map(|cause| (cause.seed, &cause.first));
-    let others = shortest.filter(|(_, first)| asked.is_none_or(|(_, asked)| asked.cause != first.cause));
-    let all = asked.into_iter().chain(others).filter_map(|(seed, failure)| Some((seed, failure.breach.as_ref()?)));
-    all.take(EXPLAINED_MAX).collect()
+pub fn to_explain(summary: &Summary, requested_seed: Option<u64>) -> Vec<(u64, &Breach)> {
+    let mut examples = Vec::new();
+    let mut requested_cause = None;
+    if let Some(seed) = requested_seed
+        && let Some(failures) = summary.failures.get(&seed)
+        && let Some(failure) = failures.iter().find(|failure| failure.breach.is_some())
+        && let Some(breach) = &failure.breach
+    {
+        examples.push((seed, breach));
+        requested_cause = Some(&failure.cause);
+    }
+
+    for Cause { seed, first: failure, .. } in summary.by_cause() {
+        if requested_cause != Some(&failure.cause)
+            && let Some(breach) = &failure.breach
+        {
+            examples.push((*seed, breach));
+        }
+    }
+    examples.truncate(EXPLAINED_MAX);
+    examples
 }
 
 /// Returns the violations of one run that get an account: the first one of each cause.
+// RENAME: to_explain_in_run
 pub fn of_run<'a>(scenario: &Scenario, failures: &'a [Failure]) -> impl Iterator<Item = &'a Breach> + use<'a> {
-    let failures = &failures[failures.iter().take_while(|one| one.breach.is_none()).count()..];
-    Tested::of(scenario).with_own_causes(failures).filter_map(|failure| failure.breach.as_ref()).take(EXPLAINED_MAX)
+    // Later failures can count as consequences of the first one, so begin with one that can get an account.
+    let first_explainable = failures.iter().take_while(|failure| failure.breach.is_none()).count();
+    let independent_failures = Tested::of(scenario).with_own_causes(&failures[first_explainable..]);
+    independent_failures.filter_map(|failure| failure.breach.as_ref()).take(EXPLAINED_MAX)
 }
 
-/// Returns the failing walk that is shrunk without being asked for, with its property: the best example of the first cause. One bug
-/// breaks many properties, so more would repeat it.
+/// Whether the shrinker can look for a failure. It must be a violation, and a single run must show it.
+fn is_shrinkable(failure: &Failure) -> bool {
+    failure.event.is_some() && failure.property != DETERMINISM
+}
+
+/// Returns the seed and the property of the failing walk that is shrunk without being asked for.
+///
+/// That is the best example of the first cause. One bug breaks many properties, so more examples would repeat it.
 #[must_use]
+// RENAME: walk_to_shrink
 pub fn of_walks<'a>(scenario: &Scenario, summary: &'a Summary) -> Option<(u64, &'a str)> {
     if !scenario.faults.walk {
         return None;
     }
-    let mut causes = summary.by_cause().into_iter();
-    let cause = causes.find(|cause| cause.first.event.is_some() && cause.first.property != DETERMINISM)?;
+    let cause = summary.by_cause().into_iter().find(|cause| is_shrinkable(&cause.first))?;
 
-    let mut examples = earliest_harm(summary, cause).into_iter().chain([(cause.first.event?, cause.seed)]);
-    let (_, seed) = examples.find(|(events, _)| *events <= SHRUNK_EVENTS_MAX)?;
-    Some((seed, &*cause.first.property))
+    let shortest_run = Example { event: cause.first.event?, seed: cause.seed };
+    let mut best_first = earliest_harm(summary, cause).into_iter().chain([shortest_run]);
+    let example = best_first.find(|example| example.event <= SHRUNK_EVENTS_MAX)?;
+    Some((example.seed, &*cause.first.property))
 }
 
-/// If a cause is a wrong step, this returns the event and the seed of the earliest harm that has followed it in any run.
+/// A seed with the event at which it fails. Shorter runs sort first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Example {
+    event: u64,
+    seed: u64,
+}
+
+/// If a cause is a wrong step, this returns the earliest harm that has followed it in any run.
 ///
 /// The shortest run often breaks the rule where nothing can go wrong, so it does not show why the rule exists.
-fn earliest_harm(summary: &Summary, cause: &Cause) -> Option<(u64, u64)> {
+fn earliest_harm(summary: &Summary, cause: &Cause) -> Option<Example> {
     if !is_step_rule(&cause.first.property) {
         return None;
     }
-    let runs = summary.failures.iter().filter(|(_, failures)| failures[0].cause == cause.first.cause);
-    let harms = runs.flat_map(|(seed, failures)| {
-        let harms = failures.iter().filter(|failure| !is_step_rule(&failure.property));
-        harms.filter_map(|harm| Some((harm.event?, *seed)))
-    });
-    harms.min()
-}
 
-/// Returns the first seed that violates each property, with that property. Programs fail in many ways with one property, so each of
-/// their causes counts.
-#[must_use]
-pub fn to_shrink(summary: &Summary) -> Vec<(u64, &str)> {
-    let mut firsts = BTreeMap::new();
-    // Later violations of a run may follow from its first one.
-    for (seed, first) in summary.failures.iter().map(|(seed, failures)| (*seed, &failures[0])) {
-        let cause = first.exit.is_some().then_some(&first.cause);
-        if first.event.is_some() && first.property != DETERMINISM {
-            firsts.entry((&first.property, cause)).or_insert((seed, &*first.property));
+    let runs_with_cause = summary.failures.iter().filter(|(_, failures)| failures[0].cause == cause.first.cause);
+    let mut harms = Vec::new();
+    for (&seed, failures) in runs_with_cause {
+        for failure in failures {
+            if !is_step_rule(&failure.property)
+                && let Some(event) = failure.event
+            {
+                harms.push(Example { event, seed });
+            }
         }
     }
-    firsts.into_values().collect()
+    harms.into_iter().min()
+}
+
+/// Returns the first seed that violates each property, with that property.
+#[must_use]
+pub fn to_shrink(summary: &Summary) -> Vec<(u64, &str)> {
+    let mut first_seeds = BTreeMap::new();
+    for (&seed, failures) in &summary.failures {
+        // Later violations of a run may follow from its first one.
+        let failure = &failures[0];
+        if !is_shrinkable(failure) {
+            continue;
+        }
+
+        // All bad exits of programs violate one property, so each of their causes counts separately.
+        let exit_cause = if failure.exit.is_some() { Some(&failure.cause) } else { None };
+        first_seeds.entry((&failure.property, exit_cause)).or_insert((seed, &*failure.property));
+    }
+    first_seeds.into_values().collect()
 }

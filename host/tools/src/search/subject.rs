@@ -1,5 +1,13 @@
-//! The thing that a search runs, and its description.
+//! The *subject* of a search: the cluster or the test whose seeds it runs.
+//!
+//! A search knows nothing about guests, programs or tests. Each of them provides a [`Searchable`], a set of callbacks.
+//! An engine, which executes the nodes, cannot move between threads. So each thread of the search creates its own
+//! [`Worker`], and calls it for one seed after the other.
+//!
+//! [`About`] describes the search. The *ledger*, the file with the result of each seed, stores that description. So
+//! `raftbox merge` can print a report without the subject.
 
+use crate::compat::ledgers::SearchQuirks;
 use crate::hunt::causes::Tested;
 use crate::hunt::ledger::Before;
 use crate::hunt::{Outcome, judge_twice_until, judge_until};
@@ -11,18 +19,22 @@ use serde::{Deserialize, Serialize};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// Runs the seeds of one thread. It returns `None` for a seed that the user has ended.
 pub type Worker<'a> = Box<dyn FnMut(u64) -> Result<Option<Outcome>, Abort> + 'a>;
-type Start<'a> = Box<dyn Fn(bool) -> Result<Worker<'a>, Abort> + Sync + 'a>;
-type Read<'a> = Box<dyn Fn(&str) -> Result<Before, usize> + 'a>;
+
+/// Creates a worker. The argument says whether it runs each seed twice.
+type CreateWorker<'a> = Box<dyn Fn(bool) -> Result<Worker<'a>, Abort> + Sync + 'a>;
+
+/// Takes the text of a ledger. It fails with the number of an invalid line.
+type ReadLedger<'a> = Box<dyn Fn(&str) -> Result<Before, usize> + 'a>;
 
 /// The files that programs read while they run. A seed that has passed runs again if one of them changes.
 pub trait Inputs {
-    /// Returns the files and folders that they have read since the last call.
+    /// Returns the files and folders that the programs have read since the last call.
     fn take_used(&self) -> Vec<PathBuf>;
-    /// Returns the content of one.
+    /// Returns the content of a file or folder, which the ledger hashes.
     fn content(&self, path: &Path) -> Vec<u8>;
 }
 
@@ -34,46 +46,55 @@ pub struct Searchable<'a> {
     /// Its description.
     pub about: About,
     /// The name of its runs in a ledger.
+    // RENAME: run_name
     pub run: String,
     /// Reads its earlier results from a ledger, or returns the number of a wrong line.
-    pub before: Read<'a>,
-    /// Its files. Guests read none.
+    // RENAME: read_earlier_results
+    pub before: ReadLedger<'a>,
+    /// The files of the host that its programs read. Guests read none.
     pub inputs: Option<Box<dyn Inputs + 'a>>,
     /// Creates the worker of a thread, which runs each seed twice or not.
-    pub worker: Start<'a>,
+    // RENAME: create_worker
+    pub worker: CreateWorker<'a>,
     /// Receives the number of seeds that have started, and the number that will probably follow. Programs choose their compiler by it.
     pub forecast: Option<Forecast<'a>>,
     /// Describes the run of a seed.
+    // RENAME: describe_run
     pub story: Box<dyn Fn(u64) -> Result<String, Abort> + 'a>,
 }
 
 impl<'a> Searchable<'a> {
     /// Takes the outcome of its only seed from a run that the caller has made. `None` says that the user has ended that run.
+    // RENAME: reuse_outcome
     pub fn reuse(&mut self, outcome: Option<Outcome>) {
-        self.worker = Box::new(move |_| {
+        self.worker = Box::new(move |_twice| {
             let outcome = outcome.clone();
-            Ok(Box::new(move |_| Ok(outcome.clone())))
+            Ok(Box::new(move |_seed| Ok(outcome.clone())))
         });
     }
 
-    /// Returns a worker for a cluster.
+    /// Returns a worker that runs a cluster, and checks its properties. `interrupted` ends a run without a result.
     ///
     /// # Errors
-    /// If `engine` fails.
+    /// If `create_engine` fails.
+    // RENAME: cluster_worker
     pub fn judge<E: Engine<Turn> + 'a>(
-        engine: impl Fn() -> Result<Rc<E>, Abort>,
-        header: impl Fn(u64) -> Header + 'a,
+        create_engine: impl Fn() -> Result<Rc<E>, Abort>,
+        header_for_seed: impl Fn(u64) -> Header + 'a,
         twice: bool,
-        ends: &'a AtomicBool,
+        interrupted: &'a AtomicBool,
     ) -> Result<Worker<'a>, Abort> {
-        let (first, second) = (engine()?, twice.then(&engine).transpose()?);
+        let engine = create_engine()?;
+        let second_engine = if twice { Some(create_engine()?) } else { None };
+
         Ok(Box::new(move |seed| {
-            let outcome = match &second {
-                Some(second) => judge_twice_until(&[&first, second].map(Rc::clone), &header(seed), ends),
-                None => judge_until(Rc::clone(&first), &header(seed), ends),
+            let header = header_for_seed(seed);
+            let outcome = match &second_engine {
+                Some(second) => judge_twice_until(&[Rc::clone(&engine), Rc::clone(second)], &header, interrupted),
+                None => judge_until(Rc::clone(&engine), &header, interrupted),
             };
             // An interrupt aborts a running program. That abort is no error, and the seed has no result.
-            if ends.load(std::sync::atomic::Ordering::Relaxed) { Ok(None) } else { outcome }
+            if interrupted.load(Ordering::Relaxed) { Ok(None) } else { outcome }
         }))
     }
 }
@@ -128,20 +149,30 @@ pub struct About {
 }
 
 impl About {
+    /// The `shard` of a search that one machine runs alone.
+    pub(super) const UNSHARDED: (u64, u64) = (1, 1);
+
     /// Whether the passes of an earlier search with the same run count for this one.
-    pub(super) fn accepts(&self, earlier: &Self) -> bool {
-        (earlier.twice == Some(true) || self.twice != Some(true))
-            && (earlier.variant.is_none() || earlier.variant == self.variant && earlier.folder == self.folder)
+    pub(super) fn accepts_passes_of(&self, earlier: &Self) -> bool {
+        // A seed that ran once has not shown that it is deterministic.
+        if self.twice == Some(true) && earlier.twice != Some(true) {
+            return false;
+        }
+        let has_same_checks = earlier.variant == self.variant && earlier.folder == self.folder;
+        has_same_checks || SearchQuirks::from_stored(earlier).lacks_variant
     }
 
-    /// Whether a seed belongs to this shard.
+    /// Whether a seed belongs to this shard. Of the seeds `10..20`, shard 2 of 4 has 11, 15 and 19.
     #[must_use]
+    // RENAME: shard_contains
     pub fn has(&self, seed: u64) -> bool {
-        self.seeds.contains(&seed) && (seed - self.seeds.start) % self.shard.1 + 1 == self.shard.0
+        let (shard_number, shard_count) = self.shard;
+        self.seeds.contains(&seed) && (seed - self.seeds.start) % shard_count + 1 == shard_number
     }
 
     /// Returns the command that repeats a run.
     #[must_use]
+    // RENAME: reproduction_command
     pub fn command(&self, seed: u64) -> Option<String> {
         self.command.as_ref().map(|[before, after]| format!("{before}{seed}{after}"))
     }

@@ -1,7 +1,17 @@
-//! The results of all seeds of a search.
+//! The results of all seeds of a search, and the conclusion from them.
+//!
+//! A running search or a merge of ledgers fills a [`Summary`] seed by seed. The command derives its report and its exit
+//! code from it, and `Search::check` its panic message.
+//!
+//! One bug fails many seeds, so the summary groups failures by their *cause*. A failure without an event is no
+//! violation: it stands for a property that could not be decided.
+//!
+//! A search without failures is not always a pass. Its *scope* counts the faults and checks that the user has asked
+//! for. An item that never happened is a *gap*, and some gaps turn the pass into [`Conclusion::NoResult`].
 
-use super::{About, Observer, SEED, variable};
-use crate::compat::failures::store;
+use super::subject::About;
+use super::variables::{self, SEED};
+use crate::compat;
 use crate::hunt::Outcome;
 use crate::hunt::causes::{Cause, Causes};
 use crate::hunt::tally::Tally;
@@ -52,13 +62,17 @@ pub enum Conclusion {
 impl Conclusion {
     /// Concludes from the failures and the scope of some runs, and the reason why they stopped early.
     pub fn of<'a>(failures: impl IntoIterator<Item = &'a Failure>, scope: &Scope, stopped: Option<Stop>) -> Self {
-        let each =
-            failures.into_iter().map(|failure| if failure.event.is_some() { Self::Failure } else { Self::NoResult });
-        each.min().unwrap_or_else(|| match stopped {
+        let conclude = |failure: &Failure| if failure.event.is_some() { Self::Failure } else { Self::NoResult };
+        if let Some(worst) = failures.into_iter().map(conclude).min() {
+            return worst;
+        }
+
+        match stopped {
             Some(Stop::Interrupted) => Self::Interrupted,
+            // The user has asked for the budget, so the seeds beyond it are not missing.
             None | Some(Stop::Budget) if scope.earns_pass() => Self::Pass,
             _ => Self::NoResult,
-        })
+        }
     }
 }
 
@@ -74,15 +88,19 @@ pub struct Summary {
     pub failed: BTreeMap<u64, Vec<Broken>>,
     /// The numbers of faults and other events in all seeds.
     pub tally: Tally,
+    /// The description of the search.
     #[doc(hidden)]
     pub about: About,
+    /// The number of events in all seeds that ran.
     #[doc(hidden)]
     pub events: u64,
     /// The seeds that failed before and pass now.
     #[doc(hidden)]
     pub mended: BTreeSet<u64>,
+    /// The real time since the start of the search.
     #[doc(hidden)]
     pub wall: Duration,
+    /// The reason why the search stopped early, if it did.
     #[doc(hidden)]
     pub stopped: Option<Stop>,
     /// The same as `failed`, with all fields.
@@ -94,43 +112,37 @@ pub struct Summary {
 }
 
 /// The most causes that a message lists.
-const SHOWN: usize = 5;
+const LISTED_CAUSES_MAX: usize = 5;
 
 impl Summary {
     pub(crate) fn new(about: About, wanted: u64) -> Self {
         Self { causes: Causes::of(about.tested), about, wanted, ..Self::default() }
     }
 
-    /// Returns the summary of some seeds.
+    /// Returns the summary of a complete search of `seeds` seeds, of which only the failures are known.
     #[doc(hidden)]
+    // RENAME: from_failures
     pub fn of(about: About, seeds: u64, failed: impl IntoIterator<Item = (u64, Vec<Failure>)>) -> Self {
         let mut summary = Self { seeds, ..Self::new(about, seeds) };
         for (seed, failures) in BTreeMap::from_iter(failed) {
-            summary.keep(seed, &failures);
+            summary.record_failures(seed, &failures);
             summary.causes.insert(seed, &failures);
         }
         summary
     }
 
-    /// Adds the numbers and the failures of a seed.
-    pub(super) fn count(&mut self, outcome: &Outcome) {
+    /// Adds the numbers and the failures of a seed, in any order. The causes follow when the seed is reported.
+    pub(super) fn add_outcome(&mut self, outcome: &Outcome) {
         self.seeds += 1;
         self.events += outcome.events;
         self.tally.merge(&outcome.tally);
-        self.keep(outcome.seed, &outcome.failures);
+        self.record_failures(outcome.seed, &outcome.failures);
     }
 
-    fn keep(&mut self, seed: u64, failures: &[Failure]) {
+    fn record_failures(&mut self, seed: u64, failures: &[Failure]) {
         if !failures.is_empty() {
-            self.failed.insert(seed, store(failures));
+            self.failed.insert(seed, compat::failures::store(failures));
             self.failures.insert(seed, failures.to_vec());
-        }
-    }
-
-    /// Adds the causes of the next seed in order, and shows it to an observer.
-    pub(super) fn report(&mut self, seed: u64, failures: &[Failure], observer: &mut dyn Observer) {
-        if !failures.is_empty() {
-            observer.fail(seed, failures, self.causes.insert(seed, failures));
         }
     }
 
@@ -155,18 +167,24 @@ impl Summary {
         tally.merge(&self.tally);
         let mut scope = tally.scope();
         scope.merge(&self.about.scope);
-        let why = match self.stopped {
-            _ if self.is_empty_shard() => "this shard has no seed; use more seeds, or fewer shards",
-            Some(Stop::Budget) if self.seeds + self.skipped.runs == 0 => "no seed ended in time; use a larger --budget",
-            _ => return scope,
+
+        // A search without any seed has tested nothing, and must not pass.
+        let why = if self.is_empty_shard() {
+            "this shard has no seed; use more seeds, or fewer shards"
+        } else if self.stopped == Some(Stop::Budget) && self.seeds + self.skipped.runs == 0 {
+            "no seed ended in time; use a larger --budget"
+        } else {
+            return scope;
         };
         scope.add(Topic::Reached, "seeds", Item::counted(0).or_else(Absence::Certain, why));
         scope
     }
 
+    /// Whether the earlier shards have taken all seeds, as for shard 4 of a search with 3 seeds.
     fn is_empty_shard(&self) -> bool {
-        let About { seeds, shard: (index, _), .. } = &self.about;
-        self.seeds == 0 && !seeds.is_empty() && *index > seeds.end - seeds.start
+        let all_seeds = &self.about.seeds;
+        let (shard_number, _) = self.about.shard;
+        self.seeds == 0 && !all_seeds.is_empty() && shard_number > all_seeds.end - all_seeds.start
     }
 
     /// Returns how the search has ended.
@@ -188,6 +206,7 @@ impl Summary {
     /// Returns the different causes of the failures, each with its shortest run. The commonest one comes first.
     #[must_use]
     #[doc(hidden)]
+    // RENAME: causes_by_frequency
     pub fn by_cause(&self) -> Vec<&Cause> {
         // An undecided property is no violation, so it comes last however common it is.
         let mut causes = self.by_length();
@@ -198,45 +217,79 @@ impl Summary {
     /// Returns the same causes, the one with the shortest run first. JSON has them in this order.
     #[must_use]
     #[doc(hidden)]
+    // RENAME: causes_by_run_length
     pub fn by_length(&self) -> Vec<&Cause> {
         self.causes.shortest_first()
     }
 
-    /// Returns the message of a test that fails.
-    pub(crate) fn problems(&self) -> Option<String> {
-        let mut lines = Vec::from_iter(self.by_cause().first().map(|Cause { seed, .. }| {
-            format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture")
-        }));
-        // An empty shard is no failure: all searches of a test suite use the same number of shards, even those with fewer seeds.
-        lines.extend((lines.is_empty() && !self.is_well() && !self.is_empty_shard()).then(|| self.to_string()));
-        // One seed or one shard need not reach everything.
-        let is_whole = matches!(variable(SEED), Ok(None)) && self.about.shard.1 < 2;
-        for (kind, name) in self.tally.never().into_iter().filter(|_| is_whole) {
-            lines.push(format!("the guest's property {name:?} ({kind}) was never reached in {} seeds", self.seeds));
+    /// Returns the message with which a `#[test]` fails, or `None` if it passes.
+    pub(crate) fn failure_message(&self) -> Option<String> {
+        let mut lines = Vec::new();
+        if let Some(Cause { seed, .. }) = self.by_cause().first() {
+            lines.push(format!("{self}\nto reproduce it: {SEED}={seed} and the same test, with --nocapture"));
+        } else if !self.is_well() && !self.is_empty_shard() {
+            // An empty shard is no failure: all searches of a test suite use the same number of shards, even those
+            // with fewer seeds.
+            lines.push(self.to_string());
         }
-        (!lines.is_empty()).then(|| lines.join("\n"))
+
+        // One seed or one shard need not reach everything.
+        let (_, shard_count) = self.about.shard;
+        let is_whole_search = matches!(variables::read_number(SEED), Ok(None)) && shard_count < 2;
+        if is_whole_search {
+            for (kind, name) in self.tally.never() {
+                lines.push(format!("the guest's property {name:?} ({kind}) was never reached in {} seeds", self.seeds));
+            }
+        }
+
+        if lines.is_empty() { None } else { Some(lines.join("\n")) }
+    }
+
+    /// Writes the result of a search in which no seed failed, with the gaps that prevent a pass.
+    fn write_without_failures(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let result = if self.is_well() { "passed" } else { "are no pass:" };
+        write!(f, "{} seeds of {} {result}", self.seeds, self.about.name)?;
+        for gap in self.scope().gaps() {
+            if gap.prevents_pass {
+                write!(f, "\n  {gap}")?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes the shortest run of a cause: its failure, those that followed from it, and the command that repeats it.
+    fn write_cause(&self, f: &mut fmt::Formatter<'_>, cause: &Cause) -> fmt::Result {
+        let seed = cause.seed;
+        let is_consequence = |failure: &&Failure| cause.later.contains_key(failure.name()) && **failure != cause.first;
+        let consequences = self.failures[&seed].iter().filter(is_consequence);
+        for failure in std::iter::once(&cause.first).chain(consequences) {
+            write!(f, "\n  seed {seed}: {}", self.about.tested.describe(failure))?;
+        }
+
+        if let Some(command) = self.about.command(seed) {
+            write!(f, "\n    {command}")?;
+        }
+        if cause.seeds > 1 {
+            write!(f, "\n  and {} more seeds in the same way", cause.seeds - 1)?;
+        }
+        Ok(())
     }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (causes, name) = (self.by_cause(), &self.about.name);
+        let causes = self.by_cause();
         if causes.is_empty() {
-            write!(f, "{} seeds of {name} {}", self.seeds, if self.is_well() { "passed" } else { "are no pass:" })?;
-            let gaps = self.scope().gaps();
-            return gaps.iter().filter(|gap| gap.prevents_pass).try_for_each(|gap| write!(f, "\n  {gap}"));
+            return self.write_without_failures(f);
         }
-        write!(f, "{} of {} seeds of {name} failed:", self.failed.len(), self.seeds)?;
-        for Cause { seed, first, seeds, later } in causes.iter().take(SHOWN) {
-            let followed = self.failures[seed].iter().filter(|failure| later.contains_key(failure.name()));
-            for failure in std::iter::once(first).chain(followed.filter(|failure| *failure != first)) {
-                write!(f, "\n  seed {seed}: {}", self.about.tested.describe(failure))?;
-            }
-            self.about.command(*seed).map_or(Ok(()), |command| write!(f, "\n    {command}"))?;
-            if *seeds > 1 {
-                write!(f, "\n  and {} more seeds in the same way", seeds - 1)?;
-            }
+
+        write!(f, "{} of {} seeds of {} failed:", self.failed.len(), self.seeds, self.about.name)?;
+        for cause in causes.iter().take(LISTED_CAUSES_MAX) {
+            self.write_cause(f, cause)?;
         }
-        if causes.len() > SHOWN { write!(f, "\n  and {} more causes", causes.len() - SHOWN) } else { Ok(()) }
+        if causes.len() > LISTED_CAUSES_MAX {
+            write!(f, "\n  and {} more causes", causes.len() - LISTED_CAUSES_MAX)?;
+        }
+        Ok(())
     }
 }

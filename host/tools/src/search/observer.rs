@@ -1,0 +1,29 @@
+//! The interface through which the command prints the progress of a search, and stops it.
+
+use super::summary::{Stop, Summary};
+use crate::hunt::ledger::Before;
+use raftbox_scenario::judgement::Failure;
+
+/// Follows a search while it runs. All calls come from the thread that has started the search.
+pub trait Observer {
+    /// The search begins, with the results in its ledger and the number of seeds to run.
+    fn begin(&mut self, _earlier_results: &Before, _seed_count: u64) {}
+
+    /// A seed has failed. Seeds arrive in the order in which they start, however long each one runs.
+    fn fail(&mut self, seed: u64, failures: &[Failure], has_new_cause: bool);
+
+    /// Returns a reason to stop. The search asks after each seed, and when it has waited for some time.
+    fn poll(&mut self, _summary: &Summary, _has_waited: bool) -> Option<Stop> {
+        None
+    }
+}
+
+/// Adds the causes of a seed's failures to the summary, and passes the failures to the observer.
+///
+/// The caller keeps the seeds in order, so the first seed of a cause does not depend on the timing of threads.
+pub(super) fn report_failures(observer: &mut dyn Observer, summary: &mut Summary, seed: u64, failures: &[Failure]) {
+    if !failures.is_empty() {
+        let has_new_cause = summary.causes.insert(seed, failures);
+        observer.fail(seed, failures, has_new_cause);
+    }
+}
