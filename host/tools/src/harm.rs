@@ -4,7 +4,7 @@
 //! recipe can miss, but it cannot cause harm by itself.
 
 use crate::needed::Start;
-use crate::shrink::{Shrunk, Wanted, explicit};
+use crate::shrink::{Shrunk, WantedViolation, materialize_run};
 use crate::trials::{IsDropped, Runner, on_threads};
 use raftbox_abi::note::Role;
 use raftbox_check::Breach;
@@ -271,7 +271,7 @@ pub fn find<E: Engine<Turn> + 'static>(
     progress: &mut dyn FnMut(u64),
     ends: &AtomicBool,
 ) -> Result<Option<Harm>, Abort> {
-    let whole = Header { plan: explicit(engine()?, header)?, ..header.clone() };
+    let whole = Header { plan: materialize_run(engine()?, header)?, ..header.clone() };
     // The faults end with the wrong step, and the recipes get a whole fault window.
     let mut calm = whole.clone();
     let (scenario, at) = (&mut calm.plan.scenario, Span(wrong.at + 1));
@@ -290,7 +290,7 @@ pub fn find<E: Engine<Turn> + 'static>(
         scenario.faults = Faults::default();
     }
     scenario.faults.until = at;
-    let wanted = Wanted { property: Some("linearizability".into()), ..Wanted::default() };
+    let wanted = WantedViolation { property: Some("linearizability".into()), ..WantedViolation::default() };
     let start = || -> Runner<'_, Option<(Recipe, u64)>, Result<Tried, Abort>> {
         let (engine, whole, calm, wanted) = (engine(), &whole, &calm, &wanted);
         Box::new(move |recipe, is_dropped| {
@@ -305,7 +305,7 @@ pub fn find<E: Engine<Turn> + 'static>(
             header.plan.scenario.step.extend(steps);
             // The plan runs again from its start, to prove that the saved file will repeat the harm.
             let mut run = Simulation::start(engine.clone()?, &header, Keep::Nothing)?;
-            let found = wanted.run(&mut run, is_ended)?.flatten().map(|harm| Shrunk {
+            let found = wanted.run_until_found(&mut run, is_ended)?.violation().map(|harm| Shrunk {
                 plan: header.plan,
                 property: harm.property.to_string(),
                 what: harm.to_string(),

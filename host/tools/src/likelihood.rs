@@ -5,7 +5,7 @@
 //! all samples fail, and the last one before it after which few do.
 
 use crate::needed::Start;
-use crate::shrink::Wanted;
+use crate::shrink::{TrialEnd, WantedViolation};
 use crate::trials::{Runner, on_threads};
 use raftbox_check::Breach;
 use raftbox_event::draw::mix;
@@ -112,13 +112,16 @@ pub fn measure<E: Engine<Turn> + 'static>(
         forks.extend(is_wanted.then(|| Fork { events: trace.events(), at: trace.at() }));
     }
     let (last, began) = (forks.len() - 1, run.faults_began().unwrap_or_default());
-    let wanted = &Wanted { until: Some(forks[last].at + PATIENCE), ..Wanted::like(breach) };
+    let wanted = &WantedViolation { deadline: Some(forks[last].at + PATIENCE), ..WantedViolation::like(breach) };
     let start = || -> Runner<'_, (Fork, u32), Result<bool, Abort>> {
         let (engine, is_ended) = (engine(), || ends.load(Ordering::Relaxed));
         Box::new(move |(Fork { events, at }, sample), _| {
             let seed = mix(mix(header.plan.seed) ^ u64::from(sample));
             let mut run = Simulation::forked(engine.clone()?, header, events, at.saturating_sub(began), seed)?;
-            Ok(wanted.run(&mut run, &is_ended)?.unwrap_or_else(|| wanted.in_record(run.record())).is_some())
+            Ok(match wanted.run_until_found(&mut run, &is_ended)? {
+                TrialEnd::Decided(violation) => violation.is_some(),
+                TrialEnd::PastDeadline => wanted.earliest_in(run.record()).is_some(),
+            })
         })
     };
     let (mut failed, mut runs) = (BTreeMap::from([(last, SAMPLES)]), 1);

@@ -1,4 +1,8 @@
-//! Shrinking reduces a failing run, and keeps its violation.
+//! Shrinking reduces a failing run, and keeps its violation. `raftbox shrink` and `--shrink` call it.
+//!
+//! A *plan* is a scenario with a seed, and a *step* is one scripted action in it, such as a crash. A *trial* runs a
+//! changed plan. The shrinker keeps the change only if the trial violates the same property, and no later than the
+//! original run. Several threads run the next trials at once.
 //!
 //! [`shrink_until`] first replaces random faults with steps. Then it simplifies the plan:
 //!
@@ -8,20 +12,30 @@
 //! - It removes nodes and clients, and makes the network, the disks and the clocks reliable.
 //! - It replaces the random requests of clients with steps, and removes those that are not needed.
 //!
-//! A walk becomes a *row*, the explicit list of its large steps. `large` shrinks rows, and `programs` shrinks clusters of programs.
-//! If the wrong step of a row leads to harm, such as the loss of an entry, the result keeps both.
+//! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and
+//! each removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
 //!
-//! If many steps are left, it also tries each change with other seeds. Busy clients send thousands of messages, and each
-//! removed step changes the random delays of all later ones. So even a step without a use can seem necessary.
+//! A *large step* is a whole exchange, such as "S2 wins an election". A *walk* draws large steps at random. It becomes
+//! a *row*, the explicit list of them. A *wrong step* breaks a rule of Raft. If the wrong step of a row leads to
+//! *harm*, such as the loss of an entry, the result keeps both.
 //!
-//! Several threads try the next changes at once. A trial of programs ends soon after the time of the violation, unless it shows one.
+//! A *reference* is a correct guest that checks a broken one. If the reference passes the original run, it must also
+//! pass the result. Otherwise the result would show another problem.
 //!
-//! It runs the plan again after each change, and keeps a change only if the run violates the same property, and no later than the
-//! original run. A reference guest can check a broken guest. If the reference passes the original run, it must also pass the result. Otherwise
-//! the result would show another problem.
+//! | file | contents |
+//! |---|---|
+//! | `trial` | runs a plan, and looks for the violation |
+//! | `materialize`, `asked` | turn random faults and random requests into steps |
+//! | `delta_debugging` | removes the unneeded items of a list |
+//! | `simplify`, `times` | simpler settings, and simpler times |
+//! | `large`, `programs` | the changes for rows, and for clusters of programs |
+//! | `text` | writes the result as a scenario file |
+//! | `suspects` | tries only a few faults, for the account of a failure |
 
 mod asked;
+mod delta_debugging;
 mod large;
+mod materialize;
 mod programs;
 mod simplify;
 #[doc(hidden)]
@@ -30,27 +44,29 @@ mod text;
 mod times;
 mod trial;
 
+pub use delta_debugging::{minimize, without};
+pub(crate) use materialize::materialize_run;
+pub use materialize::materialized;
 pub use text::told;
+pub(crate) use trial::{TrialEnd, WantedViolation};
 
 use crate::steps::wrong_step_and_harm;
 use crate::trials::{Trials, on_threads};
-use raftbox_check::Breach;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
 use raftbox_event::{EventNumber, Micros};
+use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
-use raftbox_scenario::step::{Act, Step, When};
-use raftbox_scenario::{Faults, Scenario};
+use raftbox_scenario::step::{Step, When};
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::scheduler::{faults, swarm};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use std::iter;
-use std::ops::{ControlFlow, Range};
+use std::ops::ControlFlow;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
-pub(crate) use trial::Wanted;
-use trial::{Trial, Tried, find, runner};
+use times::{MILLISECOND, SECOND};
+use trial::{GRACE_PERIOD, Trial, TrialResult, create_runner, find_violation};
 
 /// The result of [`shrink_until`].
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -105,11 +121,11 @@ pub enum Failure {
     Aborted(#[from] Abort),
 }
 
-/// Gets the number of runs after each one, and the best result so far. The flag says whether that is new.
+/// Gets the best result so far after each trial. The flag says whether this trial has improved it.
 #[doc(hidden)]
 pub type Progress<'a> = &'a mut dyn FnMut(&Shrunk, bool);
 
-/// The engine of a thread, and the one whose guest must not violate the property.
+/// The engine of a thread, and that of the reference, if there is one.
 #[doc(hidden)]
 pub type Engines<E> = (Rc<E>, Option<Rc<E>>);
 
@@ -117,24 +133,26 @@ pub type Engines<E> = (Rc<E>, Option<Rc<E>>);
 struct Shrinker<'a, 'b, E> {
     /// The engine of this thread.
     engine: Rc<E>,
-    trials: &'a mut Trials<'b, Trial, Tried>,
+    trials: &'a mut Trials<'b, Trial, TrialResult>,
+    /// The original plan, with its guests.
     header: &'a Header,
-    wanted: Wanted,
-    has_reference: bool,
+    wanted: WantedViolation,
+    /// Whether a reference has passed the original run, and so must pass each trial.
+    reference_must_pass: bool,
+    /// The smallest failing plan so far. Each change starts from it.
     best: Shrunk,
-    /// The time of its violation.
-    at: Micros,
-    /// The time of the original violation. No result has a later one.
-    latest: Micros,
+    best_violation_at: Micros,
+    /// No result has a later violation.
+    original_violation_at: Micros,
     progress: Progress<'a>,
     /// Ends the search when it is true.
-    ends: &'a AtomicBool,
+    interrupted: &'a AtomicBool,
     /// The number of other seeds to try with each change.
     other_seeds: usize,
 }
 
 /// A result with at most this number of steps is short enough to read, so the search does not try other seeds.
-const FEW: usize = 4;
+const READABLE_STEPS_MAX: usize = 4;
 /// The number of other seeds to try with each change.
 const OTHER_SEEDS: usize = 8;
 
@@ -146,8 +164,8 @@ pub fn shrunk_header(header: &Header, plan: Plan) -> Header {
 }
 
 /// Shrinks the plan of a header, and keeps the violation of `property`. Without a property, it keeps the first
-/// violation. It calls `told` after each run, with the number of runs and the number of steps in the plan. As soon as `ends` is
-/// true, it returns the best result so far, or `None` if there is none yet.
+/// violation. It calls `report_progress` after each run, with the number of runs and the number of steps in the plan.
+/// As soon as `interrupted` is true, it returns the best result so far, or `None` if there is none yet.
 ///
 /// # Errors
 /// If the plan violates no property, or an engine failed.
@@ -156,13 +174,13 @@ pub fn shrink_until<E: Engine<Turn>>(
     reference: Option<Rc<E>>,
     header: &Header,
     property: Option<&str>,
-    told: &mut dyn FnMut(u64, usize),
-    ends: &AtomicBool,
+    report_progress: &mut dyn FnMut(u64, usize),
+    interrupted: &AtomicBool,
 ) -> Result<Option<Shrunk>, Failure> {
     let engines = (engine, reference);
-    let trials = &mut Trials::Here(runner(Ok(engines.clone()), header, ends));
-    let progress = &mut |best: &Shrunk, _| told(best.runs, best.len());
-    search(engines, trials, header, property, progress, ends)
+    let trials = &mut Trials::Here(create_runner(Ok(engines.clone()), header, interrupted));
+    let progress = &mut |best: &Shrunk, _| report_progress(best.runs, best.len());
+    shrink_with(engines, trials, header, property, progress, interrupted)
 }
 
 /// Does the same as [`shrink_until`] on several threads.
@@ -176,168 +194,159 @@ pub fn shrink_on<E: Engine<Turn> + 'static>(
     header: &Header,
     property: Option<&str>,
     progress: Progress<'_>,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Shrunk>, Failure> {
-    let start = || runner(engines(), header, ends);
-    on_threads(threads, &start, |trials| search(engines()?, trials, header, property, progress, ends))
+    let start_thread = || create_runner(engines(), header, interrupted);
+    on_threads(threads, &start_thread, |trials| {
+        shrink_with(engines()?, trials, header, property, progress, interrupted)
+    })
 }
 
-fn search<E: Engine<Turn>>(
+/// Finds the violation to keep in the original run, and then shrinks the plan.
+fn shrink_with<E: Engine<Turn>>(
     (engine, reference): Engines<E>,
-    trials: &mut Trials<'_, Trial, Tried>,
+    trials: &mut Trials<'_, Trial, TrialResult>,
     header: &Header,
     property: Option<&str>,
     progress: Progress<'_>,
-    ends: &AtomicBool,
+    interrupted: &AtomicBool,
 ) -> Result<Option<Shrunk>, Failure> {
-    let (plan, is_ended) = (&header.plan, || ends.load(Ordering::Relaxed));
-    let known = if property.is_none() { plan.scenario.known.clone() } else { Vec::new() };
-    let any = Wanted { property: property.map(str::to_owned), known, ..Wanted::default() };
-    let Some(first) = find(Rc::clone(&engine), header, &any, &is_ended)? else {
-        return if is_ended() { Ok(None) } else { Err(Failure::Nothing) };
+    let scenario = &header.plan.scenario;
+    let is_interrupted = || interrupted.load(Ordering::Relaxed);
+    let find_in_original =
+        |engine: &Rc<E>, wanted: &WantedViolation| find_violation(Rc::clone(engine), header, wanted, &is_interrupted);
+
+    // A failure that the scenario accepts as known is shrunk only if the user names its property.
+    let known = if property.is_none() { scenario.known.clone() } else { Vec::new() };
+    let requested = WantedViolation { property: property.map(str::to_owned), known, ..WantedViolation::default() };
+    let Some(violation) = find_in_original(&engine, &requested)? else {
+        return if is_interrupted() { Ok(None) } else { Err(Failure::Nothing) };
     };
-    let (mut walked, is_in_step) = walk(Rc::clone(&engine), header, first.event)?;
-    // `first` may lack its caveats, so a second run finds out whether the original keeps the property's assumptions.
-    let fair = Wanted { is_fair: true, known: any.known, ..Wanted::like(&first) };
-    let is_fair = plan.scenario.has_large_steps() && find(Rc::clone(&engine), header, &fair, &is_ended)?.is_some();
-    let mut wanted = Wanted { is_in_step, is_fair, ..fair };
-    let passes = |reference| find(reference, header, &wanted, &is_ended).map(|found| found.is_none());
-    let has_reference = reference.map_or(Ok(false), passes)?;
+    let mut walk = record_walk(Rc::clone(&engine), header, violation.event)?;
 
-    let harm = if is_in_step { harm_to_keep(Rc::clone(&engine), header, is_fair)? } else { None };
-    if let Some(harm) = &harm {
-        (walked, _) = walk(Rc::clone(&engine), header, harm.event)?;
+    // A trial must meet each condition that the original meets. `violation` may lack its caveats, so another run
+    // finds out whether the original keeps the property's assumptions.
+    let strict =
+        WantedViolation { keeps_assumptions: true, known: requested.known, ..WantedViolation::like(&violation) };
+    let keeps_assumptions = scenario.has_large_steps() && find_in_original(&engine, &strict)?.is_some();
+    let mut wanted = WantedViolation { is_within_row: walk.fails_within_row, keeps_assumptions, ..strict };
+    let reference_must_pass = match reference {
+        Some(reference) => find_in_original(&reference, &wanted)?.is_none(),
+        None => false,
+    };
+
+    // To keep the harm of a wrong step, the row must go on up to that harm.
+    let mut goal = violation;
+    if wanted.is_within_row
+        && let Some([_, harm]) = wrong_step_and_harm(Rc::clone(&engine), header)?
+        && wanted.allows_caveats_of(&harm)
+    {
+        walk = record_walk(Rc::clone(&engine), header, harm.event)?;
         wanted.harm = Some(harm.property.to_string());
+        goal = harm;
     }
-    let goal = harm.unwrap_or(first);
 
-    let has_requests = !plan.scenario.has_programs() && !plan.scenario.has_large_steps();
-    let asked = if has_requests { asked::requests(Rc::clone(&engine), header)?.len() } else { 0 };
-    let mut explicit = explicit(Rc::clone(&engine), header)?;
-    explicit.scenario.step.splice(plan.scenario.step.len()..plan.scenario.step.len(), walked);
-    let before = explicit.scenario.step.len() + asked;
-    let best =
-        Shrunk { plan: plan.clone(), property: goal.property.to_string(), what: goal.to_string(), before, runs: 0 };
-    let at = goal.at;
+    // Turn chance into steps. Those of the walk directly follow the scenario's own.
+    let has_requests = !scenario.has_programs() && !scenario.has_large_steps();
+    let request_count = if has_requests { asked::requests(Rc::clone(&engine), header)?.len() } else { 0 };
+    let mut explicit_plan = materialize_run(Rc::clone(&engine), header)?;
+    let own_step_count = scenario.step.len();
+    explicit_plan.scenario.step.splice(own_step_count..own_step_count, walk.steps);
+
+    let best = Shrunk {
+        plan: header.plan.clone(),
+        property: goal.property.to_string(),
+        what: goal.to_string(),
+        before: explicit_plan.scenario.step.len() + request_count,
+        runs: 0,
+    };
     let mut shrinker = Shrinker {
         engine,
         trials,
         header,
         wanted,
-        has_reference,
+        reference_must_pass,
         best,
-        at,
-        latest: at,
+        best_violation_at: goal.at,
+        original_violation_at: goal.at,
         progress,
-        ends,
+        interrupted,
         other_seeds: 0,
     };
-    // If the violation depends on the order of simultaneous events, the faults stay random.
-    shrinker.first_failing(&mut iter::once((0, explicit)))?;
+
+    // Even the explicit plan needs a trial. If the violation depends on the order of simultaneous events, the faults
+    // stay random.
+    shrinker.keep_first_failing(&mut iter::once(explicit_plan).enumerate())?;
     match shrinker.run() {
         // An interrupt aborts a running program. That abort is no error.
-        Err(abort) if !is_ended() => Err(abort.into()),
+        Err(abort) if !is_interrupted() => Err(abort.into()),
         _ => Ok(Some(shrinker.into_result()?)),
     }
 }
 
-/// Returns the harm of a run's wrong step, unless it needs a fault that breaks an assumption, and the wrong step does not.
-fn harm_to_keep<E: Engine<Turn>>(engine: Rc<E>, header: &Header, is_step_fair: bool) -> Result<Option<Breach>, Abort> {
-    let harm = wrong_step_and_harm(engine, header)?.map(|[_, harm]| harm);
-    Ok(harm.filter(|harm| !is_step_fair || trial::is_fair(harm)))
+/// The random large steps of a run, up to a violation.
+#[derive(Default)]
+struct RecordedWalk {
+    steps: Vec<Step>,
+    /// Whether all steps form a row, and the violation is the run's first one and happens during one of them.
+    fails_within_row: bool,
 }
 
-/// Returns the plan with all random faults and interventions as steps of its scenario. The run stays the same, unless
-/// two of these steps have the same time. The initial clocks stay as they are. The expectations are removed, because a
-/// smaller run need not meet them.
-#[must_use]
-pub fn materialized(plan: &Plan) -> Plan {
-    materialized_after(plan, 0)
-}
-
-/// Returns the random large steps of a run up to an event, and whether that event is part of a large step.
-fn walk<E: Engine<Turn>>(engine: Rc<E>, header: &Header, event: EventNumber) -> Result<(Vec<Step>, bool), Abort> {
+fn record_walk<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+    violation_event: EventNumber,
+) -> Result<RecordedWalk, Abort> {
     if !header.plan.scenario.has_large_steps() {
-        return Ok((Vec::new(), false));
+        return Ok(RecordedWalk::default());
     }
+
     let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
-    while simulation.record().trace.events() <= event.get() && simulation.step(|_| ())? {}
-    let is_reported = simulation.record().checkers.first_breach().is_some_and(|first| first.event == event);
+    while simulation.record().trace.events() <= violation_event.get() && simulation.step(|_| ())? {}
+
+    let is_first = simulation.record().checkers.first_breach().is_some_and(|first| first.event == violation_event);
     let is_row = header.plan.scenario.step.iter().all(Step::follows_at_once);
-    Ok((simulation.walked().to_vec(), is_row && is_reported && simulation.step_in_chain().is_some()))
+    let is_step_running = simulation.step_in_chain().is_some();
+    Ok(RecordedWalk { steps: simulation.walked().to_vec(), fails_within_row: is_row && is_first && is_step_running })
 }
-
-/// Does the same as [`materialized`], also if the random faults wait for their fact, or for the setup.
-pub(crate) fn explicit<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Plan, Abort> {
-    if header.plan.scenario.faults.once.is_none() && header.plan.scenario.setup_machine().is_none() {
-        return Ok(materialized(&header.plan));
-    }
-    let mut simulation = Simulation::start(engine, header, Keep::Nothing)?;
-    while simulation.faults_began().is_none() && simulation.step(|_| ())? {}
-    Ok(materialized_after(&header.plan, simulation.faults_began().unwrap_or(header.plan.scenario.duration.0)))
-}
-
-/// Does the same as [`materialized`] for random faults that began with a delay.
-fn materialized_after(plan: &Plan, delay: Micros) -> Plan {
-    let mut scenario = swarm::mix(&plan.scenario, plan.seed);
-    let clock = std::mem::take(&mut scenario.clock);
-    for mut step in faults::draw(&scenario, plan.seed) {
-        if let When::At(at) = &mut step.when {
-            at.0 += delay;
-            if delay > 0 && *at >= scenario.duration {
-                continue;
-            }
-        }
-        scenario.step.push(step);
-    }
-    scenario.step.extend(plan.interventions.iter().cloned());
-    scenario.clock = clock;
-    scenario.expect = None;
-    for step in &mut scenario.step {
-        if let Act::Request(_, ask, _) = &mut step.act {
-            ask.answer = None;
-        }
-    }
-    // The large step `replace` reads this key.
-    let unsafe_replace = scenario.faults.unsafe_replace && scenario.has_large_steps();
-    let Faults { from, until, core, sites, budget, .. } = scenario.faults;
-    // Failpoints and `admin` keep their window, which no longer waits for a fact.
-    let later = if scenario.setup.is_some() { 0 } else { delay };
-    let (from, until) = (Span(from.0 + later), Span(if until.0 == 0 { 0 } else { until.0 + later }));
-    scenario.faults = Faults { from, until, core, sites, budget, unsafe_replace, ..Faults::default() };
-    Plan { scenario, seed: plan.seed, interventions: Vec::new() }
-}
-
-/// The time after the best violation at which a trial of programs gives up.
-const PATIENCE: Micros = 2_000_000;
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
+    /// Runs all passes. Each one leaves its result in `best`.
     fn run(&mut self) -> Result<(), Abort> {
         if crate::steps::is_row(self.scenario()) {
             return self.reduce_row();
         }
-        self.end_early()?;
-        self.remove_parts()?;
-        self.simplify()?;
+
+        // Shrink the faults, while the clients stay random. An early end makes all later trials cheaper.
+        self.end_soon_after_violation()?;
+        self.remove_chunks_for_programs()?;
+        self.simplify_settings()?;
         self.reduce()?;
-        self.shorten()?;
+        self.shorten_times()?;
         self.reduce_with_other_seeds()?;
-        if self.ask()? {
-            self.remove_parts()?;
+
+        // Do the same for the requests.
+        if self.materialize_requests()? {
+            self.remove_chunks_for_programs()?;
             self.reduce()?;
-            self.shorten()?;
+            self.shorten_times()?;
             self.reduce_with_other_seeds()?;
         }
-        self.round()?;
+
+        self.round_times()?;
         // In a run of programs, a step is often needed only for its timing, which has changed.
-        if self.scenario().has_programs() { self.remove_steps(|_, _| false) } else { Ok(()) }
+        if self.scenario().has_programs() {
+            self.remove_steps()?;
+        }
+        Ok(())
     }
 
     /// Returns the best plan. A search that has kept the harm still reports the wrong step, because that is the bug.
     fn into_result(mut self) -> Result<Shrunk, Abort> {
         if self.wanted.harm.take().is_some() {
-            let header = Header { plan: self.best.plan.clone(), ..self.header.clone() };
-            if let Some(wrong_step) = find(self.engine, &header, &self.wanted, &|| false)? {
+            let header = self.best_header();
+            let never_interrupted = || false;
+            if let Some(wrong_step) = find_violation(self.engine, &header, &self.wanted, &never_interrupted)? {
                 self.best.property = wrong_step.property.to_string();
                 self.best.what = wrong_step.to_string();
             }
@@ -345,174 +354,172 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
         Ok(self.best)
     }
 
+    /// Returns the scenario of the best plan so far.
     fn scenario(&self) -> &Scenario {
         &self.best.plan.scenario
     }
 
-    /// Keeps the first plan that is valid and violates the property, while the reference does not. Returns its number. The engine has
-    /// the guests in the order of the original plan, so a plan that needs another order is not valid.
-    fn first_failing(&mut self, plans: &mut dyn Iterator<Item = (usize, Plan)>) -> Result<Option<usize>, Abort> {
-        let Self { header, trials, best, at, latest, progress, ends, has_reference, .. } = self;
-        let guests = header.plan.scenario.guests();
-        let until = header.plan.scenario.has_programs().then_some(*at + PATIENCE);
-        let wanted = Wanted { until, ..self.wanted.clone() };
-        let plans = plans.take_while(|_| !ends.load(Ordering::Relaxed));
-        let valid =
-            plans.filter(|(_, plan)| guests.starts_with(&plan.scenario.guests()) && plan.scenario.check().is_ok());
-        let all =
-            valid.map(|(number, plan)| Trial { number, plan, wanted: wanted.clone(), has_reference: *has_reference });
-        let found = trials.run(all, |(Trial { number, plan, .. }, found)| {
-            best.runs += 1;
-            let is_late = |found: &Result<Breach, Abort>| found.as_ref().is_ok_and(|violation| violation.at > *latest);
-            let found = found.transpose().filter(|found| !is_late(found)).map(|found| {
-                let violation = found?;
-                (best.plan, best.what, *at) = (plan, violation.to_string(), violation.at);
-                Ok(number)
-            });
-            progress(best, matches!(found, Some(Ok(_))));
-            found.map_or(ControlFlow::Continue(()), ControlFlow::Break)
+    fn best_header(&self) -> Header {
+        Header { plan: self.best.plan.clone(), ..self.header.clone() }
+    }
+
+    /// Runs candidates, each with the index of its change, until one shows the violation. That one becomes the best
+    /// plan, and its index is returned.
+    fn keep_first_failing(
+        &mut self,
+        candidates: &mut dyn Iterator<Item = (usize, Plan)>,
+    ) -> Result<Option<usize>, Abort> {
+        let original = &self.header.plan.scenario;
+        let is_interrupted = || self.interrupted.load(Ordering::Relaxed);
+
+        // Programs are slow, so their trials give up soon after the time of the violation.
+        let deadline = if original.has_programs() { Some(self.best_violation_at + GRACE_PERIOD) } else { None };
+        let wanted = WantedViolation { deadline, ..self.wanted.clone() };
+
+        // The engine has the guests in the order of the original plan, so a plan that needs another order cannot run.
+        let guests = original.guests();
+        let can_run = |plan: &Plan| guests.starts_with(&plan.scenario.guests()) && plan.scenario.check().is_ok();
+        let reference_must_pass = self.reference_must_pass;
+        let trials = candidates
+            .take_while(|_| !is_interrupted())
+            .filter(|(_, plan)| can_run(plan))
+            .map(|(change_index, plan)| Trial { change_index, plan, wanted: wanted.clone(), reference_must_pass });
+
+        // Results arrive in the order of the candidates, so the number of threads does not affect the choice.
+        let kept = self.trials.run(trials, |TrialResult { trial, violation }| {
+            self.best.runs += 1;
+            let decision = match violation {
+                Ok(Some(violation)) if violation.at <= self.original_violation_at => {
+                    self.best.plan = trial.plan;
+                    self.best.what = violation.to_string();
+                    self.best_violation_at = violation.at;
+                    ControlFlow::Break(Ok(trial.change_index))
+                }
+                Ok(_) => ControlFlow::Continue(()),
+                Err(abort) => ControlFlow::Break(Err(abort)),
+            };
+            let has_improved = matches!(decision, ControlFlow::Break(Ok(_)));
+            (self.progress)(&self.best, has_improved);
+            decision
         });
-        if ends.load(Ordering::Relaxed) { Ok(found.and_then(Result::ok)) } else { found.transpose() }
+
+        match kept.transpose() {
+            Err(_) if is_interrupted() => Ok(None),
+            result => result,
+        }
     }
 
-    /// Keeps the first of some numbered changes with which the plan still violates the property, and returns its number.
-    fn try_each(&mut self, count: usize, change: &dyn Fn(usize, &mut Scenario)) -> Result<Option<usize>, Abort> {
-        let (best, other_seeds) = (&self.best.plan.clone(), self.other_seeds);
-        let changed = (0..count).map(|number| {
-            let mut plan = best.clone();
-            change(number, &mut plan.scenario);
-            (number, plan)
+    /// Tries the changes `0..count`, each one alone. Keeps the first that leaves the violation, and returns its index.
+    fn try_changes(&mut self, count: usize, change: &dyn Fn(usize, &mut Scenario)) -> Result<Option<usize>, Abort> {
+        let base = self.best.plan.clone();
+        let changed_plans = (0..count).filter_map(|index| {
+            let mut plan = base.clone();
+            change(index, &mut plan.scenario);
+            // A change without an effect would always succeed, and the passes would never end.
+            if plan == base { None } else { Some((index, plan)) }
         });
-        let seeds = iter::once(best.seed).chain((0..).filter(|seed| *seed != best.seed).take(other_seeds));
-        let with_seeds =
-            |(number, plan): (usize, Plan)| seeds.clone().map(move |seed| (number, Plan { seed, ..plan.clone() }));
-        self.first_failing(&mut changed.filter(|(_, plan)| plan != best).flat_map(with_seeds))
+
+        let other_seeds = (0..).filter(|seed| *seed != base.seed).take(self.other_seeds);
+        let seeds = iter::once(base.seed).chain(other_seeds);
+        let mut candidates = changed_plans
+            .flat_map(|(index, plan)| seeds.clone().map(move |seed| (index, Plan { seed, ..plan.clone() })));
+        self.keep_first_failing(&mut candidates)
     }
 
-    /// Does the same for a change with one of some values. Returns whether it has kept one.
-    fn try_with<T: Copy>(&mut self, values: &[T], change: impl Fn(&mut Scenario, T)) -> Result<bool, Abort> {
-        Ok(self.try_each(values.len(), &|number, scenario| change(scenario, values[number]))?.is_some())
+    /// Tries one change. Returns whether it was kept.
+    fn try_change(&mut self, change: &dyn Fn(&mut Scenario)) -> Result<bool, Abort> {
+        Ok(self.try_changes(1, &|_, scenario| change(scenario))?.is_some())
     }
 
-    /// Ends the run soon after the violation, if the violation stays.
-    fn end_early(&mut self) -> Result<bool, Abort> {
-        let at = self.at;
-        self.try_with(&[1_000, 100_000, 1_000_000], |scenario, slack| {
-            let ends = Span((at + slack).next_multiple_of(1_000));
-            scenario.duration = scenario.duration.min(ends);
-            scenario.faults.from = scenario.faults.from.min(ends);
-            scenario.faults.until = scenario.faults.until.min(ends);
-            scenario.step.retain(|step| !matches!(step.when, When::At(at) if at >= ends));
+    /// Tries a change with one value after the other. Returns whether one was kept.
+    fn try_values<T: Copy>(&mut self, values: &[T], change: impl Fn(&mut Scenario, T)) -> Result<bool, Abort> {
+        Ok(self.try_changes(values.len(), &|index, scenario| change(scenario, values[index]))?.is_some())
+    }
+
+    fn end_soon_after_violation(&mut self) -> Result<bool, Abort> {
+        let violation_at = self.best_violation_at;
+        self.try_values(&[MILLISECOND, 100 * MILLISECOND, SECOND], |scenario, slack| {
+            let end = Span((violation_at + slack).next_multiple_of(MILLISECOND));
+            scenario.duration = scenario.duration.min(end);
+            scenario.faults.from = scenario.faults.from.min(end);
+            scenario.faults.until = scenario.faults.until.min(end);
+            scenario.step.retain(|step| !matches!(step.when, When::At(at) if at >= end));
         })
     }
 
-    /// Removes steps and simplifies the scenario in turn, because each can make more of the other possible.
+    /// Removes steps and simplifies the settings in turn, because each can make more of the other possible.
     fn reduce(&mut self) -> Result<(), Abort> {
         loop {
-            self.remove_steps(|_, _| false)?;
-            if !self.simplify()? {
+            self.remove_steps()?;
+            if !self.simplify_settings()? {
                 return Ok(());
             }
         }
     }
 
-    /// Removes steps, in parts that become smaller until `is_enough` says so for the number of all steps, and the length of a part.
-    fn remove_steps(&mut self, is_enough: impl Fn(usize, usize) -> bool) -> Result<(), Abort> {
-        minimize(&mut large::numbered(self.scenario()), |steps, gaps| {
-            let remove =
-                |number, scenario: &mut Scenario| scenario.step = large::renumbered(without(steps, &gaps[number]));
-            let ends = gaps.first().is_some_and(|gap| is_enough(steps.len(), gap.len()));
-            if ends { Ok(None) } else { self.try_each(gaps.len(), &remove) }
+    /// Removes steps until the violation needs each remaining one.
+    fn remove_steps(&mut self) -> Result<(), Abort> {
+        self.remove_steps_until(|_step_count, _chunk_size| false)
+    }
+
+    /// Removes steps in ever smaller chunks. `is_enough` gets the number of steps and the size of the next chunk, and
+    /// can end the pass over the chunks of that size.
+    fn remove_steps_until(&mut self, is_enough: impl Fn(usize, usize) -> bool) -> Result<(), Abort> {
+        minimize(&mut large::numbered_steps(self.scenario()), |steps, chunks| {
+            if chunks.first().is_some_and(|chunk| is_enough(steps.len(), chunk.len())) {
+                return Ok(None);
+            }
+            self.try_changes(chunks.len(), &|index, scenario| {
+                scenario.step = large::renumber(without(steps, &chunks[index]));
+            })
         })
     }
 
     /// Reduces the plan further with other seeds, if many steps are left.
     fn reduce_with_other_seeds(&mut self) -> Result<(), Abort> {
-        if self.best.len() <= FEW {
+        if self.best.len() <= READABLE_STEPS_MAX {
             return Ok(());
         }
         self.with_other_seeds(OTHER_SEEDS, Self::reduce)?;
-        self.shorten()
+        self.shorten_times()
     }
 
-    /// Runs a part of the search that tries each change with `count` more seeds.
-    fn with_other_seeds<T>(&mut self, count: usize, search: impl FnOnce(&mut Self) -> T) -> T {
+    /// Runs a pass that tries each change with `count` more seeds.
+    fn with_other_seeds<T>(&mut self, count: usize, pass: impl FnOnce(&mut Self) -> T) -> T {
         self.other_seeds = count;
-        let result = search(self);
+        let result = pass(self);
         self.other_seeds = 0;
         result
     }
 
     /// Simplifies everything except the steps, one value at a time. Returns whether anything changed.
-    fn simplify(&mut self) -> Result<bool, Abort> {
-        self.simplify_with(&simplify::changes(self.scenario()))
+    fn simplify_settings(&mut self) -> Result<bool, Abort> {
+        self.apply_simplifications(&simplify::changes(self.scenario()))
     }
 
-    fn simplify_with(&mut self, mut changes: &[simplify::Change]) -> Result<bool, Abort> {
-        let mut any = false;
-        while let Some(number) = self.try_each(changes.len(), &|number, scenario| changes[number](scenario))? {
-            (changes, any) = (&changes[number..], true);
+    /// Keeps each change that leaves the violation. Returns whether there was one.
+    fn apply_simplifications(&mut self, mut changes: &[simplify::Change]) -> Result<bool, Abort> {
+        let mut is_simpler = false;
+        while let Some(kept) = self.try_changes(changes.len(), &|index, scenario| changes[index](scenario))? {
+            // Go on with the same change, because one such as "a node less" can succeed again.
+            changes = &changes[kept..];
+            is_simpler = true;
         }
-        Ok(any)
+        Ok(is_simpler)
     }
 
-    /// Replaces random requests with steps. Returns whether the violation stays.
-    fn ask(&mut self) -> Result<bool, Abort> {
-        if self.ends.load(Ordering::Relaxed) {
+    /// Replaces random requests with steps. Returns whether that change was kept.
+    fn materialize_requests(&mut self) -> Result<bool, Abort> {
+        if self.interrupted.load(Ordering::Relaxed) {
             return Ok(false);
         }
         if self.scenario().has_programs() {
-            return self.send();
+            return self.materialize_admin_requests();
         }
-        let header = Header { plan: self.best.plan.clone(), ..self.header.clone() };
-        let explicit = asked::asked(Rc::clone(&self.engine), &header)?;
-        self.try_with(explicit.as_ref().as_slice(), Scenario::clone_from)
-    }
-}
 
-/// Returns some items without a gap.
-#[doc(hidden)]
-#[must_use]
-pub fn without<T: Clone>(items: &[T], gap: &Range<usize>) -> Vec<T> {
-    [&items[..gap.start], &items[gap.end..]].concat()
-}
-
-/// Removes items, first many at a time and then one by one, until every item is needed. `first` gets the items and some gaps. It returns
-/// the number of the first gap [without] which the failure stays.
-#[doc(hidden)]
-pub fn minimize<T: Clone, E>(
-    items: &mut Vec<T>,
-    mut first: impl FnMut(&[T], &[Range<usize>]) -> Result<Option<usize>, E>,
-) -> Result<(), E> {
-    let mut chunk = items.len().div_ceil(2);
-    while chunk > 0 {
-        let gaps = Vec::from_iter((1..=items.len()).rev().step_by(chunk).map(|end| end.saturating_sub(chunk)..end));
-        let (mut gaps, before) = (gaps.as_slice(), items.len());
-        while let Some(number) = first(items, gaps)? {
-            items.drain(gaps[number].clone());
-            gaps = &gaps[number + 1..];
-        }
-        if chunk > 1 || items.len() == before {
-            chunk /= 2;
-        }
-    }
-    Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    #[test]
-    fn only_the_needed_items_stay() {
-        for needed in [&[][..], &[0], &[999], &[3, 500, 501]] {
-            let (mut items, mut runs): (Vec<u32>, _) = ((0..1000).collect(), 0);
-            let fails = |list: &[u32], gaps: &[std::ops::Range<usize>]| {
-                Ok::<_, ()>(gaps.iter().position(|gap| {
-                    runs += 1;
-                    needed.iter().all(|item| super::without(list, gap).contains(item))
-                }))
-            };
-            super::minimize(&mut items, fails).unwrap();
-            assert!(items == needed && runs < 100, "{items:?} after {runs} runs");
+        match asked::scenario_with_requests(Rc::clone(&self.engine), &self.best_header())? {
+            Some(explicit) => self.try_change(&|scenario| scenario.clone_from(&explicit)),
+            None => Ok(false),
         }
     }
 }

@@ -19,7 +19,10 @@ const MOST: usize = 64;
 /// Returns the scenario of a header with a step for each random request, and without random requests. Each step has the
 /// time and the first node of its request. Returns `None` if there are no random requests, or too many. It also returns
 /// `None` if steps send requests already, because the run does not show which requests are random.
-pub(super) fn asked<E: Engine<Turn>>(engine: Rc<E>, header: &Header) -> Result<Option<Scenario>, Abort> {
+pub(super) fn scenario_with_requests<E: Engine<Turn>>(
+    engine: Rc<E>,
+    header: &Header,
+) -> Result<Option<Scenario>, Abort> {
     let scenario = &header.plan.scenario;
     let asks = |step: &Step| matches!(&step.act, Act::Request(_, ask, _) if !ask.key.is_empty());
     if scenario.clients.operations == 1 || scenario.step.iter().any(asks) {

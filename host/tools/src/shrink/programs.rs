@@ -1,7 +1,7 @@
 //! The changes that only a cluster of programs needs. Its runs are slow, and each removed fault changes the timing of all that follows.
 
 use super::Shrinker;
-use super::times::in_time;
+use super::times::sort_steps_by_time;
 use raftbox_event::trace::Keep;
 use raftbox_event::units::Span;
 use raftbox_event::{Effect, Event, Micros, is_client};
@@ -62,7 +62,7 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     fn watch(&self, plan: Plan, until: Micros, mut look: impl FnMut(&Observed<'_>)) -> Result<Simulation<E>, Abort> {
         let header = Header { plan, ..self.header.clone() };
         let mut simulation = Simulation::start(Rc::clone(&self.engine), &header, Keep::Nothing)?;
-        while !self.ends.load(Ordering::Relaxed)
+        while !self.interrupted.load(Ordering::Relaxed)
             && simulation.record().trace.at() <= until
             && simulation.step(&mut look)?
         {}
@@ -73,42 +73,48 @@ impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     fn remove_idle(&mut self) -> Result<(), Abort> {
         let steps =
             without_idle(&self.scenario().step, self.watch(self.best.plan.clone(), Micros::MAX, |_| ())?.misses());
-        self.try_each(1, &|_, scenario| scenario.step.clone_from(&steps)).map(drop)
+        self.try_change(&|scenario| scenario.step.clone_from(&steps)).map(drop)
     }
 
     /// Removes large parts of the steps, with several seeds for each. Any removal can hide a race, so trying each step alone gains little.
-    pub(super) fn remove_parts(&mut self) -> Result<(), Abort> {
-        let mut before = usize::MAX;
+    pub(super) fn remove_chunks_for_programs(&mut self) -> Result<(), Abort> {
+        if !self.scenario().has_programs() {
+            return Ok(());
+        }
+
         // The steps are sorted by time first, so that the result is readable even if the user interrupts the search.
-        self.try_each(self.scenario().has_programs().into(), &|_, scenario| in_time(scenario))?;
-        while self.scenario().has_programs() && (MANY + 1..before).contains(&self.best.len()) {
+        self.try_change(&sort_steps_by_time)?;
+
+        // Repeat while many steps are left, and the last round has removed some.
+        let mut before = usize::MAX;
+        while (MANY + 1..before).contains(&self.best.len()) {
             self.remove_idle()?;
             before = self.best.len();
             self.with_other_seeds(OTHER_SEEDS, |this| {
-                this.remove_steps(|steps, part| part < before / PARTS || steps <= MANY)
+                this.remove_steps_until(|steps, part| part < before / PARTS || steps <= MANY)
             })?;
         }
         Ok(())
     }
 
     /// Replaces `admin` with a step for each request before the violation. Returns whether the violation stays.
-    pub(super) fn send(&mut self) -> Result<bool, Abort> {
+    pub(super) fn materialize_admin_requests(&mut self) -> Result<bool, Abort> {
         if !can_send(self.scenario()) {
             return Ok(false);
         }
         let (mut plan, mut steps) = (self.best.plan.clone(), Vec::new());
         plan.scenario.operator.get_or_insert_default();
-        self.watch(plan, self.at, |observed| steps.extend(sent(observed)))?;
+        self.watch(plan, self.best_violation_at, |observed| steps.extend(sent(observed)))?;
         if steps.len() > REQUESTS_MAX {
             return Ok(false);
         }
-        let use_steps = |_, scenario: &mut Scenario| {
+        let use_steps = |scenario: &mut Scenario| {
             scenario.client.iter_mut().for_each(|client| client.admin.clear());
             scenario.operator.get_or_insert_default();
             scenario.step.extend(steps.iter().cloned());
-            in_time(scenario);
+            sort_steps_by_time(scenario);
         };
-        Ok(self.with_other_seeds(super::OTHER_SEEDS, |this| this.try_each(1, &use_steps))?.is_some())
+        self.with_other_seeds(super::OTHER_SEEDS, |this| this.try_change(&use_steps))
     }
 }
 

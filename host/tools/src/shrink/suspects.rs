@@ -1,81 +1,100 @@
-//! Tries the last faults of the server that a failure points to, in a few runs.
+//! Finds out in a few runs which faults a failure needs, for its *account*: the explanation that the command prints.
 //!
-//! Any change of a run can make a rare failure disappear. So a fault counts as needed only if the failure disappears without it, and
-//! stays when it comes a little later.
+//! Shrinking needs hundreds of runs. This module tries only the *suspects*, the last faults of the server that the
+//! failure points to.
+//!
+//! Any change of a run can make a rare failure disappear. So each suspect also gets a control run, in which it only
+//! comes a little later:
+//!
+//! | without the fault | with the fault 1 ms later | the fault is |
+//! |---|---|---|
+//! | fails | not tried | harmless |
+//! | passes | fails | needed |
+//! | passes | passes | unknown |
 
-use super::trial::{Wanted, find};
-use super::{PATIENCE, explicit};
+use super::materialize::materialize_run;
+use super::trial::{GRACE_PERIOD, WantedViolation, find_violation};
 use crate::needed::Start;
 use crate::trials::{Runner, on_threads};
 use raftbox_check::Breach;
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId, names};
-
 use raftbox_scenario::Scenario;
 use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, Damage, Step, Target, When};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::world::turn::Turn;
-
 use std::ops::ControlFlow;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-/// The most faults that are tried. `EVENTS_MAX` limits the events of all those runs together, counted up to the violation.
+/// The most faults that are tried.
 const SUSPECTS_MAX: u64 = 3;
+/// The most events of all runs together, each counted up to the violation.
 const EVENTS_MAX: u64 = 1_000_000;
-/// The delay of a fault in its second run.
-const DELAY: Micros = 1_000;
-/// A fault that targets the leader is a suspect only if a line of the account follows within this time.
-const NEAR: Micros = 100_000;
+const RUNS_PER_SUSPECT: u64 = 2;
+/// The delay of a fault in its control run.
+const CONTROL_DELAY: Micros = 1_000;
+/// A fault counts as part of the account if a line of that follows within this time.
+const ACCOUNT_WINDOW: Micros = 100_000;
 
-/// The place of a failure, by its account.
+/// The server and the times that the account of a failure points to.
 #[derive(Clone, Debug)]
+// RENAME: FailureSite
 pub struct Scene {
-    /// The server of the wrong step.
+    /// The server that has made the wrong step.
     pub node: NodeId,
     /// The time of that step.
     pub at: Micros,
     /// The times of the account's lines.
+    // RENAME: line_times
     pub shown: Vec<Micros>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Effect {
+enum Relevance {
     Needed,
     Harmless,
-    /// The failure disappears with any change of it.
+    /// The failure disappears with any change of the fault.
     Unknown,
 }
 
-/// The faults that were tried, each in words.
 #[derive(Clone, Debug)]
-pub struct Tried {
-    faults: Vec<(String, Effect)>,
+struct TriedFault {
+    description: String,
+    relevance: Relevance,
 }
 
-impl Tried {
-    /// Returns the row `needed` of an account. Without a clear result, it recommends the command that shrinks the failure.
+/// The results of the faults that were tried.
+#[derive(Clone, Debug)]
+pub struct SuspectReport {
+    /// The likeliest suspect comes first.
+    faults: Vec<TriedFault>,
+}
+
+impl SuspectReport {
+    /// Returns the row `needed` of an account. Without a clear result, it recommends the command that shrinks.
     #[must_use]
+    // RENAME: describe
     pub fn words(&self, shrink_command: &str) -> String {
-        let those = |wanted| {
-            let all = Vec::from_iter(
-                self.faults.iter().rev().filter(|(_, is)| *is == wanted).map(|(words, _)| words.as_str()),
-            );
-            (!all.is_empty()).then(|| names(all))
+        let needed = self.descriptions(Relevance::Needed);
+        if !needed.is_empty() {
+            let pronoun = if needed.len() == 1 { "it" } else { "any one" };
+            let needed = names(needed);
+            return format!("{needed} (the failure disappears without {pronoun}, and stays if that comes 1 ms later)");
+        }
+
+        let unknown = self.descriptions(Relevance::Unknown);
+        let finding = if unknown.is_empty() {
+            format!("the failure stays without {}", names(self.descriptions(Relevance::Harmless)))
+        } else {
+            format!("even a delay of 1 ms for {} hides the failure", names(unknown))
         };
-        let text = match [Effect::Needed, Effect::Unknown, Effect::Harmless].map(those) {
-            [Some(needed), ..] => {
-                let it = if self.faults.iter().filter(|(_, is)| *is == Effect::Needed).count() == 1 {
-                    "it"
-                } else {
-                    "any one"
-                };
-                return format!("{needed} (the failure disappears without {it}, and stays if that comes 1 ms later)");
-            }
-            [None, Some(unknown), _] => format!("even a delay of 1 ms for {unknown} hides the failure"),
-            [None, None, harmless] => format!("the failure stays without {}", harmless.unwrap_or_default()),
-        };
-        format!("not known: {text}; `{shrink_command}` tries all faults")
+        format!("not known: {finding}; `{shrink_command}` tries all faults")
+    }
+
+    fn descriptions(&self, relevance: Relevance) -> Vec<&str> {
+        let faults = self.faults.iter().rev().filter(|fault| fault.relevance == relevance);
+        faults.map(|fault| fault.description.as_str()).collect()
     }
 }
 
@@ -91,81 +110,124 @@ fn is_fault(act: &Act) -> bool {
     }
 }
 
-/// Returns the times and the places of the suspect steps: first those that the account shows, and of those the latest.
-fn suspects(scenario: &Scenario, scene: &Scene) -> Vec<(Micros, usize)> {
-    let (mut all, mut time) = (Vec::new(), Some(0));
-    for (place, Step { when, act }) in scenario.step.iter().enumerate() {
-        time = match when {
+/// A step that may have caused the failure. The greatest is the likeliest: one in the account, and then the latest.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Suspect {
+    is_in_account: bool,
+    at: Micros,
+    step_index: usize,
+}
+
+impl Suspect {
+    fn removed_from(self, plan: &Plan) -> Plan {
+        let mut plan = plan.clone();
+        plan.scenario.step.remove(self.step_index);
+        plan
+    }
+
+    fn delayed_in(self, plan: &Plan) -> Plan {
+        let mut plan = plan.clone();
+        if let When::At(time) | When::Then(time) = &mut plan.scenario.step[self.step_index].when {
+            time.0 += CONTROL_DELAY;
+        }
+        plan
+    }
+
+    /// Whether both of its runs have a valid scenario.
+    fn can_be_tried(self, plan: &Plan) -> bool {
+        self.removed_from(plan).scenario.check().is_ok() && self.delayed_in(plan).scenario.check().is_ok()
+    }
+
+    fn judge(self, plan: &Plan, still_fails: impl Fn(Plan) -> Result<bool, Abort>) -> Result<TriedFault, Abort> {
+        let relevance = if still_fails(self.removed_from(plan))? {
+            Relevance::Harmless
+        } else if still_fails(self.delayed_in(plan))? {
+            Relevance::Needed
+        } else {
+            Relevance::Unknown
+        };
+        let description = format!("{} at {}", plan.scenario.step[self.step_index].sentence(), seconds(self.at));
+        Ok(TriedFault { description, relevance })
+    }
+}
+
+/// Returns the suspects, the likeliest first.
+fn find_suspects(scenario: &Scenario, site: &Scene) -> Vec<Suspect> {
+    let mut suspects = Vec::new();
+    let mut step_time = Some(0);
+    for (step_index, Step { when, act }) in scenario.step.iter().enumerate() {
+        // If a step waits for something in the run, its time is unknown, and so is that of a step that follows it.
+        step_time = match when {
             When::At(at) => Some(at.0),
-            When::Then(delay) => time.map(|time| time + delay.0),
+            When::Then(delay) => step_time.map(|previous| previous + delay.0),
             When::After(_) | When::Once(_) => None,
         };
-        let Some(at) = time.filter(|at| *at <= scene.at) else { continue };
-        let is_shown = scene.shown.iter().any(|line| (at..=at + NEAR).contains(line));
-        let is_hit = act.target() == Some(Target::Node(scene.node)) || act.target() == Some(Target::Leader) && is_shown;
-        if is_hit && is_fault(act) || scenario.has_programs() && act.operated().contains(&scene.node) {
-            all.push((is_shown, at, place));
+        let Some(at) = step_time.filter(|at| *at <= site.at) else { continue };
+
+        let is_in_account = site.shown.iter().any(|line_at| (at..=at + ACCOUNT_WINDOW).contains(line_at));
+        let hits_server = match act.target() {
+            Some(Target::Node(node)) => node == site.node,
+            // The plan does not say which server was the leader.
+            Some(Target::Leader) => is_in_account,
+            _ => false,
+        };
+        let is_operator_task = scenario.has_programs() && act.operated().contains(&site.node);
+        if (hits_server && is_fault(act)) || is_operator_task {
+            suspects.push(Suspect { is_in_account, at, step_index });
         }
     }
-    all.sort_unstable();
-    all.into_iter().rev().map(|(_, at, place)| (at, place)).collect()
+
+    suspects.sort_unstable();
+    suspects.reverse();
+    suspects
 }
 
-/// Returns a plan without a step, and one in which it comes later.
-fn variants(plan: &Plan, place: usize) -> [Plan; 2] {
-    let (mut without, mut later) = (plan.clone(), plan.clone());
-    without.scenario.step.remove(place);
-    if let When::At(time) | When::Then(time) = &mut later.scenario.step[place].when {
-        time.0 += DELAY;
-    }
-    [without, later]
-}
-
-/// Tries the suspect faults of a failure. Returns `None` if there are none, if the run is too long, or if `ends` became true.
+/// Tries the suspect faults of a failure. Returns `None` if there are none, if the run is too long or has large steps,
+/// or if `interrupted` became true.
 ///
 /// # Errors
 /// If an engine failed.
 pub fn try_out<E: Engine<Turn> + 'static>(
     threads: usize,
-    engine: Start<'_, E>,
+    create_engine: Start<'_, E>,
     header: &Header,
-    (breach, scene): (&Breach, &Scene),
-    ends: &AtomicBool,
-) -> Result<Option<Tried>, Abort> {
-    let count = SUSPECTS_MAX.min(EVENTS_MAX / (2 * breach.event.get() + 1));
-    if count == 0 || header.plan.scenario.has_large_steps() {
+    (breach, site): (&Breach, &Scene),
+    interrupted: &AtomicBool,
+) -> Result<Option<SuspectReport>, Abort> {
+    let events_per_suspect = RUNS_PER_SUSPECT * breach.event.get() + 1;
+    let affordable = usize::try_from(SUSPECTS_MAX.min(EVENTS_MAX / events_per_suspect)).expect("there are few");
+    if affordable == 0 || header.plan.scenario.has_large_steps() {
         return Ok(None);
     }
-    let plan = &explicit(engine()?, header)?;
-    let is_valid = |(_, place): &(_, usize)| variants(plan, *place).iter().all(|plan| plan.scenario.check().is_ok());
-    let places = suspects(&plan.scenario, scene).into_iter().filter(is_valid);
-    let places = Vec::from_iter(places.zip(0..count).map(|(place, _)| place));
-    let (wanted, is_ended) =
-        (&Wanted { until: Some(breach.at + PATIENCE), ..Wanted::like(breach) }, &|| ends.load(Ordering::Relaxed));
-    let start = || -> Runner<'_, (Micros, usize), Result<(String, Effect), Abort>> {
-        let engine = engine();
-        Box::new(move |(at, place), _| {
-            let fails = |plan| {
-                find(engine.clone()?, &Header { plan, ..header.clone() }, wanted, is_ended).map(|found| found.is_some())
-            };
-            let [without, later] = variants(plan, place);
-            let effect = if fails(without)? {
-                Effect::Harmless
-            } else if fails(later)? {
-                Effect::Needed
-            } else {
-                Effect::Unknown
-            };
-            Ok((format!("{} at {}", plan.scenario.step[place].sentence(), seconds(at)), effect))
-        })
+
+    // A random fault must be a step before it can be removed or delayed.
+    let plan = &materialize_run(create_engine()?, header)?;
+    let candidates = find_suspects(&plan.scenario, site).into_iter();
+    let suspects = Vec::from_iter(candidates.filter(|suspect| suspect.can_be_tried(plan)).take(affordable));
+
+    let wanted = &WantedViolation { deadline: Some(breach.at + GRACE_PERIOD), ..WantedViolation::like(breach) };
+    let is_interrupted = &|| interrupted.load(Ordering::Relaxed);
+    let start_thread = || -> Runner<'_, Suspect, Result<TriedFault, Abort>> {
+        let engine = create_engine();
+        let still_fails = move |plan| {
+            let header = Header { plan, ..header.clone() };
+            Ok(find_violation(engine.clone()?, &header, wanted, is_interrupted)?.is_some())
+        };
+        Box::new(move |suspect, _| suspect.judge(plan, &still_fails))
     };
-    let mut tried = Vec::new();
-    on_threads(threads.min(places.len()), &start, |trials| {
-        trials.run(places.iter().copied(), |result| {
-            tried.push(result);
+
+    let mut results = Vec::new();
+    on_threads(threads.min(suspects.len()), &start_thread, |trials| {
+        trials.run(suspects.iter().copied(), |result| {
+            results.push(result);
             ControlFlow::<()>::Continue(())
         })
     });
-    let tried: Vec<_> = tried.into_iter().collect::<Result<_, _>>()?;
-    Ok((!tried.is_empty() && !is_ended()).then_some(Tried { faults: tried }))
+    let faults: Vec<TriedFault> = results.into_iter().collect::<Result<_, _>>()?;
+
+    // An interrupted run looks like one that has passed.
+    if faults.is_empty() || is_interrupted() {
+        return Ok(None);
+    }
+    Ok(Some(SuspectReport { faults }))
 }

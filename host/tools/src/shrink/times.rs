@@ -8,8 +8,8 @@ use raftbox_sim::world::turn::Turn;
 
 use super::Shrinker;
 
-const MILLISECOND: u64 = 1_000;
-const SECOND: u64 = 1_000_000;
+pub(super) const MILLISECOND: u64 = 1_000;
+pub(super) const SECOND: u64 = 1_000_000;
 
 /// Returns the time of a step, if it has one.
 fn time(step: &mut Step) -> Option<&mut Span> {
@@ -26,7 +26,7 @@ fn times(scenario: &Scenario) -> Option<Vec<u64>> {
 }
 
 /// Sorts steps by their time. A step that waits for the one before it stays behind that.
-pub(super) fn in_time(scenario: &mut Scenario) {
+pub(super) fn sort_steps_by_time(scenario: &mut Scenario) {
     let mut chains = Vec::from_iter(scenario.step.chunk_by(|_, next| next.when.follows()));
     chains.sort_by_key(|chain| if let When::At(at) = chain[0].when { at.0 } else { 0 });
     scenario.step = chains.concat();
@@ -48,25 +48,25 @@ fn round(step: &mut Step, unit: u64) {
 
 impl<E: Engine<Turn>> Shrinker<'_, '_, E> {
     /// Shortens the scenario as long as the violation stays.
-    pub(super) fn shorten(&mut self) -> Result<(), Abort> {
-        self.try_each(1, &|_, scenario| in_time(scenario))?;
-        self.try_with(&[SECOND / 10, SECOND / 2, SECOND, 2 * SECOND, 5 * SECOND], earlier)?;
+    pub(super) fn shorten_times(&mut self) -> Result<(), Abort> {
+        self.try_change(&sort_steps_by_time)?;
+        self.try_values(&[SECOND / 10, SECOND / 2, SECOND, 2 * SECOND, 5 * SECOND], earlier)?;
         // The time after the last step is the least important.
         let last = times(self.scenario()).and_then(|times| times.into_iter().max()).unwrap_or(0);
         let end = |scenario: &mut Scenario, slack: u64| {
             scenario.duration = scenario.duration.min(Span((last + slack).next_multiple_of(slack)));
         };
-        self.try_with(&[MILLISECOND, SECOND / 10, SECOND, 5 * SECOND], end).map(drop)
+        self.try_values(&[MILLISECOND, SECOND / 10, SECOND, 5 * SECOND], end).map(drop)
     }
 
     /// Rounds the times of all steps together, or of each step on its own.
-    pub(super) fn round(&mut self) -> Result<(), Abort> {
+    pub(super) fn round_times(&mut self) -> Result<(), Abort> {
         let units = [SECOND, SECOND / 10, SECOND / 100, MILLISECOND];
-        if self.try_with(&units, |scenario, unit| scenario.step.iter_mut().for_each(|step| round(step, unit)))? {
+        if self.try_values(&units, |scenario, unit| scenario.step.iter_mut().for_each(|step| round(step, unit)))? {
             return Ok(());
         }
         for number in 0..self.best.len() {
-            self.try_with(&units, |scenario, unit| round(&mut scenario.step[number], unit))?;
+            self.try_values(&units, |scenario, unit| round(&mut scenario.step[number], unit))?;
         }
         Ok(())
     }
