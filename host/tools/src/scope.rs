@@ -1,10 +1,22 @@
 //! The scope of a result: what was asked for, what happened, what was judged, and what was excused or left out.
 //!
-//! Each run has a scope, and that of a search is their sum. All reports and the exit code derive from this value.
+//! A run without a violation proves little if its faults never happened. So each run counts them in a [`Scope`], and
+//! the scope of a search is the sum of those. All reports and the exit code derive from it and from the failures.
 //!
-//! An item with a count of 0 never happened, and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. It cannot in a
-//! search of `ENOUGH_SEEDS` or more seeds, or in one without any fault. The code that adds an item only names the reason
-//! for its [`Absence`], and [`Scope::gaps`] applies this rule.
+//! A scope consists of [`Item`]s, each with a [`Topic`], a name and a count. An item with a count of 0 never happened,
+//! and is a [`Gap`]. A gap prevents a pass unless bad luck can explain it. Bad luck explains nothing in a search of
+//! `ENOUGH_SEEDS` or more seeds, and no missing fault in a search without any fault. The code that adds an item only
+//! names the meaning of its [`Absence`], and [`Scope::gaps`] applies this rule:
+//!
+//! ```text
+//! fault   count  absence                         in 5 seeds   in 20 seeds
+//! crash   12                                     fine         fine
+//! pause   0      Rare: no seed drew it           warning      no pass
+//! clog    0      Certain: it always lasts 0 s    no pass      no pass
+//! ```
+//!
+//! An *excuse* is a failure that does not count, such as the exit of a server after an injected disk error. A *ledger*
+//! is the file with the result of each seed. It stores their scopes, so the serialised names must stay.
 //!
 //! | file | adds |
 //! |---|---|
@@ -53,7 +65,8 @@ pub enum Topic {
     Reached,
     /// The tests that ran.
     Test,
-    /// A ground for excuses. It counts the excused failures. `why` is the flag that turns the excuse off; empty means `excuses = false`.
+    /// A ground for excuses. It counts the excused failures. `why` is the flag that turns the excuse off; empty means
+    /// `excuses = false`.
     Excused,
     /// A part of the input that did not run. Each run leaves out the same parts, so their counts do not add up.
     LeftOut,
@@ -61,7 +74,8 @@ pub enum Topic {
     Loop,
     /// A property that a run could not judge. `why` names the missing note or key.
     Off,
-    /// A test whose Raft nodes have broken a rule. Its count is always 0, so that it is reported as a gap with a warning.
+    /// A test whose Raft nodes have broken a rule. Its count is always 0, so that it is reported as a gap with a
+    /// warning.
     Raft,
     /// A failure that the file accepts, with its reason. It counts the runs that had it.
     Known,
@@ -74,7 +88,8 @@ pub enum Topic {
 /// The name of the item that counts tests.
 pub const TESTS: &str = "tests";
 
-/// The meaning of an item that never happened. If runs differ, the variant that is declared last counts, with its message.
+/// The meaning of an item that never happened. If runs differ, the variant that is declared last counts, with its
+/// message.
 ///
 /// Ledgers and packs store these names.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -119,14 +134,17 @@ pub struct Item {
 #[serde(untagged)]
 enum StoredItem {
     Count(u64),
+    /// The fields of an [`Item`], in their order.
     Whole(u64, Absence, String, Option<u64>),
 }
 
 impl From<Item> for StoredItem {
     fn from(item: Item) -> Self {
-        match item == Item::counted(item.count) {
-            true => Self::Count(item.count),
-            false => Self::Whole(item.count, item.absence, item.why, item.seed),
+        let has_only_count = item == Item::counted(item.count);
+        if has_only_count {
+            Self::Count(item.count)
+        } else {
+            Self::Whole(item.count, item.absence, item.why, item.seed)
         }
     }
 }
@@ -141,7 +159,7 @@ impl From<StoredItem> for Item {
 }
 
 impl Item {
-    /// Creates an optional item.
+    /// Creates an item that is only counted. A count of 0 is no gap.
     #[must_use]
     pub fn counted(count: u64) -> Self {
         Self { count, ..Self::default() }
@@ -149,8 +167,13 @@ impl Item {
 
     /// Sets the meaning of a count of 0, with a sentence that says what to change.
     #[must_use]
+    // RENAME: if_absent
     pub fn or_else(self, absence: Absence, why: impl fmt::Display) -> Self {
-        if self.count > 0 || absence == Absence::Normal { self } else { Self { absence, ..self.because(why) } }
+        // Only a gap needs the sentence, so all other items stay short in a ledger.
+        if self.count > 0 || absence == Absence::Normal {
+            return self;
+        }
+        Self { absence, ..self.because(why) }
     }
 
     /// Sets the reason.
@@ -159,12 +182,16 @@ impl Item {
         Self { why: why.to_string(), ..self }
     }
 
-    /// Adds the same item of other runs. Threads add their runs in any order, so the result must not depend on the order.
+    /// Adds the same item of other runs. Threads add their runs in any order, so the result must not depend on the
+    /// order.
     fn merge(&mut self, other: &Self, topic: Topic) {
         self.count = if topic == Topic::LeftOut { self.count.max(other.count) } else { self.count + other.count };
         self.seed = self.seed.into_iter().chain(other.seed).min();
+
+        // The worse absence wins. The text only breaks a tie.
         if (other.absence, &other.why) > (self.absence, &self.why) {
-            (self.absence, self.why) = (other.absence, other.why.clone());
+            self.absence = other.absence;
+            self.why.clone_from(&other.why);
         }
     }
 }
@@ -172,9 +199,9 @@ impl Item {
 /// A thing that was asked for, and never happened.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Gap {
-    /// Its kind.
+    /// The kind of the item.
     pub topic: Topic,
-    /// Its name.
+    /// The name of the item, such as `crash`.
     pub name: String,
     #[serde(skip)]
     absence: Absence,
@@ -191,7 +218,8 @@ impl Gap {
         matches!(self.topic, Topic::Loop | Topic::Raft)
     }
 
-    /// Whether a search reports it even if all seeds have failed. A failure ends its run early, so other gaps then say little.
+    /// Whether a search reports it even if all seeds have failed. A failure ends its run early, so other gaps then say
+    /// little.
     #[must_use]
     pub fn outlasts_failures(&self) -> bool {
         self.is_observation() || self.topic == Topic::Assertion
@@ -200,8 +228,10 @@ impl Gap {
     /// Whether the report of a single run needs it. That report has its own lines for properties and for ignored steps.
     #[must_use]
     pub fn concerns_one_run(&self) -> bool {
+        if self.prevents_pass {
+            return true;
+        }
         match self.topic {
-            _ if self.prevents_pass => true,
             Topic::Fault | Topic::Rate | Topic::Reached => self.absence > Absence::Notable,
             Topic::Step => self.absence == Absence::Missed,
             _ => false,
@@ -237,15 +267,17 @@ impl Scope {
     /// Adds an item, or adds to the one with this name.
     pub fn add(&mut self, topic: Topic, name: &str, item: Item) {
         let items = self.items.entry(topic).or_default();
-        match items.get_mut(name) {
-            Some(known) => known.merge(&item, topic),
-            None => drop(items.insert(name.to_owned(), item)),
+        if let Some(existing) = items.get_mut(name) {
+            existing.merge(&item, topic);
+        } else {
+            items.insert(name.to_owned(), item);
         }
     }
 
     /// Removes an item that the user no longer asks for.
     pub fn remove(&mut self, topic: Topic, name: &str) {
         self.items.entry(topic).or_default().remove(name);
+        // An empty topic would have a total of 0, as if something was asked for and never happened.
         self.items.retain(|_, items| !items.is_empty());
     }
 
@@ -257,7 +289,9 @@ impl Scope {
         if other.no_faults > self.no_faults {
             self.no_faults.clone_from(&other.no_faults);
         }
-        other.all().for_each(|(topic, name, item)| self.add(topic, name, item.clone()));
+        for (topic, name, item) in other.all_items() {
+            self.add(topic, name, item.clone());
+        }
     }
 
     /// Whether it has no item.
@@ -266,16 +300,17 @@ impl Scope {
         self.items.is_empty()
     }
 
-    fn all(&self) -> impl Iterator<Item = (Topic, &str, &Item)> {
+    fn all_items(&self) -> impl Iterator<Item = (Topic, &str, &Item)> {
         self.items.keys().flat_map(|topic| self.of(*topic).map(|(name, item)| (*topic, name, item)))
     }
 
     /// Returns the items of a kind, sorted by name.
+    // RENAME: items
     pub fn of(&self, topic: Topic) -> impl Iterator<Item = (&str, &Item)> {
         self.items.get(&topic).into_iter().flatten().map(|(name, item)| (name.as_str(), item))
     }
 
-    /// Returns the sum of their counts, if there are any items.
+    /// Returns the sum of the counts of a kind. `None` means that it has no items, and 0 that none of them happened.
     #[must_use]
     pub fn total(&self, topic: Topic) -> Option<u64> {
         self.items.get(&topic).map(|items| items.values().map(|item| item.count).sum())
@@ -283,11 +318,12 @@ impl Scope {
 
     /// Whether any fault has had an effect: a random one, a rate or a step.
     fn has_any_fault(&self) -> bool {
-        self.has_scripted_fault || self.total(Topic::Fault) > Some(0) || self.total(Topic::Rate) > Some(0)
+        let has_happened = |topic| self.total(topic).is_some_and(|count| count > 0);
+        self.has_scripted_fault || has_happened(Topic::Fault) || has_happened(Topic::Rate)
     }
 
     /// Weighs a thing that never happened. No other code decides whether a gap prevents a pass.
-    fn gap(&self, topic: Topic, name: &str, absence: Absence, why: &str) -> Option<Gap> {
+    fn weigh_gap(&self, topic: Topic, name: &str, absence: Absence, why: &str) -> Option<Gap> {
         let tested_nothing = matches!(topic, Topic::Fault | Topic::Rate | Topic::Step) && !self.has_any_fault();
         let prevents_pass = match absence {
             Absence::Normal => return None,
@@ -302,22 +338,24 @@ impl Scope {
     #[must_use]
     pub fn gaps(&self) -> Vec<Gap> {
         let mut gaps = Vec::new();
-        for (topic, name, item) in self.all() {
+        for (topic, name, item) in self.all_items() {
             // An empty shard has no run, and the seeds in an old ledger have no scope.
             let is_unknown = self.runs == 0 && matches!(topic, Topic::Fault | Topic::Rate);
-            // A checker that lacked nothing is no gap: for example, a run need not change its members.
+            // A checker that was on, and had nothing to examine, is no gap. For example, members need not change.
             let was_idle = topic == Topic::Property && self.examined.has(name);
             if item.count == 0 && !is_unknown && !was_idle {
-                gaps.extend(self.gap(topic, name, item.absence, &item.why));
+                gaps.extend(self.weigh_gap(topic, name, item.absence, &item.why));
             }
         }
+
+        // If no random fault happened at all, one gap stands for those of the single kinds, except for worse ones.
         if self.total(Topic::Fault) == Some(0)
             && let Some((absence, why)) = &self.no_faults
-            && let Some(all) = self.gap(Topic::Fault, "faults", *absence, why)
+            && let Some(overall) = self.weigh_gap(Topic::Fault, "faults", *absence, why)
         {
-            // This gap stands for those of the single kinds, unless one of them is worse.
-            gaps.retain(|gap| gap.topic != Topic::Fault || gap.prevents_pass && !all.prevents_pass);
-            gaps.insert(0, all);
+            let is_worse = |gap: &Gap| gap.prevents_pass && !overall.prevents_pass;
+            gaps.retain(|gap| gap.topic != Topic::Fault || is_worse(gap));
+            gaps.insert(0, overall);
         }
         gaps
     }

@@ -21,10 +21,10 @@ impl Scope {
     /// Returns its exceptions other than excuses, and these of its gaps.
     #[must_use]
     pub fn limits(&self, warnings: &[Gap]) -> Vec<Limit> {
-        let mut limits = Vec::from_iter(self.builds_and_known().map(Limit::whole));
-        limits.extend(self.left_out().map(Limit::whole));
+        let mut limits = Vec::from_iter(self.build_and_known_lines().map(Limit::whole));
+        limits.extend(self.left_out_lines().map(Limit::whole));
 
-        if let Some(sentence) = self.off_line() {
+        if let Some(sentence) = self.unjudged_line() {
             let properties = Vec::from_iter(self.off().map(|(property, _)| property));
             let names = Some(format!("not judged: {}", properties.join(", ")));
             limits.push(Limit { sentences: vec![sentence], names });

@@ -1,4 +1,11 @@
-//! The part of a scope that the events of a run show: the judged properties, and the excuses.
+//! Adds the checks of a finished run to its scope: the judged properties, the excuses, and the output of programs.
+//!
+//! The *scope* counts what a run has really tested, and `Tally::conclude` fills it. Each item states the meaning of a
+//! count of 0, its [`Absence`], with a remedy for the user. That matters only if no seed of a search has the item.
+//! `Normal` is silent, and `Notable` warns. `Rare` and `Missed` prevent a pass in a large search, and `Certain` always.
+//!
+//! *Programs* are ordinary servers. raftbox learns their roles and terms from *log rules*, such as `log.leader`:
+//! patterns for the lines that they print. A rule that never matches would turn its properties off unnoticed.
 
 use super::{Absence, Item, Scope, Topic};
 use raftbox_check::programs::{LOG_RULES, Programs};
@@ -17,60 +24,77 @@ use raftbox_scenario::{Admin, Program, Scenario};
 
 const SNAPSHOTS: &str = "snapshots installed";
 /// The actions of programs that no key asks for.
-const UNASKED: [&str; 3] = ["changes of leader", SNAPSHOTS, WATCH_REQUEST];
+const OPTIONAL_ACTIONS: [&str; 3] = ["changes of leader", SNAPSHOTS, WATCH_REQUEST];
 
-/// Returns what it means if a property is never judged. Programs have only the properties that their file or their output turns on.
-fn absence(scenario: &Scenario, property: &str) -> Absence {
+/// Returns what it means if a property is never judged. Programs have only the properties that their file or their
+/// output turns on.
+fn absence_of_property(scenario: &Scenario, property: &str) -> Absence {
     let is_scripted = scenario.expect.is_some() || !scenario.step.is_empty();
     match (scenario.has_programs(), property) {
         (true, LINEARIZABILITY) => Absence::Certain,
         (true, _) if scenario.nodes > 1 => Absence::Missed,
+        // A scripted scenario can be about something else than the requests of clients.
         (false, LINEARIZABILITY) if !is_scripted => Absence::Missed,
         _ => Absence::Normal,
     }
 }
 
 impl Scope {
-    /// Returns the scope of one run with these results.
+    /// Returns the scope of one run, from the result of each property and the failures that were excused.
     #[must_use]
-    pub fn of_run(Plan { scenario, seed, .. }: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
-        let (mut scope, mut rulings) = (Self { runs: 1, ..Self::default() }, Vec::from_iter(rulings));
-        for known in &scenario.known {
-            let occurs = rulings.iter().filter_map(|ruling| ruling.breach()).any(|breach| known.is(breach));
-            let item = Item { seed: occurs.then_some(*seed), ..Item::counted(occurs.into()) };
+    // RENAME: from_rulings
+    pub fn of_run(plan: &Plan, rulings: &[Ruling], excuses: &[Excuse]) -> Self {
+        let mut scope = Self { runs: 1, ..Self::default() };
+        let once_in_this_seed = || Item { seed: Some(plan.seed), ..Item::counted(1) };
+
+        // A failure that the file accepts is listed even if it does not occur, because it may have been fixed.
+        for known in &plan.scenario.known {
+            let occurs = rulings.iter().filter_map(Ruling::breach).any(|breach| known.is(breach));
+            let item = if occurs { once_in_this_seed() } else { Item::counted(0) };
             scope.add(Topic::Known, &known.to_string(), item.because(&known.reason));
         }
-        // Each failure of a program has a ruling of its own.
-        rulings.dedup_by_key(|ruling| ruling.property);
-        // These two properties only report lines and replies that raftbox cannot parse, so they do not count as judged.
-        rulings.retain(|ruling| ![LOG_RULES, REPLIES].contains(&ruling.property));
-        for ruling @ Ruling { property, .. } in rulings {
-            let remedy = "check the client and the rules for logs, or use a longer `for`";
-            let mut item = Item::counted(ruling.is_judged().into());
-            match ruling.inconclusive() {
-                Some(why) => {
-                    item = item.or_else(
-                        absence(scenario, property),
-                        format_args!("{property} was never judged: {why}; {remedy}"),
-                    );
-                }
-                None => scope.examined.add_ruling(ruling),
-            }
-            scope.add(Topic::Property, property, item);
-        }
+
+        scope.add_properties(&plan.scenario, rulings);
         for excuse in excuses {
-            scope.add(Topic::Excused, &excuse.ground.to_string(), Item { seed: Some(*seed), ..Item::counted(1) });
+            scope.add(Topic::Excused, &excuse.ground.to_string(), once_in_this_seed());
         }
         scope
     }
 
+    /// Adds whether each property was judged, and on what evidence.
+    fn add_properties(&mut self, scenario: &Scenario, rulings: &[Ruling]) {
+        let mut rulings = Vec::from_iter(rulings);
+        // Each failure of a program has a ruling of its own, but the property counts once.
+        rulings.dedup_by_key(|ruling| ruling.property);
+        // These two properties only report lines and replies that raftbox cannot parse, so they do not count as judged.
+        rulings.retain(|ruling| ![LOG_RULES, REPLIES].contains(&ruling.property));
+
+        for ruling in rulings {
+            let property = ruling.property;
+            let mut item = Item::counted(ruling.is_judged().into());
+            if let Some(reason) = ruling.inconclusive() {
+                let remedy = "check the client and the rules for logs, or use a longer `for`";
+                let why = format_args!("{property} was never judged: {reason}; {remedy}");
+                item = item.or_else(absence_of_property(scenario, property), why);
+            } else {
+                self.examined.add_ruling(ruling);
+            }
+            self.add(Topic::Property, property, item);
+        }
+    }
+
     /// Adds the properties that are off, each with the note or the key that switches it on.
-    pub fn add_off(&mut self, off: Vec<(&str, String)>) {
-        off.into_iter().for_each(|(property, needs)| self.add(Topic::Off, property, Item::counted(1).because(needs)));
+    // RENAME: add_disabled_properties
+    pub fn add_off(&mut self, properties: Vec<(&str, String)>) {
+        for (property, remedy) in properties {
+            self.add(Topic::Off, property, Item::counted(1).because(remedy));
+        }
     }
 
     /// Returns the properties that no run could judge, each with the note or the key that switches it on.
+    // RENAME: disabled_properties
     pub fn off(&self) -> impl Iterator<Item = (&str, &str)> {
+        // A property can be off in one seed, and judged in another.
         let is_judged = |property| self.of(Topic::Property).any(|(name, item)| name == property && item.count > 0);
         self.of(Topic::Off).filter(move |(name, _)| !is_judged(*name)).map(|(name, item)| (name, item.why.as_str()))
     }
@@ -86,46 +110,80 @@ impl Scope {
     }
 
     /// Adds the warning about a loop that never waits. `switch` has the flags that end its pauses.
-    pub fn add_loop(&mut self, place: &str, switch: &str) {
+    pub fn add_loop(&mut self, location: &str, switch: &str) {
         let why = format_args!(
-            "the loop at {} keeps the processor busy, so raftbox pauses it for the time of its work. {switch} turns the pauses off, but then a loop that waits may never end",
-            printable(place)
+            "the loop at {} keeps the processor busy, so raftbox pauses it for the time of its work. \
+             {switch} turns the pauses off, but then a loop that waits may never end",
+            printable(location)
         );
-        self.add(Topic::Loop, place, Item::counted(0).or_else(Absence::Notable, why));
+        self.add(Topic::Loop, location, Item::counted(0).or_else(Absence::Notable, why));
     }
 
-    /// Adds the requests of `admin` that the run has not sent.
-    fn add_unsent(&mut self, scenario: &Scenario, seed: u64, programs: &Programs) {
-        let mixed = std::cell::LazyCell::new(|| mix(scenario, seed));
-        for (_, Program { admin, .. }) in scenario.programs() {
-            for one in admin {
-                let name = Admin::name(&one.request, admin.iter().map(|other| other.request.as_str()));
-                if programs.reached().contains_key(&name) {
-                    continue;
+    /// Adds the items that only a cluster of programs has. `programs` is the checker that has read their output.
+    pub fn add_programs(&mut self, plan: &Plan, programs: &Programs) {
+        let scenario = &plan.scenario;
+        self.add_log_rules(scenario, programs);
+        self.add_rules_for_facts(scenario, programs);
+        self.add_skipped_checks(scenario, programs);
+        self.add_unsent_admin_requests(plan, programs);
+        for location in programs.loops() {
+            self.add_loop(location, "--set loop_pause=0s");
+        }
+        self.add_actions(scenario, programs);
+    }
+
+    /// Adds whether each log rule has matched a line.
+    fn add_log_rules(&mut self, scenario: &Scenario, programs: &Programs) {
+        for (key, rule, has_matched) in programs.rule_matches() {
+            let absence = match key {
+                // Properties depend on these rules, so each must match.
+                "term" | APPLIED => Absence::Certain,
+                // For this one, a match in one program is enough: another program may never lead.
+                "leader" if !programs.has_matched(key) => Absence::Certain,
+                "follower" if scenario.nodes == 1 => Absence::Normal,
+                _ => Absence::Rare,
+            };
+            let why = format_args!("`log.{key}` matches no line; compare {rule:?} with the lines that --events prints");
+            let item = Item::counted(has_matched.into()).or_else(absence, why);
+            self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
+        }
+    }
+
+    /// Requires the log rules that the scenario's *facts* depend on: the conditions that it expects or waits for.
+    ///
+    /// Without a matching line, a fact would only compare zeros.
+    fn add_rules_for_facts(&mut self, scenario: &Scenario, programs: &Programs) {
+        let [has_roles, has_terms] = programs.knows_roles_and_terms();
+        let has_matched = |wanted| programs.rule_matches().any(|(key, _, has_matched)| key == wanted && has_matched);
+        let expected_facts = scenario.expect.iter().flat_map(|expect| &expect.facts);
+        let facts_in_steps = scenario.step.iter().flat_map(Step::facts);
+
+        for fact in expected_facts.chain(facts_in_steps).chain(&scenario.faults.once) {
+            let mut require = |name: &str, is_known: bool, rule: &str| {
+                let why = format_args!("the fact \"{fact}\" needs {name}, and no line shows any; add or check {rule}");
+                self.add(Topic::LogRule, name, Item::counted(is_known.into()).or_else(Absence::Certain, why));
+            };
+
+            for quantity in fact.quantities() {
+                match quantity {
+                    Quantity::Node(OfNode::Commit, _) => {
+                        require("commits", has_matched("commit") || programs.has_commit_facts(), "`log.commit`");
+                    }
+                    Quantity::Node(OfNode::Term, _) if has_matched("term") => {}
+                    Quantity::Node(OfNode::Term, _) | Quantity::Winner(_) => {
+                        require("terms", has_terms, "`log.leader` with {term}");
+                    }
+                    // raftbox knows these without any rule.
+                    Quantity::Lines(_) | Quantity::Node(OfNode::Membership, _) => {}
+                    _ if fact.is_about_running() => {}
+                    _ => require("roles", has_roles, "`log.leader`"),
                 }
-                let is_drawn = mixed.programs().any(|(_, mixed)| mixed.admin.contains(one));
-                let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
-                let absence = if is_drawn { Absence::Missed } else { Absence::Normal };
-                self.add(Topic::Reached, &name, Item::counted(0).or_else(absence, why));
             }
         }
     }
 
-    /// Adds the rules for logs, and the operations and requests of clients.
-    pub fn add_programs(&mut self, Plan { scenario, seed, .. }: &Plan, programs: &Programs) {
-        for (key, rule, has_matched) in programs.rule_matches() {
-            // Properties depend on these three rules, so each must match. For `leader`, one program is enough: another may never lead.
-            let is_needed = matches!(key, "term" | APPLIED) || key == "leader" && !programs.has_matched(key);
-            let why = format_args!("`log.{key}` matches no line; compare {rule:?} with the lines that --events prints");
-            let absence = match key {
-                _ if is_needed => Absence::Certain,
-                "follower" if scenario.nodes == 1 => Absence::Normal,
-                _ => Absence::Rare,
-            };
-            let item = Item::counted(has_matched.into()).or_else(absence, why);
-            self.add(Topic::LogRule, &format!("{key}: {rule}"), item);
-        }
-        self.add_facts(scenario, programs);
+    /// Adds the parts that the checkers have left out. They do not prevent a pass, but reports name them.
+    fn add_skipped_checks(&mut self, scenario: &Scenario, programs: &Programs) {
         if scenario.has_stale_reads() {
             self.add(Topic::LeftOut, "the age of reads", Item::counted(1).because("the file has `stale_reads = true`"));
         }
@@ -140,29 +198,57 @@ impl Scope {
             let why = format_args!("{}; if the servers are Raft, add `log.leader`, and this fails", breach.sentence);
             self.add(Topic::LeftOut, "liveness during a fault", Item::counted(1).because(why));
         }
-        if let all @ [(node, group), ..] = &programs.absent_replicas()[..] {
+
+        // Some servers did not have to catch up. Each item counts them, and names the first one as an example.
+        let absent_replicas = programs.absent_replicas();
+        if let Some((node, group)) = absent_replicas.first() {
             let why = format!("S{node} applied nothing in the group {}, so it counts as no member", printable(group));
-            self.add(Topic::LeftOut, "replicas without a line", Item::counted(all.len() as u64).because(why));
+            let item = Item::counted(absent_replicas.len() as u64).because(why);
+            self.add(Topic::LeftOut, "replicas without a line", item);
         }
         let unjudged = programs.unjudged_members();
         if let Some(node) = unjudged.iter().next() {
             let why = format_args!("the place of S{node} was unknown until late, so it did not have to catch up");
             self.add(Topic::LeftOut, "changing members", Item::counted(unjudged.len().into()).because(why));
         }
-        self.add_unsent(scenario, *seed, programs);
-        programs.loops().for_each(|place| self.add_loop(place, "--set loop_pause=0s"));
+    }
+
+    /// Adds the requests in the key `admin` that the run has not sent.
+    fn add_unsent_admin_requests(&mut self, plan: &Plan, programs: &Programs) {
+        let scenario_of_seed = std::cell::LazyCell::new(|| mix(&plan.scenario, plan.seed));
+        for (_, Program { admin: entries, .. }) in plan.scenario.programs() {
+            for entry in entries {
+                let name = Admin::name(&entry.request, entries.iter().map(|other| other.request.as_str()));
+                let was_sent = programs.reached().contains_key(&name);
+                if was_sent {
+                    continue;
+                }
+
+                // Each seed draws its own mix of faults, which can leave out this request on purpose.
+                let is_drawn = scenario_of_seed.programs().any(|(_, program)| program.admin.contains(entry));
+                let absence = if is_drawn { Absence::Missed } else { Absence::Normal };
+                let why = format_args!("`admin` never sent {name}; use a shorter `every`, or a longer `for`");
+                self.add(Topic::Reached, &name, Item::counted(0).or_else(absence, why));
+            }
+        }
+    }
+
+    /// Adds the successful operations of clients, and the actions of the cluster, such as changes of leader.
+    fn add_actions(&mut self, scenario: &Scenario, programs: &Programs) {
         let has_built_in_client = scenario.built_in_clients().next().is_some();
-        // A server with a rule for `leader` and none for `snapshot` uses no known library, and may have no snapshots at all.
         let has_rule = |wanted| programs.rule_matches().any(|(key, ..)| key == wanted);
-        let may_install = scenario.nodes > 1 && (has_rule("snapshot") || !has_rule("leader"));
-        for (name, count) in
-            programs.reached().into_iter().filter(|(name, count)| name != SNAPSHOTS || *count > 0 || may_install)
-        {
-            let item = if has_built_in_client && !UNASKED.contains(&name.as_str()) {
-                let why = format_args!(
-                    "{name} never succeeded; check that request in [client] against its replies in --events"
-                );
-                Item::counted(count).or_else(Absence::Missed, why)
+        // A server with a rule for `leader` and none for `snapshot` uses no known library, and may have no snapshots.
+        let expects_snapshots = scenario.nodes > 1 && (has_rule("snapshot") || !has_rule("leader"));
+
+        for (name, count) in programs.reached() {
+            if name == SNAPSHOTS && count == 0 && !expects_snapshots {
+                continue;
+            }
+
+            let is_configured_request = has_built_in_client && !OPTIONAL_ACTIONS.contains(&name.as_str());
+            let item = if is_configured_request {
+                let remedy = "check that request in [client] against its replies in --events";
+                Item::counted(count).or_else(Absence::Missed, format_args!("{name} never succeeded; {remedy}"))
             } else {
                 let needs_rule = name == SNAPSHOTS && !has_rule("snapshot");
                 let hint =
@@ -170,31 +256,6 @@ impl Scope {
                 Item::counted(count).or_else(Absence::Notable, format_args!("no seed has reached {name}{hint}"))
             };
             self.add(Topic::Reached, &name, item);
-        }
-    }
-
-    /// Requires the log rules that the scenario's facts depend on. Without a matching line, a fact would only compare zeros.
-    fn add_facts(&mut self, scenario: &Scenario, programs: &Programs) {
-        let [has_roles, has_terms] = programs.knows_roles_and_terms();
-        let has = |wanted| programs.rule_matches().any(|(key, _, has_matched)| key == wanted && has_matched);
-        let expected = scenario.expect.iter().flat_map(|expect| &expect.facts);
-        for fact in expected.chain(scenario.step.iter().flat_map(Step::facts)).chain(&scenario.faults.once) {
-            for quantity in fact.quantities() {
-                let (name, is_known, rule) = match quantity {
-                    Quantity::Node(OfNode::Commit, _) => {
-                        ("commits", has("commit") || programs.has_commit_facts(), "`log.commit`")
-                    }
-                    Quantity::Node(OfNode::Term, _) if has("term") => continue,
-                    Quantity::Node(OfNode::Term, _) | Quantity::Winner(_) => {
-                        ("terms", has_terms, "`log.leader` with {term}")
-                    }
-                    Quantity::Lines(_) | Quantity::Node(OfNode::Membership, _) => continue,
-                    _ if fact.is_about_running() => continue,
-                    _ => ("roles", has_roles, "`log.leader`"),
-                };
-                let why = format_args!("the fact \"{fact}\" needs {name}, and no line shows any; add or check {rule}");
-                self.add(Topic::LogRule, name, Item::counted(is_known.into()).or_else(Absence::Certain, why));
-            }
         }
     }
 }

@@ -1,4 +1,19 @@
-//! The part of a scope that only a live run has: the random faults that had an effect.
+//! Adds the random faults of a run to its scope, and explains each kind that never had an effect.
+//!
+//! The *scope* counts what a run has really tested, and `Tally::conclude` fills it. Only a live run has this part,
+//! because a replay has no scheduler.
+//!
+//! A seed *draws* its faults before the run, as a list of steps. The step that begins a fault is its *onset*. A step
+//! without an effect, such as the crash of a node that is down, is a [`Miss`]. A kind of fault counts its onsets that
+//! were no miss. If there are none, its [`Absence`] says whether other seeds can help:
+//!
+//! | absence | reason | example |
+//! |---|---|---|
+//! | `Certain` | the scenario has an *obstacle*, so no seed can have the fault | the run ends before faults begin |
+//! | `Missed` | the fault was drawn, and had no effect | no server printed the line that it waited for |
+//! | `Rare` | bad luck | this seed did not draw it |
+//!
+//! The kind `Sites` stands for the fault points in the nodes' own code. It has no interval.
 
 use super::{Absence, Counter, Item, Scope, Topic};
 use raftbox_event::units::Span;
@@ -11,34 +26,49 @@ use raftbox_sim::scheduler::script::{Miss, Origin};
 use std::collections::BTreeMap;
 
 /// Returns the kinds of random faults that are on, each with its mean interval.
-pub(super) fn kinds(scenario: &Scenario) -> Vec<(FaultKind, Span)> {
+pub(super) fn enabled_kinds(scenario: &Scenario) -> Vec<(FaultKind, Span)> {
     let mut faults = scenario.faults.clone();
     faults.leave_out_switched_off();
     // A burst only adds faults of other kinds.
     faults.leave_out(FaultKind::Burst);
-    let sites = faults.sites.is_some().then_some((FaultKind::Sites, Span(0)));
-    faults.every().into_iter().map(|(kind, every)| (kind, *every)).chain(sites).collect()
+
+    let mut kinds = Vec::from_iter(faults.every().into_iter().map(|(kind, interval)| (kind, *interval)));
+    if faults.sites.is_some() {
+        kinds.push((FaultKind::Sites, Span(0)));
+    }
+    kinds
 }
 
-/// Describes the time of the random faults, if it is too short for a kind with this mean interval.
-fn short_window(
-    Scenario { faults: Faults { from, until, swarm, .. }, duration, .. }: &Scenario,
-    every: Span,
-) -> Option<String> {
-    let end = if until.0 == 0 { duration } else { until.min(duration) };
-    let earliest = from.0 + every.0 / if *swarm { 4 } else { 2 };
-    (earliest >= end.0).then(|| match from >= end {
-        true => format!("faults begin at {from} and end at {end}; use a longer `for`, or an earlier `faults.from`"),
-        false => format!("it comes every {every}, and faults last only from {from} to {end}; use a shorter `every`, or a longer `for`"),
-    })
+/// Describes the fault window, if it ends before a kind with this mean interval can begin.
+fn why_window_is_too_short(scenario: &Scenario, interval: Span) -> Option<String> {
+    let Faults { from, until, swarm, .. } = scenario.faults;
+    let end = if until.0 == 0 { scenario.duration } else { until.min(scenario.duration) };
+
+    // The first fault waits at least half of its interval. With `swarm`, a seed can also halve the interval.
+    let shortest_wait = if swarm { interval.0 / 4 } else { interval.0 / 2 };
+    if from.0 + shortest_wait < end.0 {
+        return None;
+    }
+
+    if from >= end {
+        Some(format!("faults begin at {from} and end at {end}; use a longer `for`, or an earlier `faults.from`"))
+    } else {
+        let remedy = "use a shorter `every`, or a longer `for`";
+        Some(format!("it comes every {interval}, and faults last only from {from} to {end}; {remedy}"))
+    }
 }
 
 /// Returns why the steps of a kind run, and still change nothing.
-fn harmless(Scenario { faults, nodes, .. }: &Scenario, kind: FaultKind) -> Option<&'static str> {
+fn why_harmless(scenario: &Scenario, kind: FaultKind) -> Option<&'static str> {
+    if scenario.nodes == 1 && kind.is(FaultTrait::Delay) {
+        return Some("it needs two nodes; remove it");
+    }
+
+    // Each fault draws its times from a range. A slowdown needs both a duration and a delay above 0.
+    let faults = &scenario.faults;
     let lasts = |fault: &Option<Recurring>| fault.as_ref().map(|fault| fault.lasts.high);
     let slows = |fault: &Option<Slows>| fault.as_ref().map(|fault| fault.lasts.high.min(fault.by.high));
     let longest = match kind {
-        _ if *nodes == 1 && kind.is(FaultTrait::Delay) => return Some("it needs two nodes; remove it"),
         FaultKind::Partition => faults.partition.as_ref().map(|fault| fault.lasts.high),
         FaultKind::Clock => faults.clock.as_ref().filter(|fault| fault.drift == 0).map(|fault| fault.jump.high),
         FaultKind::Pause => lasts(&faults.pause),
@@ -53,73 +83,90 @@ fn harmless(Scenario { faults, nodes, .. }: &Scenario, kind: FaultKind) -> Optio
         FaultKind::Slow => slows(&faults.slow),
         _ => None,
     };
-    (longest == Some(Span(0))).then_some("its `lasts`, `by` or `jump` is always 0; use a longer time")
+    if longest == Some(Span(0)) { Some("its `lasts`, `by` or `jump` is always 0; use a longer time") } else { None }
 }
 
 /// Returns why no seed can have a kind, and what to change.
-fn obstacle(scenario: &Scenario, kind: FaultKind, every: Span) -> Option<String> {
+fn find_obstacle(scenario: &Scenario, kind: FaultKind, interval: Span) -> Option<String> {
     let why = if scenario.lacks_fault(kind) {
         "these programs have no request for it; remove it"
     } else if (1..=scenario.nodes).all(|node| scenario.spares(node, kind)) {
         "each program has it in `without`; remove it there, or switch it off in [faults]"
-    } else if let Some(why) = harmless(scenario, kind) {
+    } else if let Some(why) = why_harmless(scenario, kind) {
         why
     } else {
-        return short_window(scenario, every);
+        return why_window_is_too_short(scenario, interval);
     };
     Some(why.into())
 }
 
 /// Returns the steps of one origin that had no effect, by their index.
-pub(super) fn by_place(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
+pub(super) fn misses_by_index(misses: &[Miss], origin: Origin) -> BTreeMap<usize, &Miss> {
     misses.iter().filter(|miss| miss.origin == origin).map(|miss| (miss.place, miss)).collect()
 }
 
-/// Returns what it means if a kind has had no effect in a run, and what to change. `miss` says why a drawn fault had none.
-fn explain(scenario: &Scenario, kind: FaultKind, every: Span, is_drawn: bool, miss: Option<&str>) -> (Absence, String) {
-    if let Some(why) = obstacle(scenario, kind, every) {
-        return (Absence::Certain, why);
+/// The reason why a kind of fault has had no effect.
+struct Diagnosis {
+    absence: Absence,
+    /// For the user, with a remedy.
+    message: String,
+}
+
+impl Diagnosis {
+    fn new(kind: FaultKind, absence: Absence, why: &str) -> Self {
+        Self { absence, message: format!("the fault `{}` never happened: {why}", kind.word()) }
     }
-    match (kind, miss) {
-        (FaultKind::Sites, Some(why)) => (Absence::Rare, format!("{why}; add one, or remove the fault")),
-        (FaultKind::After, _) if is_drawn => {
-            (Absence::Missed, "no server printed any of its `lines` while it waited; check their text".into())
+
+    /// Diagnoses a kind without an obstacle in one run. `why_idle` is the reason that the run itself gives.
+    fn from_run(kind: FaultKind, onsets: &[usize], why_idle: Option<&str>) -> Self {
+        let rare = |why: &str| Self::new(kind, Absence::Rare, why);
+        let missed = |why: &str| Self::new(kind, Absence::Missed, why);
+        let is_drawn = !onsets.is_empty();
+
+        match (kind, why_idle) {
+            (FaultKind::Sites, Some(why)) => rare(&format!("{why}; add one, or remove the fault")),
+            (FaultKind::After, _) if is_drawn => {
+                missed("no server printed any of its `lines` while it waited; check their text")
+            }
+            (FaultKind::Rare, _) if is_drawn => {
+                rare("no server did anything rare while it waited; use a shorter `every`")
+            }
+            (_, Some(why)) if is_drawn => missed(&format!("{why}; change that, or remove the fault")),
+            _ => rare("no seed drew it; run more seeds, use a shorter `every`, or check `faults.budget`"),
         }
-        (FaultKind::Rare, _) if is_drawn => {
-            (Absence::Rare, "no server did anything rare while it waited; use a shorter `every`".into())
-        }
-        (_, Some(why)) if is_drawn => (Absence::Missed, format!("{why}; change that, or remove the fault")),
-        _ => (Absence::Rare, "no seed drew it; run more seeds, use a shorter `every`, or check `faults.budget`".into()),
     }
 }
 
 /// Whether a kind must happen even if the file does not name it. Most kinds of `chaos` need not fit each cluster.
 fn is_required(scenario: &Scenario, kind: FaultKind) -> bool {
-    scenario.profile != "chaos" || kind.is(FaultTrait::Required) || kind == FaultKind::Members && scenario.is_operated()
-}
-
-fn never_happened(kind: FaultKind, why: &str) -> String {
-    format!("the fault `{}` never happened: {why}", kind.word())
+    scenario.profile != "chaos"
+        || kind.is(FaultTrait::Required)
+        || (kind == FaultKind::Members && scenario.is_operated())
 }
 
 impl Scope {
-    /// Demands the kinds of faults that a file names, also if its profile has them. `lacks_sites` says that no node has a fault point.
+    /// Demands the kinds of faults that a file names, also if its profile has them.
     ///
-    /// A ledger identifies its checks by a hash of these items. If a text changes, the seeds in older ledgers run again.
+    /// Each gets a count of 0 before the first seed, to which the runs add. `lacks_sites` says that no node has a fault
+    /// point.
+    ///
+    /// A ledger identifies its checks by a hash of these items. If a text changes, the seeds in older ledgers run
+    /// again.
     pub fn demand_faults(&mut self, scenario: &Scenario, file: OwnFile<'_>, lacks_sites: bool) {
-        for (kind, every) in kinds(scenario) {
+        for (kind, interval) in enabled_kinds(scenario) {
             if !file.has(&format!("faults.{}", kind.word())) {
                 continue;
             }
-            let obstacle = obstacle(scenario, kind, every);
-            let (absence, why) = match &obstacle {
-                _ if kind == FaultKind::Sites && lacks_sites => {
-                    (Absence::Certain, "the programs have no failpoints of gofail; remove it")
-                }
-                Some(why) => (Absence::Certain, why.as_str()),
-                None => (Absence::Rare, "it is too rare, or found no target; use a shorter `every`, or remove it"),
+
+            let diagnosis = if kind == FaultKind::Sites && lacks_sites {
+                Diagnosis::new(kind, Absence::Certain, "the programs have no failpoints of gofail; remove it")
+            } else if let Some(obstacle) = find_obstacle(scenario, kind, interval) {
+                Diagnosis::new(kind, Absence::Certain, &obstacle)
+            } else {
+                let why = "it is too rare, or found no target; use a shorter `every`, or remove it";
+                Diagnosis::new(kind, Absence::Rare, why)
             };
-            self.add(Topic::Fault, kind.word(), Item::counted(0).or_else(absence, never_happened(kind, why)));
+            self.add(Topic::Fault, kind.word(), Item::counted(0).or_else(diagnosis.absence, diagnosis.message));
         }
     }
 
@@ -128,21 +175,21 @@ impl Scope {
         self.add_faults(plan, misses, counter);
         self.add_steps(&plan.scenario, misses, counter);
         self.add_upgrades(&plan.scenario, counter);
+
+        // Go tests that act as the client also pass if they skip themselves.
         if plan.scenario.client.as_ref().is_some_and(|client| client.go_test.is_some()) {
             let why = "the tests of the client never sent a message; check that they run, and do not skip themselves";
-            self.add(
-                Topic::Reached,
-                "messages of tests",
-                Item::counted(counter.has_requests.into()).or_else(Absence::Certain, why),
-            );
+            let item = Item::counted(counter.has_requests.into()).or_else(Absence::Certain, why);
+            self.add(Topic::Reached, "messages of tests", item);
         }
     }
 
-    /// Adds the steps of a walk by kind. Only elections and writes can have a count of 0.
+    /// Adds the steps of a *walk*, a run of random large steps, by kind. Only elections and writes can have a count of
+    /// 0.
     pub fn add_walk(&mut self, counts: &[(&str, u64)]) {
+        let has_writes = counts.iter().any(|(kind, count)| *kind == "write" && *count > 0);
         for (kind, count) in counts {
-            // A walk without any leader has tested nothing.
-            let has_writes = counts.iter().any(|(other, count)| *other == "write" && *count > 0);
+            // A walk without any leader has tested nothing. A successful write shows that there was one.
             let absence = if *kind == "lead" && !has_writes { Absence::Certain } else { Absence::Missed };
             let why = format_args!(
                 "no step `{kind}` of the walk succeeded; a walk needs the notes `Role`, `Append` and `Commit`"
@@ -153,28 +200,38 @@ impl Scope {
 
     /// Adds the programs and versions that nodes run only from a later boot on.
     fn add_upgrades(&mut self, scenario: &Scenario, counter: &Counter) {
-        let of_programs = scenario.programs().filter_map(|(_, program)| Some((program.boot?, &program.nodes)));
-        let of_guests = scenario.version.iter().map(|version| (version.boot, &version.nodes));
-        let absence = if self.total(Topic::Fault).is_some() { Absence::Rare } else { Absence::Certain };
-        for (boot, nodes) in of_programs.chain(of_guests).filter(|(boot, _)| *boot > 1) {
+        let program_boots = scenario.programs().filter_map(|(_, program)| Some((program.boot?, &program.nodes)));
+        let guest_boots = scenario.version.iter().map(|version| (version.boot, &version.nodes));
+        let upgrades = program_boots.chain(guest_boots).filter(|(boot, _)| *boot > 1);
+
+        // With random faults, another seed may restart the node often enough.
+        let has_random_faults = self.total(Topic::Fault).is_some();
+        let absence = if has_random_faults { Absence::Rare } else { Absence::Certain };
+
+        for (boot, nodes) in upgrades {
             for Name(node) in nodes {
-                let (name, has_run) =
-                    (format!("boot {boot} of {node}"), counter.boots.get(&node.program()) >= Some(&boot));
+                let name = format!("boot {boot} of {node}");
+                let has_run = counter.boots.get(&node.program()).is_some_and(|boot_count| *boot_count >= boot);
                 let why = format_args!("the upgrade at {name} never ran; add a crash and a restart");
                 self.add(Topic::Reached, &name, Item::counted(has_run.into()).or_else(absence, why));
             }
         }
     }
 
-    /// Adds each line of the fault `after`. `struck` has the places of its steps that had an effect.
-    fn add_lines(&mut self, Plan { scenario, seed, .. }: &Plan, struck: &[usize]) {
+    /// Adds an item for each printed line that can trigger the fault `after`. With one line, the fault's item is
+    /// enough.
+    fn add_trigger_lines(&mut self, Plan { scenario, seed, .. }: &Plan, effective_onsets: &[usize]) {
         let Some(after) = scenario.faults.after.as_ref().filter(|after| after.lines.len() > 1) else { return };
+
+        // An onset is only an index. Drawing the seed's steps again shows the line that it has waited for.
         let steps = fault_schedule::draw(&mix(scenario, *seed), *seed);
         for line in &after.lines {
-            let waits = Vec::from_iter((1..=scenario.nodes).filter_map(|node| fault_schedule::after_line(node, line)));
-            let count = struck.iter().filter(|place| waits.contains(&steps[**place].when)).count() as u64;
+            let triggers =
+                Vec::from_iter((1..=scenario.nodes).filter_map(|node| fault_schedule::after_line(node, line)));
+            let count = effective_onsets.iter().filter(|onset| triggers.contains(&steps[**onset].when)).count() as u64;
             let why = format_args!(
-                "the fault `after` never followed the line {line:?}: no server printed it while the fault waited; check its text, or run more seeds"
+                "the fault `after` never followed the line {line:?}: no server printed it while the fault waited; \
+                 check its text, or run more seeds"
             );
             self.add(Topic::Reached, &format!("after {line}"), Item::counted(count).or_else(Absence::Notable, why));
         }
@@ -182,37 +239,57 @@ impl Scope {
 
     /// Adds each kind of random fault that a plan asks for.
     fn add_faults(&mut self, plan: &Plan, misses: &[Miss], counter: &Counter) {
-        let (scenario, onsets) = (&plan.scenario, fault_schedule::onsets(plan));
-        let misses = by_place(misses, Origin::Chance);
-        self.add_repeats(onsets.again.iter().filter(|place| !misses.contains_key(place)).count(), onsets.bursts);
-        let mut reasons = Vec::new();
-        for (kind, every) in kinds(scenario) {
-            if !is_required(scenario, kind) && scenario.lacks_fault(kind) {
+        let scenario = &plan.scenario;
+        let drawn = fault_schedule::onsets(plan);
+        let misses = misses_by_index(misses, Origin::Chance);
+        let had_effect = |onset: &usize| !misses.contains_key(onset);
+
+        let crashes_after_restart = drawn.again.iter().copied().filter(had_effect).count();
+        self.add_repeats(crashes_after_restart, drawn.bursts);
+
+        let mut diagnoses = Vec::new();
+        for (kind, interval) in enabled_kinds(scenario) {
+            let is_required = is_required(scenario, kind);
+            if !is_required && scenario.lacks_fault(kind) {
                 continue;
             }
-            let drawn = onsets.kinds.get(&kind).map_or(&[][..], Vec::as_slice);
-            let struck = Vec::from_iter(drawn.iter().copied().filter(|place| !misses.contains_key(place)));
+
+            let onsets = drawn.kinds.get(&kind).map(Vec::as_slice).unwrap_or_default();
+            let effective_onsets = Vec::from_iter(onsets.iter().copied().filter(had_effect));
             if kind == FaultKind::After {
-                self.add_lines(plan, &struck);
+                self.add_trigger_lines(plan, &effective_onsets);
             }
-            let idle = counter.idle_kind(kind);
-            let has_effect = idle.is_none() && harmless(scenario, kind).is_none();
-            let count = if has_effect { counter.calls_hit(kind).unwrap_or(struck.len() as u64) } else { 0 };
-            let miss = drawn.iter().find_map(|place| misses.get(place)).map(|miss| miss.why.as_str());
-            let (absence, why) = explain(scenario, kind, every, !drawn.is_empty(), idle.or(miss));
-            let why = never_happened(kind, &why);
-            let own = if is_required(scenario, kind) { absence } else { Absence::Normal };
-            self.add(Topic::Fault, kind.word(), Item::counted(count).or_else(own, &why));
-            // Fault points have no time of their own, so they do not make up for a run that is too short for all other kinds.
-            let is_extra = kind == FaultKind::Sites && !reasons.is_empty();
-            reasons.push((if is_extra { Absence::Certain } else { absence }, why));
+
+            // The events can show that a kind had nothing to hit, although its steps ran. A kind that waits for a call
+            // of a node counts the calls that it has hit.
+            let why_idle = counter.idle_kind(kind);
+            let can_have_effect = why_idle.is_none() && why_harmless(scenario, kind).is_none();
+            let count =
+                if can_have_effect { counter.calls_hit(kind).unwrap_or(effective_onsets.len() as u64) } else { 0 };
+
+            // The item uses the diagnosis only if its count is 0.
+            let why_missed = onsets.iter().find_map(|onset| misses.get(onset)).map(|miss| miss.why.as_str());
+            let mut diagnosis = match find_obstacle(scenario, kind, interval) {
+                Some(obstacle) => Diagnosis::new(kind, Absence::Certain, &obstacle),
+                None => Diagnosis::from_run(kind, onsets, why_idle.or(why_missed)),
+            };
+            let absence = if is_required { diagnosis.absence } else { Absence::Normal };
+            self.add(Topic::Fault, kind.word(), Item::counted(count).or_else(absence, &diagnosis.message));
+
+            // Fault points, which come last, have no time of their own. So they do not make up for a run that is too
+            // short for all other kinds.
+            if kind == FaultKind::Sites && !diagnoses.is_empty() {
+                diagnosis.absence = Absence::Certain;
+            }
+            diagnoses.push(diagnosis);
         }
+
         // Bad luck can explain a run without any fault if it can explain the absence of at least one kind.
         if self.total(Topic::Fault) == Some(0)
-            && let Some(absence) = reasons.iter().map(|(absence, _)| *absence).min()
+            && let Some(mildest) = diagnoses.iter().map(|diagnosis| diagnosis.absence).min()
         {
-            let others = if reasons.len() > 1 { ". No other random fault happened either" } else { "" };
-            self.no_faults = Some((absence, format!("{}{others}", reasons[0].1)));
+            let others = if diagnoses.len() > 1 { ". No other random fault happened either" } else { "" };
+            self.no_faults = Some((mildest, format!("{}{others}", diagnoses[0].message)));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Adds rates to a scope, such as `network.loss`, which hit a share of the messages or of the crashes. Also adds bursts.
 
 use super::counter::Happening;
-use super::faults::kinds;
+use super::faults::enabled_kinds;
 use super::{Absence, Counter, Item, Scope, Topic};
 use raftbox_event::units::Ratio;
 use raftbox_scenario::{FaultKind, Network, OwnFile, Scenario};
@@ -16,7 +16,7 @@ impl Scope {
     pub fn demand_rates(&mut self, scenario: &Scenario, file: OwnFile<'_>) {
         let Scenario { network, faults, duration, .. } = scenario;
         if faults.burst.is_some() && file.has(BURST) && !faults.is_off(FaultKind::Burst) {
-            let (absence, why) = match kinds(scenario).len() {
+            let (absence, why) = match enabled_kinds(scenario).len() {
                 ..2 => (Absence::Certain, "it needs two other kinds of faults; add one"),
                 _ => (Absence::Rare, "no seed drew one with two kinds; use a shorter `every`"),
             };

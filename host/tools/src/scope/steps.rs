@@ -1,6 +1,6 @@
 //! The steps of a scenario that had an effect in a live run.
 
-use super::faults::by_place;
+use super::faults::misses_by_index;
 use super::{Absence, Counter, Item, Scope, Topic};
 use raftbox_event::units::Span;
 use raftbox_scenario::Scenario;
@@ -47,7 +47,7 @@ fn is_same_verb(one: &Act, other: &Act) -> bool {
 impl Scope {
     /// Adds the steps of a scenario. Each fault among them must happen, unless the scenario has expectations that check the run instead.
     pub(super) fn add_steps(&mut self, scenario: &Scenario, misses: &[Miss], counter: &Counter) {
-        let misses = by_place(misses, Origin::Scenario);
+        let misses = misses_by_index(misses, Origin::Scenario);
         let steps = || scenario.step.iter().enumerate();
         let performed = || steps().filter(|(place, _)| !misses.contains_key(place)).map(|(_, step)| &step.act);
         for (place, step) in steps() {

@@ -1,11 +1,21 @@
-//! Describes a scope to people.
+//! Describes a scope to people: the faults that happened, the properties that were judged, and the limits of a result.
+//!
+//! A full report has the *overview*, then the *exceptions*, which qualify a pass, and then the *gaps*, which were asked
+//! for and never happened. `brief` shortens the same lines for one screen.
+//!
+//! ```text
+//! faults: crash 12, partition 7; never: pause                                      overview
+//! judged: 14 properties                                                            overview
+//! excused: 6 failures (exit), first in seed 4; `excuses = false` reports them      exception
+//! warning: the fault `pause` never happened: no seed drew it; ...                  gap
+//! ```
 
 use super::{Item, Scope, Topic};
 
 /// The most properties that a line names.
 const NAMED_MAX: usize = 10;
 
-fn names(items: &[(&str, &Item)]) -> String {
+fn join_names(items: &[(&str, &Item)]) -> String {
     Vec::from_iter(items.iter().map(|(name, _)| *name)).join(", ")
 }
 
@@ -13,66 +23,96 @@ impl Scope {
     /// Returns the faults that happened and the judged properties in a few words, each with its label.
     #[must_use]
     pub fn overview(&self) -> Vec<(&'static str, String)> {
-        let line = |(label, topic)| {
-            self.total(topic)?;
-            let (some, none): (Vec<_>, Vec<_>) = self.of(topic).partition(|(_, item)| item.count > 0);
-            let text = match topic {
-                _ if some.is_empty() => return Some((label, "none".into())),
-                Topic::Fault => {
-                    Vec::from_iter(some.iter().map(|(name, item)| format!("{name} {}", item.count))).join(", ")
-                }
-                _ if some.len() > NAMED_MAX => format!("{} properties", some.len()),
-                _ => names(&some),
-            };
-            Some((label, if none.is_empty() { text } else { format!("{text}; never: {}", names(&none)) }))
-        };
-        [("faults", Topic::Fault), ("judged", Topic::Property)].into_iter().filter_map(line).collect()
-    }
-
-    /// Returns one line with the properties that were off, and what switches them on.
-    pub(super) fn off_line(&self) -> Option<String> {
-        let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
-        for (property, needs) in self.off() {
-            match groups.iter_mut().find(|(known, _)| *known == needs) {
-                Some((_, properties)) => properties.push(property),
-                None => groups.push((needs, vec![property])),
+        let mut lines = Vec::new();
+        for (label, topic) in [("faults", Topic::Fault), ("judged", Topic::Property)] {
+            if self.total(topic).is_some() {
+                lines.push((label, self.summarize_topic(topic)));
             }
         }
-        let parts =
-            Vec::from_iter(groups.iter().map(|(needs, properties)| format!("{} (add {needs})", properties.join(", "))));
-        (!parts.is_empty()).then(|| format!("not judged: {}", parts.join("; ")))
+        lines
     }
 
-    /// Returns a sentence for each choice of the build, known failure, ground of excuses and part that was left out, and for the properties that were off.
+    fn summarize_topic(&self, topic: Topic) -> String {
+        let (happened, absent): (Vec<_>, Vec<_>) = self.of(topic).partition(|(_, item)| item.count > 0);
+        if happened.is_empty() {
+            return "none".into();
+        }
+
+        let text = if topic == Topic::Fault {
+            Vec::from_iter(happened.iter().map(|(name, item)| format!("{name} {}", item.count))).join(", ")
+        } else if happened.len() > NAMED_MAX {
+            format!("{} properties", happened.len())
+        } else {
+            join_names(&happened)
+        };
+        if absent.is_empty() { text } else { format!("{text}; never: {}", join_names(&absent)) }
+    }
+
+    /// Returns one line with the properties that were off, grouped by the note or key that would switch them on.
+    pub(super) fn unjudged_line(&self) -> Option<String> {
+        // Unlike a map, a list keeps the groups in the order of their first properties.
+        let mut groups: Vec<(&str, Vec<&str>)> = Vec::new();
+        for (property, remedy) in self.off() {
+            match groups.iter_mut().find(|(group_remedy, _)| *group_remedy == remedy) {
+                Some((_, properties)) => properties.push(property),
+                None => groups.push((remedy, vec![property])),
+            }
+        }
+        if groups.is_empty() {
+            return None;
+        }
+
+        let parts = groups.iter().map(|(remedy, properties)| format!("{} (add {remedy})", properties.join(", ")));
+        Some(format!("not judged: {}", Vec::from_iter(parts).join("; ")))
+    }
+
+    /// Returns the sentences that qualify a result: choices of the build, known and excused failures, and the parts
+    /// that were left out or not judged.
     #[must_use]
     pub fn exceptions(&self) -> Vec<String> {
-        let excused = self.of(Topic::Excused).map(|(ground, Item { count, seed, why, .. })| {
-            let example =
-                seed.filter(|_| self.runs != 1).map_or(String::new(), |seed| format!(", first in seed {seed}"));
-            let (noun, pronoun) = if *count == 1 { ("failure", "it") } else { ("failures", "them") };
-            let switch = if why.is_empty() { "excuses = false" } else { why };
-            format!("excused: {count} {noun} ({ground}){example}; `{switch}` reports {pronoun}")
-        });
-        self.builds_and_known()
-            .chain(excused)
-            .chain(self.left_out())
-            .chain(self.off_line())
-            .chain(self.examined.unjudged_groups())
-            .collect()
+        let mut lines = Vec::from_iter(self.build_and_known_lines());
+        lines.extend(self.of(Topic::Excused).map(|(reason, item)| self.excuse_line(reason, item)));
+        lines.extend(self.left_out_lines());
+        lines.extend(self.unjudged_line());
+        lines.extend(self.examined.unjudged_groups());
+        lines
     }
 
-    pub(super) fn left_out(&self) -> impl Iterator<Item = String> {
+    /// Describes the failures that do not count for one reason, and the way to make them count.
+    fn excuse_line(&self, reason: &str, item: &Item) -> String {
+        let count = item.count;
+        let noun = if count == 1 { "failure" } else { "failures" };
+        let pronoun = if count == 1 { "it" } else { "them" };
+        let example = match item.seed {
+            Some(seed) if self.runs != 1 => format!(", first in seed {seed}"),
+            _ => String::new(),
+        };
+        // For an excuse, `why` has the flag that turns it off, unless that is the usual key.
+        let switch = if item.why.is_empty() { "excuses = false" } else { &item.why };
+        format!("excused: {count} {noun} ({reason}){example}; `{switch}` reports {pronoun}")
+    }
+
+    pub(super) fn left_out_lines(&self) -> impl Iterator<Item = String> {
         self.of(Topic::LeftOut).map(|(name, Item { count, why, .. })| format!("left out: {name} ({count}): {why}"))
     }
 
-    pub(super) fn builds_and_known(&self) -> impl Iterator<Item = String> {
-        let known = self.of(Topic::Known).map(|(name, Item { count, seed, why, .. })| match seed {
-            None => format!("known: {name} did not occur; remove it if it is fixed, or compare it with the messages of failing seeds"),
+    pub(super) fn build_and_known_lines(&self) -> impl Iterator<Item = String> {
+        let build_choices = self.of(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
+        let known_failures = self.of(Topic::Known).map(|(name, item)| self.known_failure_line(name, item));
+        build_choices.chain(known_failures)
+    }
+
+    /// Describes a failure that the user's file accepts.
+    fn known_failure_line(&self, name: &str, item: &Item) -> String {
+        let Item { count, seed: first_seed, why, .. } = item;
+        match first_seed {
+            None => {
+                let remedy = "remove it if it is fixed, or compare it with the messages of failing seeds";
+                format!("known: {name} did not occur; {remedy}")
+            }
             Some(_) if self.runs == 1 => format!("known: {name}: {why}"),
             Some(seed) => format!("known: {name} in {count} of {} seeds, first in seed {seed}: {why}", self.runs),
-        });
-        let build = self.of(Topic::Build).map(|(choice, _)| format!("built with {choice}"));
-        build.chain(known)
+        }
     }
 
     /// Returns the overview, the exceptions and the gaps.
