@@ -1,5 +1,8 @@
 //! Campaigns run many seeds of a scenario in `cargo test`. Each failure is reported with a command that reproduces it.
 //!
+//! A [`Campaign`] is a builder. It collects a *guest*, which is a Raft node written for raftbox, a scenario and seeds.
+//! `check` and `run` then compile the guest for that scenario, and hand the seeds to a search on all cores.
+//!
 //! ```no_run
 //! # mod raftbox { pub use raftbox_tools as tools; }
 //! use raftbox::tools::campaign::Campaign;
@@ -9,8 +12,9 @@
 //! Campaign::wasm(&guest()).scenario("chaos").nodes(5).run_for("20s").seeds(0..50).check();
 //! ```
 //!
-//! A guest in Rust can also run as native code, without a build for WebAssembly: `Campaign::<Native<MyNode>>::native()`.
-//! Native code can read its environment, so the campaign runs each seed twice and compares the runs.
+//! A guest in Rust can also run as native code, without a build for WebAssembly:
+//! `Campaign::<Native<MyNode>>::native()`. Native code can read its environment, so the campaign runs each seed twice
+//! and compares the runs.
 //!
 //! `Campaign::wasm(&new).old(&old).scenario("rolling-upgrade")` runs two builds of a guest in one cluster.
 //!
@@ -20,7 +24,7 @@
 //! | `RAFTBOX_SEEDS=5000` | run this number of seeds, from the first one on |
 //! | `RAFTBOX_JOBS=4` | use this number of threads |
 
-use crate::compat::failures::load;
+use crate::compat;
 use crate::error::Error;
 use crate::hunt::ledger::Before;
 use crate::hunt::settings::refused;
@@ -41,12 +45,14 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
 
-/// Creates an engine. Each thread calls it.
-type Make<E> = Arc<dyn Fn() -> Result<Rc<E>, Abort> + Send + Sync>;
-/// Prepares modules for the nodes of a scenario.
-type Ready<E> = Arc<dyn Fn(&Scenario, &[Module]) -> Result<Make<E>, Abort> + Send + Sync>;
+const DEFAULT_SEEDS: Range<u64> = 0..20;
 
-/// A module with its name in the scenario, if there are several.
+/// Creates an engine, which executes the guests. Each thread needs its own.
+type EngineFactory<E> = Arc<dyn Fn() -> Result<Rc<E>, Abort> + Send + Sync>;
+/// Compiles modules for all threads. This must wait for the final scenario, which sets the size of their memory.
+type Compiler<E> = Arc<dyn Fn(&Scenario, &[Module]) -> Result<EngineFactory<E>, Abort> + Send + Sync>;
+
+/// A build of the guest. If there are two, the scenario assigns them to its nodes by their names.
 struct Module {
     name: &'static str,
     bytes: Vec<u8>,
@@ -55,19 +61,20 @@ struct Module {
 /// A guest, a scenario and seeds.
 #[must_use = "a campaign is run by `check` or `run`"]
 pub struct Campaign<E> {
-    ready: Ready<E>,
-    sha256: String,
-    /// The declaration of the guest.
+    compile: Compiler<E>,
+    /// Identifies the guest in a run: the SHA-256 of its module, or the name of its native type.
+    guest_id: String,
+    /// The guest's statement about itself, such as the faults that it survives. The scenario is fitted to it.
     declaration: Declaration,
-    /// That of its older build, if it has one.
+    /// The declaration of its older build, if it has one.
     old_declaration: Declaration,
     /// The guest, and its older build. Native guests have no modules.
     modules: Vec<Module>,
     scenario: Scenario,
-    /// The text of the scenario. It is empty for a built-in one.
-    text: String,
+    /// The text of the scenario. It is empty for a built-in one. Its keys win over the declarations.
+    scenario_text: String,
     /// The seed in the text of the scenario.
-    own: Option<u64>,
+    seed_in_text: Option<u64>,
     /// The seeds that the caller set.
     seeds: Option<Range<u64>>,
     twice: bool,
@@ -91,37 +98,52 @@ impl Campaign<Wasmtime<Turn>> {
     /// # Panics
     /// If the module cannot run as a guest. The message lists every problem.
     pub fn wasm(guest: &[u8]) -> Self {
-        let admit =
-            |bytes: &[u8], arena| raftbox_gate::admit(bytes, Some(arena)).unwrap_or_else(|refusal| panic!("{refusal}"));
-        // This early check uses the largest memory, because the scenario that sets the real size is not known yet.
-        admit(guest, raftbox_gate::MEMORY_BYTES_MAX);
-        let ready = move |scenario: &Scenario, modules: &[Module]| -> Result<Make<Wasmtime<Turn>>, Abort> {
-            // `metered` gives each turn a budget, so that an endless loop in the guest traps.
-            let used = chosen(scenario, modules);
-            let admitted = used.map(|module| admit(&module.bytes, scenario.arena.0).metered()).collect();
-            let compiled = Compiled::new(admitted, &Options::default())?;
-            Ok(Arc::new(move || Ok(Rc::new(Wasmtime::new(&compiled)?))))
-        };
+        assert_is_guest(guest);
         let modules = vec![Module { name: "new.wasm", bytes: guest.to_vec() }];
-        Self { modules, ..Self::of(Arc::new(ready), sha256(guest), raftbox_gate::declaration(guest), false) }
+        Self { modules, ..Self::new(Arc::new(compile_wasm), sha256(guest), raftbox_gate::declaration(guest)) }
     }
 
-    /// Adds an older build of the guest, which runs beside it: as the scenario says, or on every second node. The scenario
-    /// `rolling-upgrade` restarts each node with the other build.
+    /// Adds an older build of the guest, which runs beside it: as the scenario says, or on every second node. The
+    /// scenario `rolling-upgrade` restarts each node with the other build.
     ///
     /// # Panics
     /// If the module cannot run as a guest. The message lists every problem.
     pub fn old(mut self, guest: &[u8]) -> Self {
-        raftbox_gate::admit(guest, Some(raftbox_gate::MEMORY_BYTES_MAX)).unwrap_or_else(|refusal| panic!("{refusal}"));
+        assert_is_guest(guest);
         self.old_declaration = raftbox_gate::declaration(guest);
+
+        // A second call replaces the older build.
         self.modules.truncate(1);
         self.modules.push(Module { name: "old.wasm", bytes: guest.to_vec() });
         self
     }
 }
 
+/// Panics if a module cannot run as a guest.
+fn assert_is_guest(module: &[u8]) {
+    // This early check uses the largest memory, because the scenario that sets the real size is not known yet.
+    if let Err(refusal) = raftbox_gate::admit(module, Some(raftbox_gate::MEMORY_BYTES_MAX)) {
+        panic!("{refusal}");
+    }
+}
+
+fn compile_wasm(scenario: &Scenario, modules: &[Module]) -> Result<EngineFactory<Wasmtime<Turn>>, Abort> {
+    let memory_bytes = scenario.arena.0;
+    let mut guests = Vec::new();
+    for module in modules_in_use(scenario, modules) {
+        let guest =
+            raftbox_gate::admit(&module.bytes, Some(memory_bytes)).unwrap_or_else(|refusal| panic!("{refusal}"));
+        // `metered` gives each turn a budget, so that an endless loop in the guest traps.
+        guests.push(guest.metered());
+    }
+
+    let compiled = Compiled::new(guests, &Options::default())?;
+    Ok(Arc::new(move || Ok(Rc::new(Wasmtime::new(&compiled)?))))
+}
+
 /// Returns the modules that the nodes of a scenario run, in its order. A single module runs on all nodes.
-fn chosen<'a>(scenario: &'a Scenario, modules: &'a [Module]) -> impl Iterator<Item = &'a Module> {
+fn modules_in_use<'a>(scenario: &'a Scenario, modules: &'a [Module]) -> impl Iterator<Item = &'a Module> {
+    // `None` stands for the default guest, which is the new build.
     let guests = if modules.len() > 1 { scenario.guests() } else { vec![None] };
     guests.into_iter().filter_map(|name| match name {
         Some(name) => modules.iter().find(|module| module.name == name),
@@ -135,26 +157,27 @@ impl<G: raftbox_abi::Guest + Clone> Campaign<raftbox_sim::engine::native::Native
     pub fn native() -> Self {
         let name = std::any::type_name::<G>();
         let declaration = Declaration::read(G::DECLARATION).unwrap_or_else(|mistake| panic!("{name}: {mistake}"));
-        let make: Make<_> = Arc::new(|| Ok(Rc::new(raftbox_sim::engine::native::Native::new())));
-        Self::of(Arc::new(move |_, _| Ok(Arc::clone(&make))), format!("native {name}"), declaration, true)
+
+        // Native code needs no compiler. But it can read its environment, so each seed runs twice.
+        let create_engine: EngineFactory<_> = Arc::new(|| Ok(Rc::new(raftbox_sim::engine::native::Native::new())));
+        let compile: Compiler<_> = Arc::new(move |_, _| Ok(Arc::clone(&create_engine)));
+        Self::new(compile, format!("native {name}"), declaration).twice()
     }
 }
 
 impl<E: Engine<Turn>> Campaign<E> {
-    fn of(ready: Ready<E>, sha256: String, declaration: Declaration, twice: bool) -> Self {
-        let (scenario, text, modules) = (Scenario::default(), String::new(), Vec::new());
-        let old_declaration = Declaration::default();
+    fn new(compile: Compiler<E>, guest_id: String, declaration: Declaration) -> Self {
         let campaign = Self {
-            ready,
-            sha256,
+            compile,
+            guest_id,
             declaration,
-            old_declaration,
-            modules,
-            scenario,
-            text,
-            own: None,
+            old_declaration: Declaration::default(),
+            modules: Vec::new(),
+            scenario: Scenario::default(),
+            scenario_text: String::new(),
+            seed_in_text: None,
             seeds: None,
-            twice,
+            twice: false,
         };
         campaign.scenario("chaos")
     }
@@ -166,7 +189,8 @@ impl<E: Engine<Turn>> Campaign<E> {
     pub fn scenario(mut self, name: &str) -> Self {
         self.scenario = Scenario::built_in(name, None).unwrap_or_else(|mistake| panic!("{mistake}"));
         self.scenario.fit_guest(&self.declaration);
-        (self.own, self.text) = (None, String::new());
+        self.seed_in_text = None;
+        self.scenario_text = String::new();
         self
     }
 
@@ -176,12 +200,17 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// # Panics
     /// If the text has a mistake. The message has its place.
     pub fn scenario_text(mut self, text: &str) -> Self {
-        let read = Scenario::read_seeded("the scenario", text, None, None);
-        (self.scenario, self.own) = read.unwrap_or_else(|mistake| panic!("{mistake}"));
+        let (mut scenario, seed) =
+            Scenario::read_seeded("the scenario", text, None, None).unwrap_or_else(|mistake| panic!("{mistake}"));
+
+        // The keys in the text win over the settings that seeds draw, and over the guest's declaration.
         let written = OwnFile { text, variant: None };
-        self.scenario.prefer(written);
-        self.scenario.fit(&self.declaration, written);
-        text.clone_into(&mut self.text);
+        scenario.prefer(written);
+        scenario.fit(&self.declaration, written);
+
+        self.scenario = scenario;
+        self.seed_in_text = seed;
+        text.clone_into(&mut self.scenario_text);
         self
     }
 
@@ -197,9 +226,12 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// If the text is not a time.
     pub fn run_for(mut self, duration: &str) -> Self {
         let duration: Span = duration.parse().unwrap_or_else(|wrong| panic!("the time {wrong}"));
-        let faults = &mut self.scenario.faults;
-        (faults.from, faults.until) = (Span(faults.from.0.min(duration.0 / 6)), Span(duration.0 * 5 / 6));
         self.scenario.duration = duration;
+
+        // Faults begin within the first sixth of the run, and the last sixth has none.
+        let faults = &mut self.scenario.faults;
+        faults.from = faults.from.min(Span(duration.0 / 6));
+        faults.until = Span(duration.0 * 5 / 6);
         self
     }
 
@@ -232,9 +264,9 @@ impl<E: Engine<Turn>> Campaign<E> {
     }
 
     /// Returns the seeds to run, unless a variable sets others.
-    fn chosen(&self) -> Range<u64> {
-        let own = self.own.and_then(|seed| Some(seed..seed.checked_add(1)?));
-        self.seeds.clone().or(own).unwrap_or(0..20)
+    fn seeds_to_run(&self) -> Range<u64> {
+        let seeds_in_text = self.seed_in_text.and_then(|seed| Some(seed..seed.checked_add(1)?));
+        self.seeds.clone().or(seeds_in_text).unwrap_or(DEFAULT_SEEDS)
     }
 
     /// Runs each seed twice, and compares the runs.
@@ -243,26 +275,27 @@ impl<E: Engine<Turn>> Campaign<E> {
         self
     }
 
-    /// Returns a function that creates engines for the scenario.
-    fn make(&self) -> Result<Make<E>, Abort> {
-        (self.ready)(&self.placed(), &self.modules)
+    /// Compiles the guest, and returns a function that creates engines for the scenario.
+    fn engine_factory(&self) -> Result<EngineFactory<E>, Abort> {
+        (self.compile)(&self.scenario_with_builds(), &self.modules)
     }
 
     /// Returns the scenario with the builds of its nodes.
-    fn placed(&self) -> Scenario {
+    fn scenario_with_builds(&self) -> Scenario {
         let mut scenario = self.scenario.clone();
         if let [new, old] = self.modules.as_slice() {
             scenario.set_builds(Some(Path::new(new.name)), Some(Path::new(old.name)));
-            scenario.spare(&self.old_declaration, OwnFile { text: &self.text, variant: None });
+            // The faults must also fit the older build.
+            scenario.spare(&self.old_declaration, OwnFile { text: &self.scenario_text, variant: None });
         }
         scenario
     }
 
     fn header(&self, seed: u64) -> Header {
-        let plan = Plan { scenario: self.placed(), seed, interventions: Vec::new() };
+        let plan = Plan { scenario: self.scenario_with_builds(), seed, interventions: Vec::new() };
         let guests: Vec<String> = match self.modules.len() {
-            0 | 1 => vec![self.sha256.clone()],
-            _ => chosen(&plan.scenario, &self.modules).map(|module| sha256(&module.bytes)).collect(),
+            0 | 1 => vec![self.guest_id.clone()],
+            _ => modules_in_use(&plan.scenario, &self.modules).map(|module| sha256(&module.bytes)).collect(),
         };
         Header::by(plan, guests)
     }
@@ -273,21 +306,28 @@ impl<E: Engine<Turn>> Campaign<E> {
 
     /// Returns the search of its seeds. A campaign has no shards.
     fn search(&self) -> Result<Search<'_>, Abort> {
-        static NEVER: AtomicBool = AtomicBool::new(false);
+        static NEVER_INTERRUPTED: AtomicBool = AtomicBool::new(false);
+
+        // Report a mistake in the test itself once, instead of as a failure of each seed.
         if let Err(WrongKey { what, .. }) = self.scenario.check() {
             panic!("the scenario is not valid: {what}");
         }
-        let (make, seeds) = (self.make()?, self.chosen());
-        if let Some(reason) = refused(make()?, &self.header(seeds.start))? {
+        let create_engine = self.engine_factory()?;
+        let seeds = self.seeds_to_run();
+        if let Some(reason) = refused(create_engine()?, &self.header(seeds.start))? {
             panic!("every node halted at boot: {reason}; check the settings from `set`");
         }
+
+        // A campaign keeps no ledger of results, so its runs need no name, and have no earlier results.
         let subject = Searchable {
             inputs: None,
             forecast: None,
             about: self.about(),
             run: String::new(),
             before: Box::new(|_| Ok(Before::default())),
-            worker: Box::new(move |twice| Searchable::judge(&*make, |seed| self.header(seed), twice, &NEVER)),
+            worker: Box::new(move |twice| {
+                Searchable::judge(&*create_engine, |seed| self.header(seed), twice, &NEVER_INTERRUPTED)
+            }),
             story: Box::new(|seed| self.story(seed)),
         };
         let search = Search::new(Ok(subject), seeds).shard(1, 1);
@@ -321,8 +361,8 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// Returns the message for a report with failures. It has the shortest run of each cause.
     #[must_use]
     pub fn message(&self, report: &Report) -> Option<String> {
-        let mut summary =
-            Summary::of(self.about(), report.seeds, report.broken.iter().map(|(seed, broken)| (*seed, load(broken))));
+        let failures = report.broken.iter().map(|(seed, broken)| (*seed, compat::failures::load(broken)));
+        let mut summary = Summary::of(self.about(), report.seeds, failures);
         summary.tally = report.tally.clone();
         summary.failure_message()
     }
@@ -332,6 +372,7 @@ impl<E: Engine<Turn>> Campaign<E> {
     /// # Errors
     /// If the engine failed.
     pub fn story(&self, seed: u64) -> Result<String, Abort> {
-        story(self.make()?()?, &self.header(seed))
+        let create_engine = self.engine_factory()?;
+        story(create_engine()?, &self.header(seed))
     }
 }

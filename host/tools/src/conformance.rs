@@ -1,9 +1,13 @@
 //! Runs a guest in known situations: public reports, the situations that teach Raft, the tests of a course, and random
 //! faults.
 //!
-//! Each scenario says how a correct node behaves. But many of them need something that not every Raft has, such as changes of
-//! members. If the node lacks it, the scenario does not apply. A violated property counts even then, unless the missing
-//! feature causes it.
+//! Each scenario says how a correct node behaves. But many of them need something that not every Raft has, such as
+//! changes of members. If the node lacks it, the scenario does not apply. A violated property counts even then, unless
+//! the missing feature causes it.
+//!
+//! The command lists the [`cases`], and judges each one. A guest need not declare its features. `lacks` infers them
+//! from the events of the run, and from the guest's *notes*, its reports of its own state. If one run cannot tell a
+//! missing feature from a bug, a *probe* decides: a run of another scenario, in which that feature must show.
 
 mod lacks;
 mod reports;
@@ -11,7 +15,7 @@ mod reports;
 pub use reports::REPORTS;
 
 use super::hunt::settings;
-use lacks::{STALLED_DISK, Shown, reuses_a_number, without_refusals};
+use lacks::{ObservedFeatures, STALLED_DISK, reuses_node_id, without_refusals};
 use raftbox_event::trace::Keep;
 use raftbox_scenario::Declaration;
 use raftbox_scenario::expectation::NOT_APPLICABLE;
@@ -25,17 +29,23 @@ use std::ops::Range;
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+const REPORTS_GROUP: &str = "reports";
+const SITUATIONS_GROUP: &str = "situations";
+const COURSE_GROUP: &str = "course";
+const RANDOM_GROUP: &str = "random";
+
 /// The groups of scenarios: a name, and a description.
 pub const GROUPS: [(&str, &str); 4] = [
-    ("reports", "mistakes that users reported in other implementations"),
-    ("situations", "what the Raft paper and thesis describe"),
-    ("course", "the tests of a Raft course"),
-    ("random", "random faults, and random large steps"),
+    (REPORTS_GROUP, "mistakes that users reported in other implementations"),
+    (SITUATIONS_GROUP, "what the Raft paper and thesis describe"),
+    (COURSE_GROUP, "the tests of a Raft course"),
+    (RANDOM_GROUP, "random faults, and random large steps"),
 ];
 
-/// The scenario with random large steps. It runs `WALKS_A_SEED` seeds for each seed of the other random scenarios, in about the same time.
+/// The scenario with random large steps.
 const WALK: &str = "deep";
-const WALKS_A_SEED: u64 = 25;
+/// This number of walks takes about as long as one seed of the other random scenarios.
+const WALKS_PER_SEED: u64 = 25;
 
 /// Returns the text of a scenario that only this module has.
 #[must_use]
@@ -47,11 +57,11 @@ pub fn text_of(name: &str) -> Option<&'static str> {
 ///
 /// # Errors
 /// If the scenario, variant or profile does not exist.
-pub fn scenario(whole: &str, profile: Option<&str>) -> Result<Scenario, Mistake> {
-    let (name, variant) = parted(whole);
+pub fn scenario(full_name: &str, profile: Option<&str>) -> Result<Scenario, Mistake> {
+    let (name, variant) = parted(full_name);
     match text_of(name) {
         Some(text) => Scenario::read_variant(name, text, variant, profile),
-        None => Scenario::built_in(whole, profile),
+        None => Scenario::built_in(full_name, profile),
     }
 }
 
@@ -73,38 +83,48 @@ pub struct Case {
 /// # Errors
 /// If a scenario is invalid, which a test excludes.
 pub fn cases(seeds: &Range<u64>) -> Result<Vec<Case>, Mistake> {
-    let [reports, situations, course, random] = GROUPS.map(|(name, _)| name);
+    let mut cases = scripted_cases()?;
+    for name in ["calm", "lossy", "chaos"] {
+        cases.extend(random_cases(name, seeds.clone())?);
+    }
+    let walk_seeds = seeds.start.saturating_mul(WALKS_PER_SEED)..seeds.end.saturating_mul(WALKS_PER_SEED);
+    cases.extend(random_cases(WALK, walk_seeds)?);
+
+    cases.sort_by_key(|case| GROUPS.iter().position(|(name, _)| *name == case.group));
+    Ok(cases)
+}
+
+/// Returns a case for each scenario and variant whose expectations describe a correct node.
+fn scripted_cases() -> Result<Vec<Case>, Mistake> {
     let mut cases = Vec::new();
-    for (name, text) in REPORTS.iter().chain(LIBRARY) {
-        let group = match (text_of(name), name.starts_with("lab-")) {
-            (Some(_), _) => reports,
-            (None, true) => course,
-            (None, false) => situations,
+    for &(base_name, text) in REPORTS.iter().chain(LIBRARY) {
+        let group = if text_of(base_name).is_some() {
+            REPORTS_GROUP
+        } else if base_name.starts_with("lab-") {
+            COURSE_GROUP
+        } else {
+            SITUATIONS_GROUP
         };
-        let variants = variants(name, text).into_iter().map(|variant| variant.whole);
-        let settings = scenario(name, None)?.node;
-        for name in std::iter::once((*name).to_owned()).chain(variants) {
+        let variant_names = variants(base_name, text).into_iter().map(|variant| variant.whole);
+        let base_settings = scenario(base_name, None)?.node;
+
+        for name in std::iter::once(base_name.to_owned()).chain(variant_names) {
             let scenario = scenario(&name, None)?;
+            let names_own_guest = scenario.guests().iter().any(Option::is_some);
+            let expects_no_violation = scenario.expect.as_ref().is_some_and(|expect| expect.violates.is_empty());
             // Some variants of situations show what happens with bad settings.
-            let is_for_correct_nodes = scenario.guests().iter().all(Option::is_none)
-                && scenario.expect.as_ref().is_some_and(|expect| expect.violates.is_empty())
-                && (group != situations || scenario.node == settings);
-            if is_for_correct_nodes {
+            let may_have_bad_settings = group == SITUATIONS_GROUP && scenario.node != base_settings;
+            if expects_no_violation && !names_own_guest && !may_have_bad_settings {
                 cases.push(Case { group, name, scenario: scenario.store(), seed: 1 });
             }
         }
     }
-    for name in ["calm", "lossy", "chaos"] {
-        let scenario = scenario(name, None)?;
-        let case = |seed| Case { group: random, name: name.into(), scenario: scenario.store(), seed };
-        cases.extend(seeds.clone().map(case));
-    }
-    let scenario = scenario(WALK, None)?.store();
-    let walks = seeds.start.saturating_mul(WALKS_A_SEED)..seeds.end.saturating_mul(WALKS_A_SEED);
-    cases.extend(walks.map(|seed| Case { group: random, name: WALK.into(), scenario: scenario.clone(), seed }));
-    let place = |case: &Case| GROUPS.iter().position(|(name, _)| *name == case.group);
-    cases.sort_by_key(place);
     Ok(cases)
+}
+
+fn random_cases(name: &str, seeds: Range<u64>) -> Result<impl Iterator<Item = Case>, Mistake> {
+    let scenario = scenario(name, None)?.store();
+    Ok(seeds.map(move |seed| Case { group: RANDOM_GROUP, name: name.into(), scenario: scenario.clone(), seed }))
 }
 
 /// The result of a case.
@@ -112,14 +132,15 @@ pub fn cases(seeds: &Range<u64>) -> Result<Vec<Case>, Mistake> {
 pub enum Verdict {
     /// Every property held, and the run went as the scenario says.
     Passed,
-    /// The failures.
+    /// A property was violated, or an expectation was not met.
     Violated(Vec<Failure>),
     /// The node lacks something that the scenario needs.
     NotApplicable(String),
 }
 
 impl Case {
-    /// Runs the case with a guest of this hash. With a `declaration`, a case that needs more does not apply. `None` if `ends` became true.
+    /// Runs the case with a guest of this hash. With a `declaration`, a case that needs more does not apply.
+    /// Returns `None` if `interrupted` became true.
     ///
     /// # Errors
     /// If the engine failed.
@@ -127,49 +148,38 @@ impl Case {
     pub fn judge<E: Engine<Turn>>(
         &self,
         engine: &Rc<E>,
-        guest: &str,
+        guest_hash: &str,
         declaration: Option<&Declaration>,
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<Option<Verdict>, Abort> {
-        let header = |scenario| {
-            Header::by(Plan { scenario, seed: self.seed, interventions: Vec::new() }, vec![guest.to_owned()])
-        };
-        let run = |scenario| run(Rc::clone(engine), &header(scenario), ends);
-        let mut fitted = header(self.scenario.load());
+        let runner = CaseRunner { engine, guest_hash, seed: self.seed, interrupted };
+        let mut header = runner.header(self.scenario.load());
+
+        // Only a guest that declares it must cope with a removed node that returns with an empty disk.
         let forbids_reuse =
             declaration.is_some_and(|declaration| !declaration.survives.iter().any(|fault| fault == "replace"));
-        if forbids_reuse && reuses_a_number(&fitted.plan.scenario) {
+        if forbids_reuse && reuses_node_id(&header.plan.scenario) {
             return Ok(Some(Verdict::NotApplicable("it does not declare `survives = [\"replace\"]`".into())));
         }
-        settings::leave_out_refused(engine, &mut fitted)?;
-        let own = fitted.plan.scenario;
-        if let Some(reason) = settings::refused(Rc::clone(engine), &header(own.clone()))? {
+
+        // A guest can refuse a setting by halting at its boot. The case runs without such settings where it can.
+        settings::leave_out_refused(engine, &mut header)?;
+        let scenario = header.plan.scenario;
+        if let Some(reason) = settings::refused(Rc::clone(engine), &runner.header(scenario.clone()))? {
             return Ok(Some(Verdict::NotApplicable(format!("it refuses the settings: {reason}"))));
         }
-        let Some((verdict, shown)) = run(own.clone())? else { return Ok(None) };
-        let probe = |name| run(Scenario { arena: own.arena, ..scenario(name, None).expect("it is built in") });
+
+        let Some(run) = runner.run(scenario.clone())? else { return Ok(None) };
+
         // If the node also fails the scenario `stalled-disk` by ignoring `disk_stall`, this case does not apply either.
-        if own.node.contains_key("disk_stall")
-            && matches!(&verdict, Verdict::Violated(failures) if failures[0].property == EXPECTATION)
-            && let Some((lacks @ Verdict::NotApplicable(_), _)) = probe(STALLED_DISK)?
+        if scenario.node.contains_key("disk_stall")
+            && matches!(&run.verdict, Verdict::Violated(failures) if failures[0].property == EXPECTATION)
+            && let Some(probe) = runner.probe(STALLED_DISK, &scenario)?
+            && matches!(probe.verdict, Verdict::NotApplicable(_))
         {
-            return Ok(Some(lacks));
+            return Ok(Some(probe.verdict));
         }
-        let Some(rest) = without_refusals(&own).filter(|_| verdict != Verdict::Passed && !shown.notes_refusals())
-        else {
-            return Ok(Some(verdict));
-        };
-        // The node either writes no `Refused` notes, or wrongly refused nothing. In a split vote, a correct node refuses a vote.
-        let Some((_, shown)) = probe("split-vote")? else { return Ok(None) };
-        if shown.notes_refusals() {
-            return Ok(Some(verdict));
-        }
-        Ok(run(rest)?.map(|(verdict, _)| match verdict {
-            Verdict::Passed => {
-                Verdict::NotApplicable("it writes no `Refused` notes; all other expectations held".into())
-            }
-            other => other,
-        }))
+        runner.allow_for_missing_refusals(&scenario, run)
     }
 
     /// Returns the rule that a failure breaks: the claim of its property, or the behaviour that the scenario describes.
@@ -187,29 +197,93 @@ impl Case {
     }
 }
 
-/// Runs a plan, and judges it. Returns `None` if `ends` became true.
-fn run<E: Engine<Turn>>(engine: Rc<E>, header: &Header, ends: &AtomicBool) -> Result<Option<(Verdict, Shown)>, Abort> {
-    let (mut simulation, mut shown) = (Simulation::start(engine, header, Keep::Nothing)?, Shown::default());
-    while simulation.step(|observed| shown.observe(observed))? {
-        if ends.load(Ordering::Relaxed) {
-            return Ok(None);
-        }
+/// The result of a single run, which a probe can still revise.
+struct JudgedRun {
+    verdict: Verdict,
+    features: ObservedFeatures,
+}
+
+/// Runs scenarios with the guest and the seed of one case. Each result is `None` if `interrupted` became true.
+struct CaseRunner<'a, E> {
+    engine: &'a Rc<E>,
+    guest_hash: &'a str,
+    seed: u64,
+    interrupted: &'a AtomicBool,
+}
+
+impl<E: Engine<Turn>> CaseRunner<'_, E> {
+    fn header(&self, scenario: Scenario) -> Header {
+        let plan = Plan { scenario, seed: self.seed, interventions: Vec::new() };
+        Header::by(plan, vec![self.guest_hash.to_owned()])
     }
-    let (scenario, record, expectations) =
-        (&header.plan.scenario, simulation.record(), simulation.judge_expectations());
-    let end = record.trace.events().saturating_sub(1);
-    let failures = failures(scenario, Some(&expectations.results), &record.rulings(), end);
-    let unjudged = expectations.not_applicable.map(|why| why.trim_start_matches(NOT_APPLICABLE).to_owned());
-    let differs = !failures.is_empty() || unjudged.is_some();
-    let lacks = || shown.lacks(scenario, simulation.facts(), &failures).or(unjudged).filter(|_| differs);
-    let verdict = match (shown.lacks_subject(scenario).or_else(lacks), failures.first()) {
-        (None, None) => Verdict::Passed,
-        (Some(what), first) if first.is_none_or(|first| shown.may_explain(scenario, first)) => {
-            Verdict::NotApplicable(what)
+
+    fn run(&self, scenario: Scenario) -> Result<Option<JudgedRun>, Abort> {
+        let header = self.header(scenario);
+        let mut simulation = Simulation::start(Rc::clone(self.engine), &header, Keep::Nothing)?;
+        let mut features = ObservedFeatures::default();
+        while simulation.step(|observed| features.observe(observed))? {
+            if self.interrupted.load(Ordering::Relaxed) {
+                return Ok(None);
+            }
         }
-        _ => Verdict::Violated(failures),
-    };
-    Ok(Some((verdict, shown)))
+
+        let verdict = judge_finished_run(&header.plan.scenario, &simulation, &features);
+        Ok(Some(JudgedRun { verdict, features }))
+    }
+
+    /// Runs a built-in scenario, with as much memory for each node as the case has.
+    fn probe(&self, name: &str, case: &Scenario) -> Result<Option<JudgedRun>, Abort> {
+        self.run(Scenario { arena: case.arena, ..scenario(name, None).expect("it is built in") })
+    }
+
+    /// Revises a verdict if the scenario counts `Refused` notes, and the guest never writes any.
+    fn allow_for_missing_refusals(&self, scenario: &Scenario, run: JudgedRun) -> Result<Option<Verdict>, Abort> {
+        if run.verdict == Verdict::Passed || run.features.notes_refusals() {
+            return Ok(Some(run.verdict));
+        }
+        let Some(relaxed_scenario) = without_refusals(scenario) else { return Ok(Some(run.verdict)) };
+
+        // The node either writes no such notes, or wrongly refused nothing. In a split vote, a correct node refuses
+        // a vote.
+        let Some(probe) = self.probe("split-vote", scenario)? else { return Ok(None) };
+        if probe.features.notes_refusals() {
+            return Ok(Some(run.verdict));
+        }
+
+        // The other expectations can still fail the case, but they are not enough for a pass.
+        let Some(relaxed_run) = self.run(relaxed_scenario)? else { return Ok(None) };
+        if relaxed_run.verdict == Verdict::Passed {
+            let reason = "it writes no `Refused` notes; all other expectations held";
+            return Ok(Some(Verdict::NotApplicable(reason.into())));
+        }
+        Ok(Some(relaxed_run.verdict))
+    }
+}
+
+fn judge_finished_run<E: Engine<Turn>>(
+    scenario: &Scenario,
+    simulation: &Simulation<E>,
+    features: &ObservedFeatures,
+) -> Verdict {
+    let record = simulation.record();
+    let expectations = simulation.judge_expectations();
+    let last_event = record.trace.events().saturating_sub(1);
+    let failures = failures(scenario, Some(&expectations.results), &record.rulings(), last_event);
+    let why_unjudged = expectations.not_applicable.map(|why| why.trim_start_matches(NOT_APPLICABLE).to_owned());
+
+    // The feature that a scenario is about is always needed. Others matter only if the run did not go as expected.
+    let went_as_expected = failures.is_empty() && why_unjudged.is_none();
+    let mut missing_feature = features.missing_main_feature(scenario);
+    if missing_feature.is_none() && !went_as_expected {
+        missing_feature = features.missing_feature(scenario, simulation.facts(), &failures).or(why_unjudged);
+    }
+
+    match (missing_feature, failures.first()) {
+        (None, None) => Verdict::Passed,
+        (Some(reason), None) => Verdict::NotApplicable(reason),
+        (Some(reason), Some(failure)) if features.may_explain(scenario, failure) => Verdict::NotApplicable(reason),
+        (_, Some(_)) => Verdict::Violated(failures),
+    }
 }
 
 #[cfg(test)]

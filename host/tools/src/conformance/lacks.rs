@@ -56,7 +56,7 @@ const LONG_LOGS: [&str; 3] =
 
 /// The features that a node has shown in a run.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Shown {
+pub(super) struct ObservedFeatures {
     notes: BTreeSet<Noted>,
     /// The open requests for something that not every node offers.
     asked: BTreeMap<(ClientId, u64), &'static str>,
@@ -76,7 +76,7 @@ enum Noted {
     Other,
 }
 
-impl Shown {
+impl ObservedFeatures {
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         self.notes.extend(observed.note.map(|note| match note.body {
             Body::Snapshot { .. } => Noted::Snapshot,
@@ -128,7 +128,7 @@ impl Shown {
     }
 
     /// Returns the missing feature that the scenario is about. Without it, even a run that meets all expectations is no pass.
-    pub(super) fn lacks_subject(&self, scenario: &Scenario) -> Option<String> {
+    pub(super) fn missing_main_feature(&self, scenario: &Scenario) -> Option<String> {
         let requested = |step: &Step| match &step.act {
             Act::Request(_, ask, _) => match ask.what {
                 Question::Members { .. } => Some(MEMBERS),
@@ -147,7 +147,12 @@ impl Shown {
     }
 
     /// Returns the missing feature because of which the run differs from its scenario.
-    pub(super) fn lacks(&self, scenario: &Scenario, end: Option<&Facts>, failures: &[Failure]) -> Option<String> {
+    pub(super) fn missing_feature(
+        &self,
+        scenario: &Scenario,
+        end: Option<&Facts>,
+        failures: &[Failure],
+    ) -> Option<String> {
         if let Some(what) = self.refused.difference(&self.granted).next() {
             return Some(format!("it refuses {what}"));
         }
@@ -186,7 +191,7 @@ impl Shown {
 }
 
 /// Whether a scenario gives a removed node an empty disk, to add it again under its number.
-pub(super) fn reuses_a_number(scenario: &Scenario) -> bool {
+pub(super) fn reuses_node_id(scenario: &Scenario) -> bool {
     scenario.step.iter().any(|step| matches!(step.act, Act::Disk(_, Damage::Wipe) | Act::Large(Large::Replace(_))))
 }
 
