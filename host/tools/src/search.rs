@@ -54,7 +54,8 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-/// Many seeds of a cluster or a test. [`check`](Self::check) runs them in a test, and [`run`](Self::run) returns their results.
+/// Many seeds of a cluster or a test. [`check`](Self::check) runs them in a test, and [`run`](Self::run) returns their
+/// results.
 ///
 /// The results do not depend on the number of threads. These variables change a search without a change of its code:
 ///
@@ -134,7 +135,8 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Runs every `count`-th seed, from the `index`-th on, counted from 1: `shard(2, 4)` is the share of the second of four machines.
+    /// Runs every `count`-th seed, from the `index`-th on, counted from 1: `shard(2, 4)` is the share of the second of
+    /// four machines.
     ///
     /// Without it, a search finds its shard in a Slurm array, a Kubernetes Indexed Job or an AWS Batch array.
     pub fn shard(mut self, index: u64, count: u64) -> Self {
@@ -160,8 +162,9 @@ impl<'a> Search<'a> {
         self
     }
 
-    /// Saves the result of each seed in a file. The next search runs the failed seeds first, and skips those that passed with the
-    /// same programs. `{shard}` in the path becomes the number of the shard, and `raftbox merge` joins such files.
+    /// Saves the result of each seed in a file. The next search runs the failed seeds first, and skips those that
+    /// passed with the same programs. `{shard}` in the path becomes the number of the shard, and `raftbox merge` joins
+    /// such files.
     pub fn ledger(mut self, file: impl AsRef<Path>) -> Self {
         self.settings.ledger = Some(file.as_ref().to_owned());
         self
@@ -170,8 +173,8 @@ impl<'a> Search<'a> {
     /// Runs the seeds, and panics if one of them fails. Use it in a `#[test]`.
     ///
     /// # Panics
-    /// With each cause of failures, and the way to reproduce it. Also after an [`Error`], and if a guest reports a property as
-    /// reachable that no seed has reached.
+    /// With each cause of failures, and the way to reproduce it. Also after an [`Error`], and if a guest reports a
+    /// property as reachable that no seed has reached.
     #[track_caller]
     pub fn check(self) {
         let failure_message = match self.print_selected_seed().and_then(|()| self.run()) {
@@ -202,7 +205,8 @@ impl<'a> Search<'a> {
         self.run_with(|_, _| ())
     }
 
-    /// Does the same as [`run`](Self::run), and passes each failing seed to `report` at once, in the order of the seeds.
+    /// Does the same as [`run`](Self::run), and passes each failing seed to `report` at once, in the order of the
+    /// seeds.
     ///
     /// # Errors
     /// As for `run`.

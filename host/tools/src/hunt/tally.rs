@@ -44,7 +44,8 @@ pub struct Tally {
     pub befell: Counts,
     /// The actions of the cluster.
     pub reached: Counts,
-    /// Counts the events during a run. `flushed` has the part of its counts that is already added to `befell` and `reached`.
+    /// Counts the events during a run. `flushed` has the part of its counts that is already added to `befell` and
+    /// `reached`.
     counter: Counter,
     flushed: Numbers,
     /// The number of notes. A guest need not write any, but then most properties cannot be judged.
@@ -54,7 +55,8 @@ pub struct Tally {
     pub properties: BTreeMap<(String, String), [u64; 2]>,
     /// The number of runs.
     pub runs: u64,
-    /// The steps of the scenario that did nothing, by number, from 1: the number of such runs, and the remark of one of them.
+    /// The steps of the scenario that did nothing, by number, from 1: the number of such runs, and the remark of one of
+    /// them.
     pub ignored: BTreeMap<u32, (u64, String)>,
     /// For a test: the interruptions.
     #[doc(hidden)]
@@ -249,7 +251,8 @@ impl Tally {
         }
     }
 
-    /// Completes the counts and the scope of a run. `rulings` has the result of each property. A replay has no `script`.
+    /// Completes the counts and the scope of a run. `rulings` has the result of each property. A replay has no
+    /// `script`.
     #[doc(hidden)]
     pub fn conclude(&mut self, plan: &Plan, checkers: &Checkers, rulings: &[Ruling], script: Option<&ScriptResults>) {
         self.recorded = Scope::of_run(plan, rulings, &checkers.excuses());

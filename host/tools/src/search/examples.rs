@@ -18,7 +18,8 @@ use std::collections::BTreeMap;
 
 /// The most causes of a search that get an account. Each needs a run.
 const EXPLAINED_MAX: usize = 5;
-/// A failing walk is shrunk automatically only up to this number of events, because shrinking runs it hundreds of times.
+/// A failing walk is shrunk automatically only up to this number of events, because shrinking runs it hundreds of
+/// times.
 const SHRUNK_EVENTS_MAX: u64 = 1_000_000;
 
 /// Returns the seed whose files a search writes: the first one that failed, or its only one.

@@ -56,7 +56,8 @@ pub struct Searchable<'a> {
     /// Creates the worker of a thread, which runs each seed twice or not.
     // RENAME: create_worker
     pub worker: CreateWorker<'a>,
-    /// Receives the number of seeds that have started, and the number that will probably follow. Programs choose their compiler by it.
+    /// Receives the number of seeds that have started, and the number that will probably follow. Programs choose their
+    /// compiler by it.
     pub forecast: Option<Forecast<'a>>,
     /// Describes the run of a seed.
     // RENAME: describe_run
@@ -64,7 +65,8 @@ pub struct Searchable<'a> {
 }
 
 impl<'a> Searchable<'a> {
-    /// Takes the outcome of its only seed from a run that the caller has made. `None` says that the user has ended that run.
+    /// Takes the outcome of its only seed from a run that the caller has made. `None` says that the user has ended that
+    /// run.
     // RENAME: reuse_outcome
     pub fn reuse(&mut self, outcome: Option<Outcome>) {
         self.worker = Box::new(move |_twice| {
