@@ -1,5 +1,10 @@
-//! A follower acknowledges an index only if its log equals the leader's up to there (paper, 5.3). The leader counts that copy for
-//! its commits.
+//! A follower acknowledges an index only if its log equals the leader's up to there (paper, 5.3). The leader counts
+//! that copy for its commits.
+//!
+//! ```text
+//! leader S1     1@1 2@1 3@3      (3@3 means index 3 and term 3)
+//! follower S2   1@1 2@1 3@2      answers a heartbeat for index 2 with its last index, 3      <- violation
+//! ```
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
@@ -20,29 +25,44 @@ impl AckMatchesLeader {
         let (Transition::Acknowledges { term, index } | Transition::Accepts { term, index }) = step.transition else {
             return;
         };
-        let Some(led) = model.leadership(term) else { return };
-        let (node, leader) = (model.node(step.node), model.node(led.node));
+        let Some(leadership) = model.leadership(term) else { return };
+        let follower = model.node(step.node);
+        let leader = model.node(leadership.node);
+
         // In a later term, either log can have changed since the follower decided on its reply.
-        let are_in_term = node.term == term && leader.leads() == Some(term);
-        if !are_in_term || !node.known || !leader.known || index <= model.tree.base() {
+        let are_in_term = follower.term == term && leader.leads() == Some(term);
+        // The entries up to the base are from before the run.
+        let are_entries_known = follower.known && leader.known && index > model.tree.base();
+        if !are_in_term || !are_entries_known {
             return;
         }
         self.finding.examined += 1;
-        let (own, right) = (node.at(index), leader.at(index));
-        if own.is_some() && own == right {
+
+        // The ID of an entry stands for the whole log up to it.
+        let follower_entry = follower.at(index);
+        let leader_entry = leader.at(index);
+        if follower_entry.is_some() && follower_entry == leader_entry {
             return;
         }
+
         self.finding.violated(|| {
-            let [own, right] = [own, right].map(|entry| entry.map_or("no entry".into(), |id| model.tree.name(id)));
-            let (id, leader) = (step.node, led.node);
-            let what =
-                format!("S{id} acknowledged index {index}, where it has {own}, and its leader S{leader} has {right}");
-            let clues = [Clue::Entry(id, index), Clue::Entry(leader, index)];
-            step.breach(NAME, what).with([leader]).entry(index).clues(&clues).section("5.3")
+            let describe = |entry| match entry {
+                Some(entry) => model.tree.entry_name(entry),
+                None => "no entry".to_owned(),
+            };
+            let sentence = format!(
+                "S{} acknowledged index {index}, where it has {}, and its leader S{} has {}",
+                step.node,
+                describe(follower_entry),
+                leadership.node,
+                describe(leader_entry)
+            );
+            let clues = [Clue::Entry(step.node, index), Clue::Entry(leadership.node, index)];
+            step.breach(NAME, sentence).with([leadership.node]).entry(index).clues(&clues).section("5.3")
         });
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status(model.gap.clone())
+        self.finding.status(model.unknown_log.clone())
     }
 }

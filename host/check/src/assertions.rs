@@ -1,4 +1,16 @@
-//! The assertions of programs that use the SDK of Antithesis. It prints a line of JSON when an assertion first holds, and first fails.
+//! Reads the assertions of programs that use the SDK of Antithesis. Tests and clusters of servers both use this.
+//!
+//! The SDK prints a line of JSON, a *report*, when an assertion first holds, and when it first fails. Shortened:
+//!
+//! ```text
+//! {"antithesis_assert": {"assert_type": "always", "message": "m", "hit": true, "must_hit": true, "condition": false}}
+//! ```
+//!
+//! | field | meaning |
+//! |---|---|
+//! | `hit` | whether the program has reached the assertion; otherwise the line only declares it |
+//! | `must_hit` | false for `Unreachable` and `AlwaysOrUnreachable`, which need not run |
+//! | `condition` | the value of an `Always` or a `Sometimes` |
 
 use crate::history::form::{Form, Reader, Syntax};
 use raftbox_abi::note::PropertyKind;
@@ -7,9 +19,9 @@ use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// The start of each line of the SDK, except those of a program's own events.
-const START: &str = "{\"antithesis_";
+const SDK_PREFIX: &str = "{\"antithesis_";
 /// The key of an assertion.
-const KEY: &str = "\"antithesis_assert\"";
+const ASSERTION_KEY: &str = "\"antithesis_assert\"";
 /// Describes a line with that key and another form. The text follows the name of the program.
 pub(crate) const UNREADABLE: &str = "prints an assertion that raftbox cannot read";
 /// The most characters of the details of a violation.
@@ -32,84 +44,114 @@ pub struct Assertion {
     pub(crate) details: String,
 }
 
-/// Returns the place at which the SDK's output begins in a line. The program may have left a line of its own unfinished.
+/// Returns the offset at which the SDK's output begins in a line. The program may have left a line of its own
+/// unfinished.
 #[must_use]
 pub fn start(line: &str) -> Option<usize> {
-    line.find(START)
+    line.find(SDK_PREFIX)
 }
 
 /// Reads each assertion in a line. An unreadable one is `None`.
+// RENAME: parse_all
 pub(crate) fn all_in(line: &str) -> impl Iterator<Item = Option<Assertion>> {
-    line.match_indices(KEY).map(|(key, _)| Assertion::read(&line[line[..key].rfind('{')?..]))
+    line.match_indices(ASSERTION_KEY).map(|(key_offset, _)| {
+        let object_offset = line[..key_offset].rfind('{')?;
+        Assertion::from_json(&line[object_offset..])
+    })
 }
 
 /// Returns a line of a test for people. Of the SDK's lines, only violations remain.
 #[must_use]
 pub fn shown(line: &[u8]) -> Cow<'_, [u8]> {
-    let Some((text, place)) = str::from_utf8(line).ok().and_then(|text| Some((text, start(text)?))) else {
-        return line.into();
-    };
-    let violation = Assertion::of(text).and_then(|one| one.violation()).map(|what| format!("the program {what}\n"));
-    format!("{}{}", &text[..place], violation.unwrap_or_default()).into_bytes().into()
+    let Ok(text) = str::from_utf8(line) else { return line.into() };
+    let Some(sdk_offset) = start(text) else { return line.into() };
+
+    let mut readable = text[..sdk_offset].to_owned();
+    if let Some(violation) = Assertion::of(text).and_then(|assertion| assertion.violation()) {
+        readable += &format!("the program {violation}\n");
+    }
+    readable.into_bytes().into()
 }
 
 /// Takes the SDK's lines out of the output of a test, and counts them. Returns the first violation.
 pub fn take(output: &mut Vec<u8>, counts: &mut Counts) -> Option<String> {
+    // Output without any line of the SDK stays as it is.
     start(&String::from_utf8_lossy(output))?;
-    let mut first = None;
-    for line in std::mem::take(output).split_inclusive(|byte| *byte == b'\n') {
+
+    let mut first_violation = None;
+    let raw_output = std::mem::take(output);
+    for line in raw_output.split_inclusive(|byte| *byte == b'\n') {
         for assertion in all_in(&String::from_utf8_lossy(line)) {
-            assertion.iter().for_each(|assertion| assertion.count(counts));
-            if first.is_none() {
-                first = match assertion {
-                    Some(assertion) => assertion.violation(),
-                    None => Some(UNREADABLE.into()),
-                };
+            // An unreadable report could hide a violation, so it counts as one.
+            let Some(assertion) = assertion else {
+                first_violation.get_or_insert_with(|| UNREADABLE.to_owned());
+                continue;
+            };
+            assertion.count(counts);
+            if first_violation.is_none() {
+                first_violation = assertion.violation();
             }
         }
         output.extend(shown(line).as_ref());
     }
-    first.map(|what| format!("the program {what}"))
+    first_violation.map(|violation| format!("the program {violation}"))
+}
+
+/// Describes the source line and the values of a report, as in " at a.go:3, with n = -1". Both are optional.
+fn describe_details(report: &Form) -> String {
+    let mut details = String::new();
+    if let Some(location) = report.field("location")
+        && let Some(path) = location.field("file").and_then(Form::name)
+        && let Some(line) = location.field("begin_line")
+    {
+        let file_name = path.rsplit('/').next().unwrap_or(path);
+        details = format!(" at {file_name}:{line}");
+    }
+
+    if let Some(Form::Map(pairs)) = report.field("details")
+        && !pairs.is_empty()
+    {
+        let values: Vec<_> =
+            pairs.iter().map(|(key, value)| format!("{} = {value}", key.name().unwrap_or_default())).collect();
+        details.extend(format!(", with {}", values.join(", ")).chars().take(DETAILS_MAX));
+    }
+    printable(&details).into_owned()
 }
 
 impl Assertion {
-    /// Reads a line.
+    /// Reads the first assertion in a line.
     #[must_use]
     pub fn of(line: &str) -> Option<Self> {
         all_in(line).next()?
     }
 
-    fn read(json: &str) -> Option<Self> {
-        let whole = Reader::new(json, Syntax::Json).read().ok()??;
-        let all = whole.field("antithesis_assert")?;
-        let is = |name: &str| match all.field(name)? {
+    /// Reads the JSON object at the start of a text. Returns `None` if a needed field is missing or invalid.
+    fn from_json(json: &str) -> Option<Self> {
+        let object = Reader::new(json, Syntax::Json).read().ok()??;
+        let report = object.field("antithesis_assert")?;
+        let flag = |name: &str| match report.field(name)? {
             Form::Word(word) => word.parse::<bool>().ok(),
             _ => None,
         };
-        let kind = match all.field("assert_type")?.name()? {
+
+        let kind = match report.field("assert_type")?.name()? {
             "always" => PropertyKind::Always,
             "sometimes" => PropertyKind::Sometimes,
-            "reachability" if is("must_hit")? => PropertyKind::Reachable,
+            "reachability" if flag("must_hit")? => PropertyKind::Reachable,
             "reachability" => PropertyKind::Unreachable,
             _ => return None,
         };
-        let is_visit = matches!(kind, PropertyKind::Reachable | PropertyKind::Unreachable);
-        let place =
-            all.field("location").and_then(|place| Some((place.field("file")?.name()?, place.field("begin_line")?)));
-        let place = place.map(|(file, line)| format!(" at {}:{line}", file.rsplit('/').next().unwrap_or(file)));
-        let values = match all.field("details") {
-            Some(Form::Map(pairs)) if !pairs.is_empty() => {
-                let each = pairs.iter().map(|(name, value)| format!("{} = {value}", name.name().unwrap_or_default()));
-                format!(", with {}", Vec::from_iter(each).join(", ")).chars().take(DETAILS_MAX).collect()
-            }
-            _ => String::new(),
-        };
+
+        // For the two kinds of reachability, the value `true` means that the program got there.
+        let is_reachability = matches!(kind, PropertyKind::Reachable | PropertyKind::Unreachable);
+        let value = if flag("hit")? { Some(is_reachability || flag("condition")?) } else { None };
+
         Some(Self {
             kind,
-            is_optional: kind == PropertyKind::Always && is("must_hit") == Some(false),
-            name: printable(all.field("message")?.name()?).into_owned(),
-            value: if is("hit")? { Some(is_visit || is("condition")?) } else { None },
-            details: printable(&(place.unwrap_or_default() + &values)).into_owned(),
+            name: printable(report.field("message")?.name()?).into_owned(),
+            value,
+            is_optional: kind == PropertyKind::Always && flag("must_hit") == Some(false),
+            details: describe_details(report),
         })
     }
 
@@ -126,11 +168,17 @@ impl Assertion {
 
     /// Adds this report to the counts.
     pub fn count(&self, counts: &mut Counts) {
+        // A declaration creates an entry without reports, which marks an assertion that has never run. An optional one
+        // need not run.
         if self.is_optional && self.value.is_none() {
             return;
         }
-        let [reports, held] = counts.entry((self.kind.word().to_owned(), self.name.clone())).or_default();
-        (*reports, *held) = (*reports + u64::from(self.value.is_some()), *held + u64::from(self.value == Some(true)));
+
+        let [reports, true_reports] = counts.entry((self.kind.word().to_owned(), self.name.clone())).or_default();
+        if let Some(value) = self.value {
+            *reports += 1;
+            *true_reports += u64::from(value);
+        }
     }
 }
 

@@ -1,4 +1,19 @@
-//! A violation as data. Accounts, causes and shrinking read its fields, and no code takes a fact from its text.
+//! A violation of a property, as data.
+//!
+//! A checker creates a [`Breach`] with one sentence, and adds each fact that later steps need as a field:
+//!
+//! ```text
+//! sentence   S1 and S2 both led term 3
+//! culprit    S2, whose election showed it
+//! others     S1
+//! term       3
+//! clues      Election(1, 3), Election(2, 3)
+//! section    Election Safety, 5.2
+//! ```
+//!
+//! Later steps read these fields, and none takes a fact from the text. The *account* of a failure follows the
+//! clues back to the events that led there. A search groups its failures into *causes*, and stores them in a *ledger*.
+//! Shrinking looks for a smaller run that fails in the same way.
 
 use crate::Clue;
 use crate::mentions::Mentions;
@@ -22,7 +37,8 @@ pub struct Breach {
     pub at: Micros,
     /// The machine that showed it, if the checker knows that.
     pub culprit: Option<Endpoint>,
-    /// Whether that event breaks a rule by itself. Other violations can be the harm of an earlier step, or of another machine.
+    /// Whether that event breaks a rule by itself. Other violations can be the harm of an earlier step, or of another
+    /// machine.
     pub is_wrong_step: bool,
     /// The other machines that it concerns, each once.
     pub others: Vec<Endpoint>,
@@ -30,14 +46,14 @@ pub struct Breach {
     pub entry: Option<u64>,
     /// The one term that it is about.
     pub term: Option<u64>,
-    /// The facts that the checker has read, and those that it has missed.
+    /// The pieces of state that the checker has read, and those that it has missed.
     pub clues: Vec<Clue>,
-    /// Its kind.
+    /// Whether it is a broken rule, a standstill, a wrong answer, or the end of a guest or a program.
     pub kind: BreachKind,
-    /// The violation in words. Without its numbers it also tells the causes of one property apart, and ledgers store that key. So new
-    /// words count as another cause when `raftbox merge` joins ledgers of two versions.
+    /// The violation in words. Without its numbers it also tells the causes of one property apart, and ledgers store
+    /// that key. So new words count as another cause when `raftbox merge` joins ledgers of two versions.
     pub sentence: String,
-    /// The place of the rule in the paper or the thesis.
+    /// The section of the Raft paper or of Ongaro's thesis that states the rule.
     pub section: Option<Cow<'static, str>>,
     /// Its circumstances, in the order of its text.
     pub caveats: Vec<Caveat>,
@@ -111,21 +127,28 @@ impl Breach {
         Self { culprit: Some(Endpoint::of_node(node)), ..self }
     }
 
-    /// Says whether its event is the wrong step.
+    /// Sets whether its event breaks a rule by itself. By default, that is so only for the [`crate::step_rules`].
     pub fn wrong_step(self, is_wrong_step: bool) -> Self {
         Self { is_wrong_step, ..self }
     }
 
     /// Adds nodes that it concerns.
-    pub(crate) fn with(self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
-        nodes.into_iter().map(Endpoint::Node).fold(self, Self::with_machine)
+    // RENAME: involving
+    pub(crate) fn with(mut self, nodes: impl IntoIterator<Item = NodeId>) -> Self {
+        for node in nodes {
+            self.add_machines(&[Endpoint::Node(node)]);
+        }
+        self
     }
 
+    /// Adds a node or a client that it concerns.
+    // RENAME: involving_machine
     pub(crate) fn with_machine(mut self, machine: Endpoint) -> Self {
         self.add_machines(&[machine]);
         self
     }
 
+    /// Adds those of the machines that it does not name yet.
     pub(crate) fn add_machines(&mut self, machines: &[Endpoint]) {
         for machine in machines {
             if self.machines().all(|known| known != *machine) {
@@ -162,8 +185,9 @@ impl Breach {
     }
 
     /// Adds the machines, the entry and the term that a message of a guest or a program mentions.
+    // RENAME: with_mentions_in
     pub(crate) fn quoting(mut self, message: &str) -> Self {
-        let Mentions { machines, entry, term } = Mentions::of(message);
+        let Mentions { machines, entry, term } = Mentions::find_in(message);
         self.add_machines(&machines);
         Self { entry: self.entry.or(entry), term: self.term.or(term), ..self }
     }
@@ -184,8 +208,9 @@ impl Breach {
         self.caveats.iter().fold(part.to_owned(), |text, caveat| text + &caveat.to_string())
     }
 
-    /// Whether the facts of a program have shown it.
+    /// Whether it was found in *facts*: the lines in which a program reports its steps of Raft.
     #[must_use]
+    // RENAME: is_from_facts
     pub fn is_of_facts(&self) -> bool {
         matches!(self.clues.first(), Some(Clue::Fact(..)))
     }

@@ -1,18 +1,25 @@
-//! Times without faults. Properties that limit time apply only to them.
+//! Finds the periods without faults. `election-ends` and `member-catches-up` apply their time limits only to them.
 //!
-//! A time has no faults while no node crashes, restarts, pauses or halts, no message between nodes is lost or changed,
-//! no link between nodes is cut, clocks keep time, and disks and the network answer in time. Nodes may be down all the
-//! time: each checker decides whether the others are enough.
+//! A period is *calm* while:
+//!
+//! - no node crashes, restarts, pauses or halts;
+//! - no message between nodes is lost or changed, and no link between running nodes is cut;
+//! - clocks keep time, and disks and the network answer in time.
+//!
+//! Nodes may be down all the time: each checker decides whether the others are enough.
+//!
+//! A fault can be a moment, such as a lost message, or a state, such as a cut link. So a checker asks two questions.
+//! The period since [`Calm::last_disturbance`] is calm unless [`Calm::has_active_fault`].
 //!
 //! Delays are sampled: `Calm` follows one message of each link and one sync of each node at a time. That is enough to
 //! notice a disk or a link that delays everything.
 
-use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, Input, MessageName, Micros, NodeId};
+use raftbox_event::{Cause, Decision, DiskFault, Effect, Endpoint, Event, Input, MessageName, Micros, NodeId};
 use raftbox_observe::Observed;
 use raftbox_observe::links::Cuts;
 
 /// The longest time of a message or a sync that is not late.
-const LATE: Micros = 100_000;
+const DELAY_MAX: Micros = 100_000;
 
 /// The largest drift of a clock that keeps time, in parts per million.
 const DRIFT_MAX: u32 = 50_000;
@@ -20,107 +27,144 @@ const DRIFT_MAX: u32 = 50_000;
 /// The health of the cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Calm {
-    since: Micros,
+    last_disturbance: Micros,
     /// From S1 on.
-    nodes: Vec<Health>,
-    /// One message in flight for each pair of nodes: its number on the link, and when it was sent.
-    messages: Vec<Option<(u64, Micros)>>,
-    /// The time that the last followed message of each pair took; 0 if there was none.
-    delays: Vec<Micros>,
+    nodes: Vec<NodeHealth>,
+    /// One for each ordered pair of nodes, by sender and then by receiver.
+    links: Vec<LinkHealth>,
     cuts: Cuts,
 }
 
 #[derive(Clone, Debug, Default)]
-struct Health {
-    up: bool,
-    paused: bool,
-    wrong_clock: bool,
-    lies: bool,
-    /// A pending sync: its number in this boot, and when it was requested.
-    sync: Option<(u64, Micros)>,
+struct NodeHealth {
+    is_up: bool,
+    is_paused: bool,
+    has_wrong_clock: bool,
+    /// Whether its disk confirms syncs without making the data durable.
+    has_lying_disk: bool,
+    sampled_sync: Option<Sample>,
+}
+
+impl NodeHealth {
+    fn has_fault(&self, at: Micros) -> bool {
+        let has_late_sync = self.sampled_sync.is_some_and(|sync| sync.is_late(at));
+        self.is_paused || self.has_wrong_clock || self.has_lying_disk || has_late_sync
+    }
+}
+
+#[derive(Clone, Debug, Default)]
+struct LinkHealth {
+    sampled_message: Option<Sample>,
+    /// The time that the last sampled message took; 0 if there was none.
+    last_delay: Micros,
+}
+
+/// A message or a sync that is under way, and whose time is measured.
+#[derive(Clone, Copy, Debug)]
+struct Sample {
+    /// The number of the message on its link, or of the sync since the start of its node.
+    number: u64,
+    started_at: Micros,
+}
+
+impl Sample {
+    #[inline]
+    fn is_late(self, at: Micros) -> bool {
+        self.started_at + DELAY_MAX < at
+    }
+}
+
+/// How a message leaves the network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Delivery {
+    Intact,
+    Altered,
+    Lost,
 }
 
 impl Calm {
     pub(super) fn new(nodes: NodeId) -> Self {
         let count = nodes as usize;
         Self {
-            nodes: vec![Health::default(); count],
-            messages: vec![None; count * count],
-            delays: vec![0; count * count],
+            nodes: vec![NodeHealth::default(); count],
+            links: vec![LinkHealth::default(); count * count],
             ..Self::default()
         }
     }
 
-    /// The time of the last fault.
-    pub(super) fn since(&self) -> Micros {
-        self.since
+    /// The time of the last fault or repair.
+    pub(super) fn last_disturbance(&self) -> Micros {
+        self.last_disturbance
     }
 
-    /// The time that a message takes on the fastest link, as far as it is known.
-    pub(super) fn latency(&self) -> Micros {
-        self.delays.iter().copied().filter(|delay| *delay > 0).min().unwrap_or(0)
+    /// The time that a message takes on the fastest link; 0 if that is unknown.
+    pub(super) fn lowest_latency(&self) -> Micros {
+        self.links.iter().map(|link| link.last_delay).filter(|delay| *delay > 0).min().unwrap_or(0)
     }
 
-    /// Whether there is no fault now.
-    pub(super) fn is_now(&self, at: Micros) -> bool {
-        let late = |under_way: &Option<(u64, Micros)>| under_way.is_some_and(|(_, since)| since + LATE < at);
-        let up = |end: Endpoint| matches!(end, Endpoint::Node(node) if self.is_up(node));
-        let sick = |node: &Health| node.up && (node.paused || node.wrong_clock || node.lies || late(&node.sync));
-        !self.nodes.iter().any(sick)
-            && !self.cuts.iter().any(|(from, to)| up(from) && up(to))
-            && !self.messages.iter().any(late)
+    /// Whether a fault still lasts at the current time `at`.
+    pub(super) fn has_active_fault(&self, at: Micros) -> bool {
+        let is_running_node = |endpoint: Endpoint| matches!(endpoint, Endpoint::Node(node) if self.is_up(node));
+        self.nodes.iter().any(|node| node.is_up && node.has_fault(at))
+            || self.cuts.iter().any(|(from, to)| is_running_node(from) && is_running_node(to))
+            || self.links.iter().filter_map(|link| link.sampled_message).any(|message| message.is_late(at))
     }
 
     #[inline]
     pub(super) fn is_up(&self, node: NodeId) -> bool {
-        self.find(node).is_some_and(|node| node.up)
+        self.health(node).is_some_and(|health| health.is_up)
     }
 
-    #[inline]
-    fn find(&self, node: NodeId) -> Option<&Health> {
-        self.nodes.get((node as usize).checked_sub(1)?)
-    }
-
+    /// Processes any event. For the frequent ones, `Checkers` calls the handlers below directly.
     #[inline]
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
         let at = observed.at;
         match observed.event {
-            Event::Effect(Effect::Sent { message, .. }) => self.sent(at, *message),
-            Event::Effect(Effect::Sync { node, sync, .. }) => self.sync_requested(at, *node, *sync),
-            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.set_up(at, *node, false),
+            Event::Effect(Effect::Sent { message, .. }) => self.on_send(at, *message),
+            Event::Effect(Effect::Sync { node, sync, .. }) => self.on_sync_request(at, *node, *sync),
+            Event::Effect(Effect::Halted { node, .. } | Effect::Trapped { node }) => self.set_is_up(at, *node, false),
             Event::Effect(_) => {}
-            Event::Cause(cause) => self.cause(at, cause),
+            Event::Cause(cause) => self.on_cause(at, cause),
         }
     }
 
-    fn cause(&mut self, at: Micros, cause: &Cause) {
+    fn on_cause(&mut self, at: Micros, cause: &Cause) {
         match cause.input() {
-            Input::Deliver { message, alterations, .. } => self.arrives(at, message, !alterations.is_empty()),
-            Input::Lose { message, .. } => self.arrives(at, message, true),
-            Input::Synced { node, sync, status, .. } => self.synced(at, node, sync, status),
-            Input::Boot { node, .. } => self.set_up(at, node, true),
-            Input::Crash { node } => self.set_up(at, node, false),
-            Input::Pause { node } => self.fault(at, node, |node| node.paused = true),
-            // Only programs get these inputs, and `Calm` follows only guests.
-            Input::Signal { .. } | Input::Operate { .. } => {}
-            Input::Resume { node } => self.fault(at, node, |node| node.paused = false),
-            Input::Clock { node, ppm, .. } => {
-                let wrong = ppm.unsigned_abs() > DRIFT_MAX;
-                self.fault(at, node, |node| node.wrong_clock = wrong);
+            // The network.
+            Input::Deliver { message, alterations, .. } => {
+                let delivery = if alterations.is_empty() { Delivery::Intact } else { Delivery::Altered };
+                self.on_message_end(at, message, delivery);
             }
+            Input::Lose { message, .. } => self.on_message_end(at, message, Delivery::Lost),
+            Input::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up } => {
+                self.cuts.set(Endpoint::Node(from), Endpoint::Node(to), up);
+                self.last_disturbance = at;
+            }
+
+            // Nodes. A `Decide` injects a fault while a node runs.
+            Input::Boot { node, .. } => self.set_is_up(at, node, true),
+            Input::Crash { node } => self.set_is_up(at, node, false),
+            Input::Decide { node, decision, .. } => match decision {
+                Decision::Crash => self.set_is_up(at, node, false),
+                _ => self.last_disturbance = at,
+            },
+            Input::Pause { node } => self.change_health(at, node, |health| health.is_paused = true),
+            Input::Resume { node } => self.change_health(at, node, |health| health.is_paused = false),
+            Input::Clock { node, ppm, .. } => {
+                self.change_health(at, node, |health| health.has_wrong_clock = ppm.unsigned_abs() > DRIFT_MAX);
+            }
+
+            // Disks.
+            Input::Synced { node, sync, status, .. } => self.on_sync_end(at, node, sync, status),
             Input::Disk { fault: DiskFault::BackedUp, .. } => {}
             Input::Disk { node, fault } => {
                 let lies = matches!(fault, DiskFault::Lies { lies: true });
-                self.fault(at, node, |node| node.lies = lies);
+                self.change_health(at, node, |health| health.has_lying_disk = lies);
             }
-            Input::Decide { node, decision, .. } => match decision {
-                raftbox_event::Decision::Crash => self.set_up(at, node, false),
-                _ => self.since = at,
-            },
-            Input::Link { from: Endpoint::Node(from), to: Endpoint::Node(to), up } => {
-                self.cuts.set(Endpoint::Node(from), Endpoint::Node(to), up);
-                self.since = at;
-            }
+
+            // Only real servers get these inputs, and they have other checkers.
+            Input::Signal { .. } | Input::Operate { .. } => {}
+            // Timers, clients and the links of clients disturb no node.
             Input::Link { .. }
             | Input::Wake { .. }
             | Input::Request { .. }
@@ -130,72 +174,78 @@ impl Calm {
     }
 
     #[inline]
-    fn node(&mut self, node: NodeId) -> Option<&mut Health> {
+    pub(super) fn on_sync_request(&mut self, at: Micros, node: NodeId, sync: u64) {
+        if let Some(health) = self.health_mut(node) {
+            health.sampled_sync.get_or_insert(Sample { number: sync, started_at: at });
+        }
+    }
+
+    #[inline]
+    pub(super) fn on_sync_end(&mut self, at: Micros, node: NodeId, sync: u64, status: i32) {
+        let Some(health) = self.health_mut(node) else { return };
+        let sample = health.sampled_sync.take_if(|sample| sample.number == sync);
+        let has_failed = status != 0;
+        if sample.is_some_and(|sample| sample.is_late(at)) || has_failed {
+            self.last_disturbance = at;
+        }
+    }
+
+    #[inline]
+    pub(super) fn on_send(&mut self, at: Micros, message: MessageName) {
+        if let Some(link) = self.link_mut(message) {
+            link.sampled_message.get_or_insert(Sample { number: message.n, started_at: at });
+        }
+    }
+
+    #[inline]
+    pub(super) fn on_message_end(&mut self, at: Micros, message: MessageName, delivery: Delivery) {
+        let Some(link) = self.link_mut(message) else { return };
+        let mut is_late = false;
+        if let Some(sample) = link.sampled_message.take_if(|sample| sample.number == message.n) {
+            link.last_delay = at - sample.started_at;
+            is_late = link.last_delay > DELAY_MAX;
+        }
+
+        // The loss of a message to a node that is down is no further fault.
+        let is_receiver_up = matches!(message.to, Endpoint::Node(node) if self.is_up(node));
+        if is_receiver_up && (delivery != Delivery::Intact || is_late) {
+            self.last_disturbance = at;
+        }
+    }
+
+    /// Changes the health of a node. Each change, also a repair, begins a new period.
+    fn change_health(&mut self, at: Micros, node: NodeId, change: impl FnOnce(&mut NodeHealth)) {
+        if let Some(health) = self.health_mut(node) {
+            change(health);
+            self.last_disturbance = at;
+        }
+    }
+
+    /// Starts or stops a node. The faults of its clock and its disk outlast that.
+    fn set_is_up(&mut self, at: Micros, node: NodeId, is_up: bool) {
+        self.change_health(at, node, |health| {
+            health.is_up = is_up;
+            health.is_paused = false;
+            health.sampled_sync = None;
+        });
+    }
+
+    #[inline]
+    fn health(&self, node: NodeId) -> Option<&NodeHealth> {
+        self.nodes.get((node as usize).checked_sub(1)?)
+    }
+
+    #[inline]
+    fn health_mut(&mut self, node: NodeId) -> Option<&mut NodeHealth> {
         self.nodes.get_mut((node as usize).checked_sub(1)?)
     }
 
-    /// The place of a link between nodes.
+    /// The link of a message, if both of its ends are nodes.
     #[inline]
-    fn place(&self, message: MessageName) -> Option<usize> {
-        let (Endpoint::Node(from), Endpoint::Node(to)) = (message.from, message.to) else { return None };
-        Some((from as usize).checked_sub(1)? * self.nodes.len() + (to as usize).checked_sub(1)?)
-    }
-
-    /// The message that `Calm` follows on a link between nodes.
-    #[inline]
-    fn link(&mut self, message: MessageName) -> Option<&mut Option<(u64, Micros)>> {
-        let place = self.place(message)?;
-        self.messages.get_mut(place)
-    }
-
-    #[inline]
-    pub(super) fn sync_requested(&mut self, at: Micros, node: NodeId, sync: u64) {
-        if let Some(node) = self.node(node) {
-            node.sync.get_or_insert((sync, at));
-        }
-    }
-
-    #[inline]
-    pub(super) fn synced(&mut self, at: Micros, node: NodeId, sync: u64, status: i32) {
-        let Some(health) = self.node(node) else { return };
-        let is_late = health.sync.take_if(|(number, _)| *number == sync).is_some_and(|(_, since)| since + LATE < at);
-        if status != 0 || is_late {
-            self.since = at;
-        }
-    }
-
-    #[inline]
-    pub(super) fn sent(&mut self, at: Micros, message: MessageName) {
-        if let Some(link) = self.link(message) {
-            link.get_or_insert((message.n, at));
-        }
-    }
-
-    #[inline]
-    pub(super) fn arrives(&mut self, at: Micros, message: MessageName, broken: bool) {
-        // The loss of a message to a node that is down is no further fault.
-        let to_node = matches!(message.to, Endpoint::Node(node) if self.is_up(node));
-        let Some(place) = self.place(message) else { return };
-        let (Some(link), Some(delay)) = (self.messages.get_mut(place), self.delays.get_mut(place)) else { return };
-        let mut is_late = false;
-        if let Some((_, sent)) = link.take_if(|(number, _)| *number == message.n) {
-            *delay = at - sent;
-            is_late = *delay > LATE;
-        }
-        if to_node && (broken || is_late) {
-            self.since = at;
-        }
-    }
-
-    /// Changes the health of a node. Each change, also a repair, begins a new time without faults.
-    fn fault(&mut self, at: Micros, node: NodeId, change: impl FnOnce(&mut Health)) {
-        if let Some(node) = self.node(node) {
-            change(node);
-            self.since = at;
-        }
-    }
-
-    fn set_up(&mut self, at: Micros, node: NodeId, up: bool) {
-        self.fault(at, node, |node| (node.up, node.paused, node.sync) = (up, false, None));
+    fn link_mut(&mut self, message: MessageName) -> Option<&mut LinkHealth> {
+        let MessageName { from: Endpoint::Node(from), to: Endpoint::Node(to), .. } = message else { return None };
+        let row = (from as usize).checked_sub(1)?;
+        let column = (to as usize).checked_sub(1)?;
+        self.links.get_mut(row * self.nodes.len() + column)
     }
 }

@@ -1,4 +1,7 @@
-//! A plain sentence for each property.
+//! The list of all built-in properties, each with its *claim*: one plain sentence that results show beside its name.
+//!
+//! For example, `election-safety` claims "A term has at most one leader". Most claims stand in the file of their
+//! checker, and this file only collects them.
 
 use crate::{
     Rules, acknowledged_writes, election_ends, linearizability, liveness, member_catches_up, own_properties, programs,
@@ -6,7 +9,7 @@ use crate::{
 use raftbox_observe::client_line;
 
 /// The properties of guests whose checkers receive events, and not transitions of the model.
-const OF_EVENTS: &[(&str, &str)] = &[
+const EVENT_CHECKER_CLAIMS: &[(&str, &str)] = &[
     (acknowledged_writes::NAME, acknowledged_writes::CLAIM),
     (election_ends::NAME, election_ends::CLAIM),
     (linearizability::NAME, linearizability::CLAIM),
@@ -15,8 +18,9 @@ const OF_EVENTS: &[(&str, &str)] = &[
     (own_properties::NAME, own_properties::CLAIM),
 ];
 
-/// The rules that only the lab of a course has. They are here because the page shows them, but does not link `host/course`.
-const OF_LAB: &[(&str, &str)] = &[
+/// The rules that only the lab of a course has. They are here because the page shows them, but does not link
+/// `host/course`.
+const LAB_CLAIMS: &[(&str, &str)] = &[
     ("stale-term", "A server rejects requests of an old term"),
     ("last-log-entry", "A candidate names its real last entry"),
     ("keeps-acknowledged", "A server keeps the entries that it has acknowledged"),
@@ -25,9 +29,10 @@ const OF_LAB: &[(&str, &str)] = &[
 ];
 
 /// The name and the sentence of each built-in property.
-pub const CLAIMS: [&[(&str, &str)]; 5] = [Rules::CLAIMS, OF_EVENTS, programs::CLAIMS, client_line::CHECKS, OF_LAB];
+pub const CLAIMS: [&[(&str, &str)]; 5] =
+    [Rules::CLAIMS, EVENT_CHECKER_CLAIMS, programs::CLAIMS, client_line::CHECKS, LAB_CLAIMS];
 
-fn find(property: &str) -> Option<&'static (&'static str, &'static str)> {
+fn name_and_claim(property: &str) -> Option<&'static (&'static str, &'static str)> {
     CLAIMS.into_iter().flatten().find(|(name, _)| *name == property)
 }
 
@@ -35,13 +40,13 @@ fn find(property: &str) -> Option<&'static (&'static str, &'static str)> {
 #[doc(hidden)]
 #[must_use]
 pub fn known(property: &str) -> Option<&'static str> {
-    find(property).map(|(name, _)| *name)
+    name_and_claim(property).map(|(name, _)| *name)
 }
 
 /// The sentence for a property. A property that is not built in has only its name.
 #[must_use]
 pub fn claim(property: &str) -> &str {
-    find(property).map_or(property, |(_, claim)| claim)
+    name_and_claim(property).map_or(property, |(_, claim)| claim)
 }
 
 #[cfg(test)]
@@ -56,6 +61,6 @@ mod tests {
         assert!(missing.is_empty(), "{missing:?}");
         // A node's own properties are judged once it has asserted something.
         let is_known = |name: &str| name == OWN_PROPERTIES || verdicts.iter().any(|(known, _)| *known == name);
-        assert!(OF_EVENTS.iter().all(|(name, _)| is_known(name)));
+        assert!(EVENT_CHECKER_CLAIMS.iter().all(|(name, _)| is_known(name)));
     }
 }

@@ -1,12 +1,15 @@
 //! The pieces of state that a checker has compared for a violation.
 //!
-//! The account of a failure follows each clue back to the events that made it. For example, a violation of Log Matching has a
-//! [`Clue::Entry`] for each of the two nodes, and the account shows how each got its entry.
+//! A checker knows which state is wrong, but not how it came about. So it puts clues into its `Breach`, and
+//! `host/explain` follows each clue back to the events that made that state. The result is the *account* of a failure.
+//!
+//! For example, S2 acknowledges index 5, where its entry differs from that of its leader S1. The clues are
+//! `Entry(2, 5)` and `Entry(1, 5)`, and the account shows how each node got its entry.
 
 use raftbox_event::{ClientId, EventNumber, NodeId};
 use serde::{Deserialize, Serialize};
 
-/// A piece of the state of a cluster.
+/// A piece of the state of a cluster. The comment of a variant names its fields in their order.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Clue {
     /// The entry that a node has at an index.
@@ -39,7 +42,10 @@ pub enum Clue {
     Sync(NodeId),
     /// The last state of a node that makes no progress, and its last message to another node, or to any if that is 0.
     Progress(NodeId, NodeId),
-    /// The line that a program has printed in an event. The page passes only the clues of guests between its modules.
+
+    // The other clues are those of programs: real servers and their clients. They need no JSON, because only the page
+    // serialises clues, and it runs no programs.
+    /// The line that a program has printed in an event.
     #[serde(skip)]
     Printed(NodeId, EventNumber),
     /// The last line of a server with a state hash that another server has printed too.

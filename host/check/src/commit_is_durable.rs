@@ -1,13 +1,18 @@
 //! A committed entry is on the disks of a quorum, and all nodes commit the same entries (paper, 5.3 and 5.4). That is
 //! why committed entries survive crashes.
 //!
-//! An entry is judged when a node first notes it as committed, by that node's configuration. A copy counts if the disk
-//! has the same entry with the same log before it, whether the node is up or down.
+//! An entry is judged when a node first notes (reports) it as committed, by that node's configuration. A copy counts if
+//! the disk has the same entry with the same log before it, whether the node is up or down.
+//!
+//! ```text
+//! Of three voters, S2 has entry 4 on its disk. The leader S1 has it only in memory.
+//! S1 counts its own copy, and commits entry 4.                                          <- violation
+//! ```
 //!
 //! - Inconclusive without: a commit, a durable entry
 
 use super::finding::Finding;
-use super::model::{Clash, Model, NodeStep, Transition};
+use super::model::{CommitConflict, Model, NodeStep, Transition};
 use super::tree::Id;
 use super::{Missing, Sight, Status};
 use crate::Clue;
@@ -30,64 +35,73 @@ impl CommitIsDurable {
         match step.transition {
             Transition::Durable if !self.has_durable_notes => {
                 self.has_durable_notes = true;
-                self.finding.confirm();
+                self.finding.confirm_provisional();
             }
-            Transition::Committed { clash: Some(clash), .. } => self.disagree(step, model, clash),
-            Transition::Committed { index, id, new: true, .. } => {
+            Transition::Committed { conflict: Some(conflict), .. } => self.report_conflict(step, model, conflict),
+            Transition::Committed { index, id, is_first: true, .. } => {
                 self.finding.examined += 1;
-                self.committed(step, model, index, id);
+                self.check_copies(step, model, index, id);
             }
             _ => {}
         }
     }
 
-    fn disagree(&mut self, step: &NodeStep, model: &Model, Clash { mine, theirs, by }: Clash) {
+    /// Reports that two nodes have committed different entries at one index.
+    fn report_conflict(&mut self, step: &NodeStep, model: &Model, CommitConflict { entry, earlier }: CommitConflict) {
         self.finding.violated(|| {
-            let index = model.tree.index(mine);
-            let (mine, theirs) = (model.tree.name(mine), model.tree.name(theirs));
-            let what = format!(
-                "S{} committed {mine}, but S{by} had committed {theirs}{} at that index",
-                step.node,
-                if mine == theirs { " with different content" } else { "" }
-            );
-            step.breach(NAME, what)
-                .with([by])
+            let id = step.node;
+            let other = earlier.committer;
+            let index = model.tree.index(entry);
+            let name = model.tree.entry_name(entry);
+            let other_name = model.tree.entry_name(earlier.entry);
+            let difference = if name == other_name { " with different content" } else { "" };
+            let sentence =
+                format!("S{id} committed {name}, but S{other} had committed {other_name}{difference} at that index");
+            step.breach(NAME, sentence)
+                .with([other])
                 .entry(index)
-                .clues(&[Clue::Entry(step.node, index), Clue::Entry(by, index), Clue::Commit(by, index)])
-                .clues(&model.other_members(step.node, by))
+                .clues(&[Clue::Entry(id, index), Clue::Entry(other, index), Clue::Commit(other, index)])
+                .clues(&model.differing_members_clues(id, other))
                 .section("5.4")
         });
     }
 
-    fn committed(&mut self, step: &NodeStep, model: &Model, index: u64, id: Id) {
+    /// Checks that a quorum has a newly committed entry on its disks.
+    fn check_copies(&mut self, step: &NodeStep, model: &Model, index: u64, entry: Id) {
         let committer = step.node;
-        let voters = &model.node(committer).configuration;
-        if !voters.is_known() {
+        let members = &model.node(committer).configuration;
+        if !members.is_known() {
             let missing = || Missing::The(format!("configuration in which S{committer} committed index {index}"));
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
-        let copies = |node| model.find(node).is_some_and(|voter| voter.has_durable(index, id));
+
         // If a log is unknown, so are its copies.
-        if voters.is_quorum(copies) || model.gap.is_some() {
+        let has_copy = |voter| model.find(voter).is_some_and(|node| node.has_durable(index, entry));
+        if members.is_quorum(has_copy) || model.unknown_log.is_some() {
             return;
         }
+
         let breach = || {
-            let (name, those) = (model.tree.name(id), voters.those(copies));
-            let copies = model.tree.wording.choose("durable copies", "copies");
-            let what = format!("S{committer} committed {name} with {copies} on {those}, not a quorum of {voters}");
-            // Without the rules on replies, a follower can have acknowledged an entry that it lacks.
-            step.breach(NAME, what)
-                .wrong_step(model.sight.covers(Sight::SENDS))
-                .with(voters.voters())
+            let name = model.tree.entry_name(entry);
+            let holders = members.voter_names(has_copy);
+            let copies = model.tree.wording.default_or_lab("durable copies", "copies");
+            let sentence =
+                format!("S{committer} committed {name} with {copies} on {holders}, not a quorum of {members}");
+            // Unless replies are judged, the mistake can be that of a follower who acknowledged an entry that it lacks.
+            let are_replies_judged = model.sight.covers(Sight::SENDS);
+            step.breach(NAME, sentence)
+                .wrong_step(are_replies_judged)
+                .with(members.voters())
                 .entry(index)
-                .clues(&[Clue::Copies(index, model.tree.entry(id).term), Clue::Commit(committer, index)])
+                .clues(&[Clue::Copies(index, model.tree.entry(entry).term), Clue::Commit(committer, index)])
                 .section("5.3")
         };
+        // Until the first note of a durable entry, the nodes may just not write such notes.
         if self.has_durable_notes {
             self.finding.violated(breach);
         } else {
-            self.finding.doubted(breach);
+            self.finding.record_provisional(breach);
         }
     }
 
@@ -97,7 +111,7 @@ impl CommitIsDurable {
         } else if !self.has_durable_notes {
             Some(Missing::any("durable entry"))
         } else {
-            self.without_configuration.clone().or(model.gap.clone())
+            self.without_configuration.clone().or(model.unknown_log.clone())
         };
         self.finding.status(missing)
     }

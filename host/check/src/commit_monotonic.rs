@@ -1,11 +1,16 @@
-//! The commit index of a running node never falls, and its committed entries stay in its log (paper, figure 2). The index is
-//! volatile, so it may be lower after a restart.
+//! The commit index of a running node never falls, and its committed entries stay in its log (paper, figure 2). The
+//! index is volatile, so it may be lower after a restart.
+//!
+//! ```text
+//! S2 has the commit index 7.
+//! A delayed AppendEntries arrives with leaderCommit = 5, and S2 adopts that.      <- violation
+//! ```
 //!
 //! - Inconclusive without: a commit
 
+use super::Status;
 use super::finding::Finding;
-use super::model::{Model, NodeStep, Removed, Transition};
-use super::{Missing, Status};
+use super::model::{Model, NodeStep, RemovedEntries, Transition};
 use crate::Clue;
 
 pub(super) const NAME: &str = "commit-monotonic";
@@ -19,42 +24,44 @@ pub(super) struct CommitMonotonic {
 
 impl CommitMonotonic {
     pub(super) fn observe(&mut self, step: &NodeStep, _model: &Model) {
-        let node = step.node;
         match step.transition {
-            Transition::Committed { index, before, .. } => {
-                self.finding.examined += 1;
-                if index < before {
-                    self.finding.violated(|| {
-                        let what = format!("S{node} lowered its commit index from {before} to {index} within a boot");
-                        step.breach(NAME, what)
-                            .wrong_step(true)
-                            .clues(&[Clue::Commit(node, before)])
-                            .section("figure 2")
-                    });
-                }
-            }
+            Transition::Committed { index, before, .. } => self.check_commit(step, before, index),
             Transition::Truncated(removed)
             | Transition::Appended { replaced: Some(removed), .. }
-            | Transition::Installed { removed: Some(removed), .. } => {
-                let Removed { from, commit, .. } = removed;
-                if from <= commit {
-                    self.finding.violated(|| {
-                        let what = format!(
-                            "S{node} removed the entries from index {from} on, but its commit index \
-                             was {commit}"
-                        );
-                        step.breach(NAME, what)
-                            .entry(from)
-                            .clues(&[Clue::Entry(node, from), Clue::Commit(node, from)])
-                            .section("figure 2")
-                    });
-                }
-            }
+            | Transition::Installed { removed: Some(removed), .. } => self.check_removal(step, removed),
             _ => {}
         }
     }
 
+    fn check_commit(&mut self, step: &NodeStep, before: u64, after: u64) {
+        self.finding.examined += 1;
+        if after >= before {
+            return;
+        }
+
+        self.finding.violated(|| {
+            let sentence = format!("S{} lowered its commit index from {before} to {after} within a boot", step.node);
+            step.breach(NAME, sentence).wrong_step(true).clues(&[Clue::Commit(step.node, before)]).section("figure 2")
+        });
+    }
+
+    /// Checks that a node removes only entries after its commit index.
+    fn check_removal(&mut self, step: &NodeStep, RemovedEntries { from, commit, .. }: RemovedEntries) {
+        if from > commit {
+            return;
+        }
+
+        self.finding.violated(|| {
+            let id = step.node;
+            let sentence = format!("S{id} removed the entries from index {from} on, but its commit index was {commit}");
+            step.breach(NAME, sentence)
+                .entry(from)
+                .clues(&[Clue::Entry(id, from), Clue::Commit(id, from)])
+                .section("figure 2")
+        });
+    }
+
     pub(super) fn status(&self, _model: &Model) -> Status {
-        self.finding.status((self.finding.examined == 0).then(|| Missing::any("commit")))
+        self.finding.status(self.finding.missing_evidence("commit"))
     }
 }

@@ -1,8 +1,18 @@
-//! A leader commits an index only after a quorum has acknowledged an entry of the leader's term, at that index or later (paper,
-//! 5.4.2 and figure 8). An older entry is also safe if all voters have it. Without the notes `rpc::receives`, durable copies count
-//! as acknowledged.
+//! A leader commits an index only after a quorum has acknowledged an entry of the leader's term, at that index or later
+//! (paper, 5.4.2 and figure 8). An older entry is also safe if all voters have it. Without the notes `rpc::receives`,
+//! durable copies count as acknowledged.
 //!
-//! In that case, `commit-is-durable` has judged an entry of the leader's own term already.
+//! This is figure 8, in which S1 leads term 4. `3@4` means index 3 and term 4:
+//!
+//! ```text
+//! S1       1@1 2@2 3@4      S1 commits 2@2, because three of five nodes have it.      <- violation
+//! S2, S3   1@1 2@2
+//! S4       1@1              S5 could still win an election, and replace 2@2.
+//! S5       1@1 2@3          S1 must wait until a quorum has acknowledged 3@4.
+//! ```
+//!
+//! The rule judges the first *note* (report) of each commit. That note need not come from the leader that has decided
+//! the commit. So the rule accepts a commit if any leader can have decided it correctly.
 //!
 //! - Inconclusive without: a commit
 
@@ -22,86 +32,113 @@ pub(super) struct CommitRule {
     pub(super) finding: Finding,
 }
 
-/// Whether a leader can know that a node has had the leader's log up to an index.
-pub(super) fn counts(model: &Model, led: &Leadership, node: NodeId, index: u64) -> bool {
-    if let Some(acknowledged) = &led.acknowledged {
-        return node == led.node || acknowledged.get(&node).is_some_and(|highest| *highest >= index);
-    }
-    let entry = model.tree.up_to(led.tip, index);
-    let has_had = |node| model.find(node).is_some_and(|node| node.has_had_durable(&model.tree, entry));
-    node == led.node || has_had(node)
-}
-
-/// Whether a leader may commit an entry.
-fn may_commit(model: &Model, led: &Leadership, voters: &Configuration, entry: Id) -> bool {
-    if !model.tree.holds(led.tip, entry) {
-        return false;
-    }
-    let index = model.tree.index(entry);
-    // An entry of an earlier term is committed only with the first entry of the leader's own term (5.4.2). A leader can note that
-    // entry before its role, so it may be the last one of `led.log` already.
-    let (last, last_term) = model.tree.end(led.log);
-    let first_own = if last_term < led.term { last + 1 } else { last };
-    let needed = if model.tree.entry(entry).term == led.term { index } else { first_own };
-    if needed <= model.tree.index(led.tip) && voters.is_quorum(|node| counts(model, led, node, needed)) {
-        return true;
-    }
-    // An entry on all voters is safe too.
-    voters.voters().all(|node| counts(model, led, node, index))
-}
-
 impl CommitRule {
     #[inline]
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        let Transition::Committed { id: entry, new: true, .. } = step.transition else { return };
-        let (node, term) = (model.node(step.node), model.tree.entry(entry).term);
-        let voters = &node.configuration;
-        if !voters.is_known() || model.gap.is_some() {
+        let Transition::Committed { id: entry, is_first: true, .. } = step.transition else { return };
+        let node = model.node(step.node);
+        if !node.configuration.is_known() || model.unknown_log.is_some() {
             return;
         }
-        let own = node.leads().and_then(|term| model.leadership(term)).filter(|led| led.node == step.node);
-        let mut leaders = model.leaderships.iter().rev().take_while(|led| led.term >= term);
-        let is_right = match own {
-            Some(led) if led.acknowledged.is_none() => led.term == term || may_commit(model, led, voters, entry),
-            // Any leader since the entry's term can have decided this commit, and crashed before it wrote its note.
-            _ => {
-                let is_possible = |led: &Leadership| match led.acknowledged {
-                    Some(_) => may_commit(model, led, voters, entry),
-                    // In figure 8, the leader in between gets no reply. It lacks the entry, so it has not committed it.
-                    None => own.is_none() || led.term == term || model.tree.holds(led.tip, entry),
-                };
-                model.leadership(term).is_none() || leaders.any(is_possible)
-            }
-        };
         self.finding.examined += 1;
-        if !is_right {
-            self.report(step, model, own, entry);
+
+        let leader_of_term = node.leads().and_then(|term| model.leadership(term));
+        let committing_leader = leader_of_term.filter(|leader| leader.node == step.node);
+        if !is_justified(model, committing_leader, &node.configuration, entry) {
+            self.report(step, model, committing_leader, entry);
         }
     }
 
     #[cold]
-    fn report(&mut self, step: &NodeStep, model: &Model, own: Option<&Leadership>, entry: Id) {
+    fn report(&mut self, step: &NodeStep, model: &Model, committing_leader: Option<&Leadership>, entry: Id) {
         self.finding.violated(|| {
-            let (id, name, (index, term)) = (step.node, model.tree.name(entry), model.tree.end(entry));
-            let voters = &model.node(id).configuration;
-            let breach = |why: String| step.breach(NAME, format!("S{id} committed {name}{why}"));
-            let breach = match own {
-                Some(led) if led.term > term => {
-                    let why = format!(" in term {}, but no quorum had acknowledged an entry of that term", led.term);
-                    breach(why).term(led.term).clues(&[Clue::Election(id, led.term)]).section("5.4.2, figure 8")
+            let id = step.node;
+            let name = model.tree.entry_name(entry);
+            let (index, entry_term) = model.tree.end(entry);
+            let members = &model.node(id).configuration;
+            let breach_for = |reason: &str| step.breach(NAME, format!("S{id} committed {name}{reason}"));
+
+            let breach = match committing_leader {
+                Some(&Leadership { term, .. }) if term > entry_term => {
+                    let reason = format!(" in term {term}, but no quorum had acknowledged an entry of that term");
+                    breach_for(&reason).term(term).clues(&[Clue::Election(id, term)]).section("5.4.2, figure 8")
                 }
-                Some(led) => {
-                    let those = voters.those(|node| counts(model, led, node, index));
-                    let why = format!(" with acknowledgements only from {those}, not a quorum of {voters}");
-                    breach(why).with(voters.voters()).section("5.3")
+                Some(leader) => {
+                    let senders = members.voter_names(|voter| counts(model, leader, voter, index));
+                    let reason = format!(" with acknowledgements only from {senders}, not a quorum of {members}");
+                    breach_for(&reason).with(members.voters()).section("5.3")
                 }
-                None => breach(", but no quorum had acknowledged it to a leader".into()).section("5.3"),
+                None => breach_for(", but no quorum had acknowledged it to a leader").section("5.3"),
             };
-            breach.entry(index).clues(&[Clue::Origin(index, term)])
+            breach.entry(index).clues(&[Clue::Origin(index, entry_term)])
         });
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status(missing_commit(model).or(model.gap.clone()))
+        self.finding.status_needing_logs(model, missing_commit(model))
     }
+}
+
+/// Whether the first commit of an entry can be correct. `committing_leader` is the node that notes it, if that leads.
+#[inline]
+fn is_justified(model: &Model, committing_leader: Option<&Leadership>, members: &Configuration, entry: Id) -> bool {
+    let entry_term = model.tree.entry(entry).term;
+
+    // A leader that notes no acknowledgements is judged by durable copies. For an entry of its own term,
+    // `commit-is-durable` has counted them already.
+    if let Some(leader) = committing_leader
+        && leader.acknowledged.is_none()
+    {
+        return leader.term == entry_term || may_commit(model, leader, members, entry);
+    }
+
+    // If the leader that created the entry is unknown, so are the acknowledgements that it has received.
+    if model.leadership(entry_term).is_none() {
+        return true;
+    }
+
+    // Any leader since the entry's term can have decided this commit, and crashed before it wrote its note.
+    model.leaderships_since(entry_term).any(|leader| {
+        if leader.acknowledged.is_some() {
+            return may_commit(model, leader, members, entry);
+        }
+        // This leader has noted no acknowledgements, so it gets the benefit of the doubt. The exception is S5 of
+        // figure 8, the leader in between, which gets no reply. It lacks the entry, so it has not committed it.
+        committing_leader.is_none() || leader.term == entry_term || model.tree.holds(leader.latest_log, entry)
+    })
+}
+
+/// Whether a leader has the acknowledgements to commit an entry.
+fn may_commit(model: &Model, leader: &Leadership, members: &Configuration, entry: Id) -> bool {
+    if !model.tree.holds(leader.latest_log, entry) {
+        return false;
+    }
+    let (index, entry_term) = model.tree.end(entry);
+
+    // An entry of an earlier term is committed only with the first entry of the leader's own term (5.4.2). A leader can
+    // note that entry before its role, so its log may end with it at the election already.
+    let (last_index, last_term) = model.tree.end(leader.log_at_election);
+    let first_index_of_term = if last_term < leader.term { last_index + 1 } else { last_index };
+    let required_index = if entry_term == leader.term { index } else { first_index_of_term };
+    let has_required_entry = required_index <= model.tree.index(leader.latest_log);
+    if has_required_entry && members.is_quorum(|voter| counts(model, leader, voter, required_index)) {
+        return true;
+    }
+
+    // An entry on all voters is safe too.
+    members.voters().all(|voter| counts(model, leader, voter, index))
+}
+
+/// Whether a leader can know that a voter has had the leader's log up to an index.
+// RENAME: has_acknowledged
+pub(super) fn counts(model: &Model, leader: &Leadership, voter: NodeId, index: u64) -> bool {
+    if voter == leader.node {
+        return true;
+    }
+    if let Some(acknowledged) = &leader.acknowledged {
+        return acknowledged.get(&voter).is_some_and(|match_index| *match_index >= index);
+    }
+
+    let entry = model.tree.up_to(leader.latest_log, index);
+    model.find(voter).is_some_and(|node| node.has_had_durable(&model.tree, entry))
 }

@@ -1,8 +1,13 @@
-//! When members change, each quorum of the new configuration shares a node with each quorum of the previous one (thesis, 4.1 and
-//! 4.3). This is not checked if both together have more than 16 voters.
+//! When members change, each quorum of the new configuration shares a node with each quorum of the previous one
+//! (thesis, 4.1 and 4.3). This is not checked if both together have more than 16 voters.
 //!
-//! A commit belongs to the configuration of the node that notes it first. Commits are compared in the order of the log,
-//! since an old leader may note a commit late. A commit that contradicts an earlier one is not compared here:
+//! ```text
+//! Index 5 is committed with the voters S1 to S3.      {S1, S2} is a quorum
+//! Index 6 is committed with the voters S1 to S5.      {S3, S4, S5} is a quorum      <- violation
+//! ```
+//!
+//! A commit belongs to the configuration of the node that reports it first. Commits are compared in the order of the
+//! log, since an old leader may report a commit late. A commit that contradicts an earlier one is not compared here:
 //! `commit-is-durable` reports it.
 //!
 //! - Inconclusive without: a commit
@@ -22,14 +27,14 @@ pub(super) struct ConfigurationSafety {
     pub(super) finding: Finding,
     /// The configurations that committed entries, each with its first index, in the order of the log. Neighbours
     /// differ.
-    decided: Vec<(u64, Configuration)>,
+    configurations: Vec<(u64, Configuration)>,
     /// The first commit whose voters are unknown.
     without_configuration: Option<Missing>,
 }
 
 impl ConfigurationSafety {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        let Transition::Committed { index, new: true, .. } = step.transition else { return };
+        let Transition::Committed { index, is_first: true, .. } = step.transition else { return };
         self.finding.examined += 1;
         let configuration = &model.node(step.node).configuration;
         if !configuration.is_known() {
@@ -40,36 +45,37 @@ impl ConfigurationSafety {
         self.decide(step, index, configuration);
     }
 
-    /// Records that a configuration decides from an index on, and compares it with its neighbours.
+    /// Records that a configuration commits entries from an index on, and compares it with its neighbours.
+    // RENAME: check_configuration
     pub(super) fn decide(&mut self, step: &NodeStep, index: u64, configuration: &Configuration) {
-        let place = self.decided.partition_point(|(from, _)| *from <= index);
-        let (before, after) = self.decided.split_at(place);
-        if before.last().is_some_and(|(_, other)| other == configuration) {
+        let position = self.configurations.partition_point(|(first_index, _)| *first_index <= index);
+        let previous = self.configurations[..position].last();
+        let next = self.configurations.get(position);
+        if previous.is_some_and(|(_, previous)| previous == configuration) {
             return;
         }
-        for (from, other) in before.last().into_iter().chain(after.first()) {
-            if let Some((some, others)) = other.apart_from(configuration) {
-                self.finding.violated(|| {
-                    let what = format!(
-                        "S{} committed index {index} in the configuration {configuration}, and index {from} was \
-                         committed in {other}: their quorums {others}, and {some}, share no node",
-                        step.node
-                    );
-                    step.breach(NAME, what)
-                        .with(configuration.voters())
-                        .with(other.voters())
-                        .entry(index)
-                        .clues(&[Clue::Members(step.node)])
-                        .section("thesis, 4.1")
-                });
-            }
+
+        for (neighbour_index, neighbour) in previous.into_iter().chain(next) {
+            let Some((neighbour_quorum, quorum)) = neighbour.disjoint_quorums(configuration) else { continue };
+            self.finding.violated(|| {
+                let sentence = format!(
+                    "S{} committed index {index} in the configuration {configuration}, and index {neighbour_index} was \
+                     committed in {neighbour}: their quorums {quorum}, and {neighbour_quorum}, share no node",
+                    step.node
+                );
+                step.breach(NAME, sentence)
+                    .with(configuration.voters())
+                    .with(neighbour.voters())
+                    .entry(index)
+                    .clues(&[Clue::Members(step.node)])
+                    .section("thesis, 4.1")
+            });
         }
-        self.decided.insert(place, (index, configuration.clone()));
+
+        self.configurations.insert(position, (index, configuration.clone()));
     }
 
-    pub(super) fn status(&self, _: &Model) -> Status {
-        let missing =
-            if self.finding.examined > 0 { self.without_configuration.clone() } else { Some(Missing::any("commit")) };
-        self.finding.status(missing)
+    pub(super) fn status(&self, _model: &Model) -> Status {
+        self.finding.status(self.finding.missing_evidence("commit").or(self.without_configuration.clone()))
     }
 }

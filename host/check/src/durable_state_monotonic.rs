@@ -1,13 +1,20 @@
 //! A node never loses a term, a vote or an entry that was durable, also not in a restart (paper, figure 2).
 //!
-//! Some nodes store the leader of a term in place of their vote. That is no second vote, because the leader is elected already.
+//! The rule compares each state that a node stores or recovers with the last one that it has reported as durable.
+//!
+//! ```text
+//! S2 reports that its log is durable up to entry 7, and crashes.
+//! S2 starts, and recovers a log up to entry 6.                        <- violation
+//! ```
+//!
+//! Some nodes store the leader of a term in place of their vote. That is no second vote: the leader is elected already.
 //!
 //! - Inconclusive without: a durable term
 
-use super::finding::Finding;
-use super::model::{HardState, Model, NodeStep, Transition};
+use super::Status;
+use super::finding::{Finding, missing_unless};
+use super::model::{HardState, HardStateChange, Model, NO_VOTE, NodeStep, Transition};
 use super::tree::Id;
-use super::{Missing, Status};
 use crate::Clue;
 
 pub(super) const NAME: &str = "durable-state-monotonic";
@@ -22,51 +29,70 @@ pub(super) struct DurableStateMonotonic {
 
 impl DurableStateMonotonic {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        let (verb, change, lost) = match step.transition {
-            Transition::HardState { change } => ("stored", change, None),
-            Transition::Recovered { change, lost, .. } => ("recovered", change, lost),
-            _ => return,
-        };
-        self.has_durable_terms = true;
-        let (node, before, now) = (step.node, change.before, change.now);
-        self.finding.examined += usize::from(before.term > 0);
-        let changed = now.term == before.term && before.vote != 0 && now.vote != before.vote && !change.follows;
-        if now.term < before.term || changed {
-            self.finding.violated(|| {
-                let candidates = [now.vote, before.vote].into_iter().filter(|vote| *vote != 0);
-                let (now, before) = (describe(now), describe(before));
-                let what = format!("S{node} {verb} {now}, but {before} was durable");
-                step.breach(NAME, what)
-                    .wrong_step(changed && matches!(step.transition, Transition::HardState { .. }))
-                    .with(candidates)
-                    .term(change.now.term)
-                    .clues(&[Clue::Vote(node)])
-                    .section("figure 2")
-            });
-        }
-        if let Some(lost) = lost {
-            self.finding.violated(|| {
-                let log = model.tree.log_name(model.node(node).end());
-                let name = model.tree.name(lost);
-                let what = format!("S{node} recovered {log}, without {name}, which was durable");
-                step.breach(NAME, what)
-                    .entry(model.tree.index(lost))
-                    .clues(&[Clue::Entry(node, model.tree.index(lost))])
-                    .section("figure 2")
-            });
+        match step.transition {
+            Transition::HardState { change } => self.check_hard_state(step, change),
+            Transition::Recovered { change, lost, .. } => {
+                self.check_hard_state(step, change);
+                if let Some(lost) = lost {
+                    self.report_lost_entry(step, model, lost);
+                }
+            }
+            _ => {}
         }
     }
 
-    /// Reports a node that starts with a `log` which does not continue its `snapshot`.
+    /// Checks that the term has not fallen, and that a vote has not changed within its term.
+    fn check_hard_state(&mut self, step: &NodeStep, change: HardStateChange) {
+        let before = change.before;
+        let after = change.now;
+        self.has_durable_terms = true;
+        if before.term > 0 {
+            self.finding.examined += 1;
+        }
+
+        let had_voted_in_term = after.term == before.term && before.vote != NO_VOTE;
+        let has_changed_vote = had_voted_in_term && after.vote != before.vote && !change.names_leader;
+        if after.term >= before.term && !has_changed_vote {
+            return;
+        }
+
+        self.finding.violated(|| {
+            let is_recovery = matches!(step.transition, Transition::Recovered { .. });
+            let verb = if is_recovery { "recovered" } else { "stored" };
+            let sentence = format!("S{} {verb} {}, but {} was durable", step.node, describe(after), describe(before));
+            let candidates = [after.vote, before.vote].into_iter().filter(|vote| *vote != NO_VOTE);
+            step.breach(NAME, sentence)
+                .wrong_step(has_changed_vote && !is_recovery)
+                .with(candidates)
+                .term(after.term)
+                .clues(&[Clue::Vote(step.node)])
+                .section("figure 2")
+        });
+    }
+
+    fn report_lost_entry(&mut self, step: &NodeStep, model: &Model, lost: Id) {
+        self.finding.violated(|| {
+            let log = model.tree.log_name(model.node(step.node).end());
+            let name = model.tree.entry_name(lost);
+            let index = model.tree.index(lost);
+            step.breach(NAME, format!("S{} recovered {log}, without {name}, which was durable", step.node))
+                .entry(index)
+                .clues(&[Clue::Entry(step.node, index)])
+                .section("figure 2")
+        });
+    }
+
+    /// Reports a server that starts with a `log` which does not continue its `snapshot`. `facts` detects this.
+    // RENAME: report_returned_entries
     pub(super) fn report_returned(&mut self, step: &NodeStep, model: &Model, log: Id, snapshot: Id) {
         self.finding.violated(|| {
-            let what = format!(
+            let sentence = format!(
                 "S{} recovered {}, but it had removed those entries: they conflict with its snapshot up to {}",
                 step.node,
                 model.tree.log_name(log),
-                model.tree.name(snapshot)
+                model.tree.entry_name(snapshot)
             );
-            step.breach(NAME, what)
+            step.breach(NAME, sentence)
                 .wrong_step(true)
                 .entry(model.tree.index(log))
                 .clues(&[Clue::ReturnedEntries])
@@ -75,11 +101,10 @@ impl DurableStateMonotonic {
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = (!self.has_durable_terms).then(|| Missing::any("durable term"));
-        self.finding.status(missing.or(model.gap.clone()))
+        self.finding.status_needing_logs(model, missing_unless(self.has_durable_terms, "durable term"))
     }
 }
 
 fn describe(HardState { term, vote }: HardState) -> String {
-    if vote == 0 { format!("term {term} without a vote") } else { format!("term {term} with a vote for S{vote}") }
+    if vote == NO_VOTE { format!("term {term} without a vote") } else { format!("term {term} with a vote for S{vote}") }
 }

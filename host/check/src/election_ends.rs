@@ -1,15 +1,21 @@
-//! While nothing is broken and a quorum is up, an election ends within 10 election timeouts, or within 10 s if that is longer
-//! (paper, 5.2).
+//! While nothing is broken and a quorum is up, an election ends within 10 election timeouts, or within 10 s if that is
+//! longer (paper, 5.2).
 //!
-//! The checker takes the longest alarm that a node set in this time for the election timeout. The 10 s are for guests that count
-//! short ticks.
+//! The checker does not know a node's election timeout. It takes the longest *alarm* (timer) that any node has set
+//! since the last leader. The 10 s are for nodes that count short ticks, and never set a long alarm.
+//!
+//! ```text
+//!  2 s   The leader crashes. The other nodes set alarms of at most 0.3 s, so the limit is 10 s.
+//!  5 s   A message is lost. Each fault starts the time again.
+//! 15 s   The candidates still split their votes in each term.      <- violation
+//! ```
 //!
 //! - Inconclusive without: a leader
 
 use super::calm::Calm;
 use super::finding::Finding;
 use super::model::Model;
-use super::{Breach, BreachKind, Missing, Status};
+use super::{Breach, BreachKind, Status};
 use raftbox_abi::note::{Body, Role};
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Decision, Effect, Event, Micros, NodeId};
@@ -19,34 +25,37 @@ pub(super) const NAME: &str = "election-ends";
 pub(super) const CLAIM: &str = "Without faults, elections end in time";
 
 /// The time that an election may always take, however short the election timeouts are.
-const LEAST: Micros = 10_000_000;
+const TIME_LIMIT_MIN: Micros = 10_000_000;
 
 /// How many election timeouts an election may take.
-const TIMEOUTS: Micros = 10;
+const TIMEOUTS_PER_ELECTION: u64 = 10;
 
 /// The smallest alarm that can be an election timeout, and not a tick.
-const TIMEOUT_LEAST: Micros = 100_000;
+const ELECTION_TIMEOUT_MIN: Micros = 100_000;
 
 /// The messages that a candidate waits for, one after the other: a pre-vote and a vote, each with its answer.
-const ROUNDS: Micros = 4;
+const MESSAGES_PER_ELECTION: u64 = 4;
 
-/// Measures times without a leader.
+/// The deadline with which a node cancels its alarm.
+const NO_ALARM: u64 = u64::MAX;
+
+/// Measures the periods without a leader.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ElectionEnds {
     pub(super) finding: Finding,
-    /// Since when there is no leader; `None` if there is one.
-    leaderless: Option<Micros>,
+    /// `None` while there is a leader.
+    leaderless_since: Option<Micros>,
     /// The longest alarm that a node has set since then.
-    alarm: Micros,
-    /// The longest alarm in earlier times without a leader.
-    timeout: Micros,
-    /// Whether any node noted its role. Without such notes, a leader would be unknown.
-    has_roles: bool,
+    longest_alarm: Micros,
+    /// The longest alarm in earlier periods without a leader.
+    longest_earlier_alarm: Micros,
+    /// Whether any node has reported its role. Otherwise a leader would be unknown.
+    has_role_notes: bool,
 }
 
 impl ElectionEnds {
     pub(super) fn new() -> Self {
-        Self { leaderless: Some(0), ..Self::default() }
+        Self { leaderless_since: Some(0), ..Self::default() }
     }
 
     /// Processes an event. `model` is the one after it.
@@ -54,78 +63,96 @@ impl ElectionEnds {
         let at = observed.at;
         match observed.event {
             Event::Effect(Effect::Note { .. }) => {
-                if let Some(Body::Role { role, .. }) = observed.note.map(|note| &note.body) {
-                    self.has_roles = true;
-                    self.finding.examined += usize::from(*role == Role::Leader);
-                    self.follow_leader(at, model);
+                let Some(Body::Role { role, .. }) = observed.note.map(|note| &note.body) else { return };
+                self.has_role_notes = true;
+                if *role == Role::Leader {
+                    self.finding.examined += 1;
                 }
+                self.update_leaderless_period(at, model);
             }
-            Event::Effect(Effect::WakeAt { node, at: local, .. }) => self.alarm(at, *node, *local, model),
+            Event::Effect(Effect::WakeAt { node, at: deadline, .. }) => self.on_alarm(at, *node, *deadline, model),
             Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. })
             | Event::Cause(Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. }) => {
-                self.follow_leader(at, model);
+                self.update_leaderless_period(at, model);
             }
             _ => {}
         }
     }
 
-    /// A node sets its alarm to the time `local` on its clock.
+    /// Records that a node sets its alarm to a deadline on its own clock.
     #[inline]
-    pub(super) fn alarm(&mut self, at: Micros, node: NodeId, local: u64, model: &Model) {
-        if self.leaderless.is_some() && local != u64::MAX {
-            let now = model.find(node).map_or(0, |node| node.clock.local(at));
-            self.alarm = self.alarm.max(local.saturating_sub(now));
+    pub(super) fn on_alarm(&mut self, at: Micros, node: NodeId, local_deadline: u64, model: &Model) {
+        if self.leaderless_since.is_some() && local_deadline != NO_ALARM {
+            let local_time = model.find(node).map_or(0, |node| node.clock.local(at));
+            self.longest_alarm = self.longest_alarm.max(local_deadline.saturating_sub(local_time));
+        }
+    }
+
+    fn update_leaderless_period(&mut self, at: Micros, model: &Model) {
+        if model.leader().is_some() {
+            self.leaderless_since = None;
+            self.longest_earlier_alarm = self.longest_earlier_alarm.max(self.longest_alarm);
+            self.longest_alarm = 0;
+        } else {
+            self.leaderless_since.get_or_insert(at);
         }
     }
 
     /// Checks the time limit after an event of any kind.
     #[inline]
-    pub(super) fn check(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
-        let Some(since) = self.leaderless else { return };
-        let (at, since) = (observed.at, since.max(calm.since()));
-        if self.has_roles && at >= since + LEAST && at >= since + TIMEOUTS * self.alarm && !self.finding.is_violated() {
-            self.judge(observed, since, model, calm);
+    pub(super) fn check_deadline(&mut self, observed: &Observed<'_>, model: &Model, calm: &Calm) {
+        let Some(leaderless_since) = self.leaderless_since else { return };
+        if !self.has_role_notes {
+            return;
+        }
+
+        let start = leaderless_since.max(calm.last_disturbance());
+        let is_overdue =
+            observed.at >= start + TIME_LIMIT_MIN && observed.at >= start + TIMEOUTS_PER_ELECTION * self.longest_alarm;
+        if is_overdue && !self.finding.is_violated() {
+            self.judge_overdue_election(observed, start, model, calm);
         }
     }
 
-    fn follow_leader(&mut self, at: Micros, model: &Model) {
-        if model.leader().is_some() {
-            self.timeout = self.timeout.max(self.alarm);
-            (self.leaderless, self.alarm) = (None, 0);
-        } else {
-            self.leaderless.get_or_insert(at);
-        }
-    }
-
+    /// Reports an election that has lasted since `start`, unless the nodes have a reason to fail.
     #[cold]
-    fn judge(&mut self, observed: &Observed<'_>, since: Micros, model: &Model, calm: &Calm) {
+    fn judge_overdue_election(&mut self, observed: &Observed<'_>, start: Micros, model: &Model, calm: &Calm) {
         let Some(members) = model.members() else { return };
-        let up = |node: NodeId| calm.is_up(node);
-        // A node counts votes by the last configuration in its log, committed or not.
-        let mut configurations = (1..).map_while(|id| Some((id, &model.find(id)?.configuration)));
-        let can_elect = configurations.all(|(id, configuration)| !up(id) || configuration.is_quorum(up));
-        if calm.is_now(observed.at) && members.is_quorum(up) && can_elect {
-            self.finding.violated(|| {
-                let running = members.voters().filter(|node| up(*node));
-                let (time, up) = (seconds(observed.at - since), members.those(up));
-                let what = format!("no leader was elected for {time}, without any fault and with {up} up");
-                Breach::new(NAME, observed.moment(), what).kind(BreachKind::Standstill).with(running).section("5.2")
-            });
+        let is_up = |node: NodeId| calm.is_up(node);
+        if calm.has_active_fault(observed.at) || !members.is_quorum(is_up) {
+            return;
         }
+
+        // A node counts votes by the last configuration in its log, committed or not. Each of those needs a quorum too.
+        if model.nodes().any(|(id, node)| is_up(id) && !node.configuration.is_quorum(is_up)) {
+            return;
+        }
+
+        self.finding.violated(|| {
+            let duration = seconds(observed.at - start);
+            let names = members.voter_names(is_up);
+            let sentence = format!("no leader was elected for {duration}, without any fault and with {names} up");
+            let running = members.voters().filter(|node| is_up(*node));
+            Breach::new(NAME, observed.moment(), sentence).kind(BreachKind::Standstill).with(running).section("5.2")
+        });
     }
 
-    /// Why elections fail: the nodes' election timeouts are too short for the network. Guests that count short ticks
-    /// set no such alarm, so nothing is known of them.
-    pub(super) fn too_slow(&self, calm: &Calm) -> Option<String> {
-        let (latency, timeout) = (calm.latency(), self.timeout.max(self.alarm));
-        let is_slow = timeout >= TIMEOUT_LEAST && ROUNDS * latency > timeout;
-        is_slow.then(|| {
-            let (latency, timeout) = (seconds(latency), seconds(timeout));
-            format!("each message takes {latency} or longer, and no election timeout is longer than {timeout}")
-        })
+    /// Explains why elections fail, if the nodes' election timeouts are too short for the network. Nodes that count
+    /// short ticks set no such alarm, so nothing is known of them.
+    pub(super) fn describe_slow_network(&self, calm: &Calm) -> Option<String> {
+        let latency = calm.lowest_latency();
+        let timeout = self.longest_earlier_alarm.max(self.longest_alarm);
+        if timeout < ELECTION_TIMEOUT_MIN || MESSAGES_PER_ELECTION * latency <= timeout {
+            return None;
+        }
+        Some(format!(
+            "each message takes {} or longer, and no election timeout is longer than {}",
+            seconds(latency),
+            seconds(timeout)
+        ))
     }
 
     pub(super) fn status(&self) -> Status {
-        self.finding.status((self.finding.examined == 0).then(|| Missing::any("leader")))
+        self.finding.status(self.finding.missing_evidence("leader"))
     }
 }

@@ -1,9 +1,19 @@
-//! A node votes only for a candidate whose log is at least as up to date as its own, and a candidate does not overstate its log
-//! (paper, 5.4.1). A vote that becomes durable after its term has a leader is not judged, because the voter's log can have changed
-//! since its decision.
+//! A node votes only for a candidate whose log is at least as up to date as its own, and a candidate does not overstate
+//! its log (paper, 5.4.1). A vote that becomes durable after its term has a leader is not judged, because the voter's
+//! log can have changed since its decision.
 //!
-//! A vote is noted when it is durable, which is later than the decision. The voter's log stays the same in between, unless that
-//! term or a later one gets a leader. The votes after such a leader elect nobody who could commit.
+//! ```text
+//! S1 campaigns in term 4. Its log ends at index 9, with term 2.
+//! The log of S2 ends at index 7, with term 3. S2 votes for S1, whose log is longer.      <- violation
+//! ```
+//!
+//! The rule stores the end of each candidate's log, and compares it with the voter's log. It learns of a vote in one of
+//! three ways:
+//!
+//! - A course's lab shows only RPCs. Its [`Ballot`] names both logs.
+//! - A server reports its decision.
+//! - A guest reports the vote when it is durable, which is later than the decision. The voter's log stays the same in
+//!   between, unless that term or a later one gets a leader. Votes after such a leader elect nobody who could commit.
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
@@ -16,38 +26,61 @@ pub(super) const NAME: &str = "election-restriction";
 pub(super) const CLAIM: &str = "A server votes only for an up-to-date log";
 const SECTION: &str = "5.4.1; leader-completeness depends on it";
 
+/// The last entry of a log. The derived order is the paper's "more up to date": by term, and then by index.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct LogEnd {
+    term: u64,
+    index: u64,
+}
+
+impl LogEnd {
+    fn new((index, term): (u64, u64)) -> Self {
+        Self { term, index }
+    }
+
+    fn for_node(model: &Model, id: NodeId) -> Self {
+        Self::new(model.tree.end(model.node(id).end()))
+    }
+}
+
 /// Compares the logs of candidates and voters.
 #[derive(Clone, Debug, Default)]
 pub(super) struct ElectionRestriction {
     pub(super) finding: Finding,
-    /// The term and the index of the last entry of each candidate, by term. After a crash, a node can campaign in a term again.
-    candidates: Map<(u64, NodeId), (u64, u64)>,
-    /// The last index of the logs from before the run, if they differ in their terms. The real end of such a log is unknown.
+    /// By term and candidate, its most up-to-date log. After a crash, a node can campaign in a term again.
+    candidate_logs: Map<(u64, NodeId), LogEnd>,
+    /// The last index of the logs from before the run, if they differ in their terms. The real end of such a log is
+    /// unknown, so a vote is not judged if the shorter of its two logs ends there.
     pub(super) uncertain_end: Option<u64>,
 }
 
 impl ElectionRestriction {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
+        if let Transition::Ballot(ballot) = step.transition {
+            return self.check_ballot(step, model, ballot);
+        }
+
+        // All other cases read the node's log from the model, so that must be exact.
         let node = model.node(step.node);
-        let has_log = node.known && model.sight.covers(Sight::EXACT_LOGS);
+        if !node.known || !model.sight.covers(Sight::EXACT_LOGS) {
+            return;
+        }
+
         match step.transition {
-            Transition::Ballot(ballot) => self.compare(step, model, ballot),
-            Transition::Campaigns | Transition::TurnEnded
-                if has_log && let Some((Role::Candidate, term)) = node.role =>
-            {
-                let (index, of) = model.tree.end(node.end());
-                let last = self.candidates.or_default((term, step.node));
-                *last = (of, index).max(*last);
+            // A candidate can report entries after its role, in the same call. So its log is read again after the call.
+            Transition::Campaigns | Transition::TurnEnded if let Some((Role::Candidate, term)) = node.role => {
+                let best_log = self.candidate_logs.or_default((term, step.node));
+                *best_log = LogEnd::for_node(model, step.node).max(*best_log);
             }
-            Transition::AsksForVotes { term, last } if has_log && node.role == Some((Role::Candidate, term)) => {
-                self.check_request(step, model, term, last);
+            Transition::AsksForVotes { term, last } if node.role == Some((Role::Candidate, term)) => {
+                self.check_request(step, model, term, LogEnd::new(last));
             }
-            // If the voter has an entry of that term, the term already has a leader. So the voter only repeats an earlier vote.
-            Transition::Chooses { candidate, term } if has_log && model.tree.end(node.end()).1 < term => {
+            // If the voter has an entry of that term, the term has a leader. So the voter only repeats an earlier vote.
+            Transition::Chooses { candidate, term } if LogEnd::for_node(model, step.node).term < term => {
                 self.check_vote(step, model, term, candidate);
             }
-            Transition::HardState { change } if has_log && change.now != change.before => {
-                let has_leader = model.leaderships.last().is_some_and(|led| led.term >= change.now.term);
+            Transition::HardState { change } if change.now != change.before => {
+                let has_leader = model.leaderships_since(change.now.term).next().is_some();
                 if !has_leader {
                     self.check_vote(step, model, change.now.term, change.now.vote);
                 }
@@ -56,49 +89,69 @@ impl ElectionRestriction {
         }
     }
 
-    fn check_vote(&mut self, step: &NodeStep, model: &Model, term: u64, candidate: NodeId) {
-        if let Some(&(of, index)) = self.candidates.get(&(term, candidate))
-            && let own = model.tree.end(model.node(step.node).end())
-            && self.uncertain_end != Some(index.min(own.0))
-        {
-            self.compare(step, model, Ballot { term, candidate, theirs: (index, of), own });
-        }
-    }
-
-    /// Checks that a candidate does not overstate its log. It may name less than it has, for example only its durable entries.
-    fn check_request(&mut self, step: &NodeStep, model: &Model, term: u64, claimed: (u64, u64)) {
-        let (id, log) = (step.node, model.node(step.node).end());
-        let real = model.tree.end(log);
-        if (claimed.1, claimed.0) > (real.1, real.0) {
-            self.finding.violated(|| {
-                let (claimed, log) = (model.tree.wording.entry(claimed.0, claimed.1), model.tree.log_name(log));
-                let what =
-                    format!("S{id} asked for votes in term {term} with the last entry {claimed}, but it has {log}");
-                step.breach(NAME, what).term(term).section(SECTION)
-            });
-        }
-    }
-
-    fn compare(&mut self, step: &NodeStep, model: &Model, Ballot { term, candidate, theirs, own }: Ballot) {
-        self.finding.examined += usize::from(candidate != step.node);
-        if (theirs.1, theirs.0) >= (own.1, own.0) {
+    /// Checks that a candidate does not overstate its log. It may name less, for example only its durable entries.
+    fn check_request(&mut self, step: &NodeStep, model: &Model, term: u64, claimed: LogEnd) {
+        let id = step.node;
+        if claimed <= LogEnd::for_node(model, id) {
             return;
         }
+
         self.finding.violated(|| {
-            let (voter, wording) = (step.node, model.tree.wording);
-            let log = match theirs {
-                (0, _) => "is empty".to_owned(),
-                (index, term) => format!("ends with {}", wording.entry(index, term)),
+            let claimed = model.tree.wording.entry_name(claimed.index, claimed.term);
+            let log = model.tree.log_name(model.node(id).end());
+            let sentence =
+                format!("S{id} asked for votes in term {term} with the last entry {claimed}, but it has {log}");
+            step.breach(NAME, sentence).term(term).section(SECTION)
+        });
+    }
+
+    /// Checks a vote by the logs in the model, if the campaign is known.
+    fn check_vote(&mut self, step: &NodeStep, model: &Model, term: u64, candidate: NodeId) {
+        let Some(&candidate_log) = self.candidate_logs.get(&(term, candidate)) else { return };
+        let voter_log = LogEnd::for_node(model, step.node);
+        if self.uncertain_end == Some(candidate_log.index.min(voter_log.index)) {
+            return;
+        }
+
+        let ballot = Ballot {
+            term,
+            candidate,
+            theirs: (candidate_log.index, candidate_log.term),
+            own: (voter_log.index, voter_log.term),
+        };
+        self.check_ballot(step, model, ballot);
+    }
+
+    fn check_ballot(&mut self, step: &NodeStep, model: &Model, ballot: Ballot) {
+        let Ballot { term, candidate, .. } = ballot;
+        let voter = step.node;
+        // A candidate's vote for itself is no evidence that it compares logs.
+        if candidate != voter {
+            self.finding.examined += 1;
+        }
+
+        let candidate_log = LogEnd::new(ballot.theirs);
+        let voter_log = LogEnd::new(ballot.own);
+        if candidate_log >= voter_log {
+            return;
+        }
+
+        self.finding.violated(|| {
+            let wording = model.tree.wording;
+            let log = match candidate_log.index {
+                0 => "is empty".to_owned(),
+                index => format!("ends with {}", wording.entry_name(index, candidate_log.term)),
             };
-            let (has, entry) = (wording.choose("has", "has acknowledged"), wording.entry(own.0, own.1));
-            let what =
-                format!("S{voter} voted in term {term} for S{candidate}, whose log {log}, but S{voter} {has} {entry}");
-            let clues = [Clue::Entry(voter, own.0), Clue::Campaign(candidate, term)];
-            step.breach(NAME, what).with([candidate]).term(term).clues(&clues).section(SECTION)
+            let verb = wording.default_or_lab("has", "has acknowledged");
+            let entry = wording.entry_name(voter_log.index, voter_log.term);
+            let sentence =
+                format!("S{voter} voted in term {term} for S{candidate}, whose log {log}, but S{voter} {verb} {entry}");
+            let clues = [Clue::Entry(voter, voter_log.index), Clue::Campaign(candidate, term)];
+            step.breach(NAME, sentence).with([candidate]).term(term).clues(&clues).section(SECTION)
         });
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status(model.gap.clone())
+        self.finding.status(model.unknown_log.clone())
     }
 }

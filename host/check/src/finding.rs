@@ -1,19 +1,25 @@
-//! The first violation that a checker finds, and the number of steps that it has examined.
+//! The result of one checker so far: its first violation, and the number of steps that it has examined.
+//!
+//! Each checker owns a [`Finding`], and turns it into a [`Status`] at the end. It can record a violation in three ways:
+//!
+//! - A *certain* violation fails the property.
+//! - A *provisional* one counts only if a later step confirms it. For example, S1 applies entry 3, but has noted no
+//!   commit. A guest need not note its commits at all, so this is a violation only once any commit is noted.
+//! - An *excused* one proves no bug, because clocks did not agree. It makes the property inconclusive.
+//!
+//! Only the first violation of each sort is kept. The methods take a closure, so that later ones are never formatted.
 
 use crate::compat::violation::Kept;
 use crate::model::Model;
 use crate::{Breach, Missing, Status};
 
-/// The first violation that a checker found, and a doubt: a violation that depends on a missing kind of note.
-///
-/// Guests need not write every kind of note. But if a guest writes a kind at all, a missing note of that kind is a
-/// violation. Until the first note of the kind, the checker only doubts.
+/// The violations that a checker has found, and its evidence.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Finding {
     /// The number of steps that the checker has compared with its rule.
     pub(super) examined: usize,
     violation: Option<Box<Kept>>,
-    doubt: Option<Box<Kept>>,
+    provisional: Option<Box<Kept>>,
     excused: Option<Box<Excused>>,
 }
 
@@ -22,12 +28,12 @@ pub(super) struct Finding {
 pub(super) struct Excused {
     pub(super) violation: Kept,
     /// The clock fault, as a clause.
-    clocks: String,
+    clock_fault: String,
 }
 
 impl Excused {
     pub(super) fn status(&self) -> Status {
-        Status::Unobserved(Missing::Clocks(self.clocks.clone()))
+        Status::Unobserved(Missing::Clocks(self.clock_fault.clone()))
     }
 }
 
@@ -42,27 +48,25 @@ impl Finding {
     }
 
     /// Removes the violation, and returns it.
-    pub(super) fn take(&mut self) -> Option<Breach> {
+    pub(super) fn take_violation(&mut self) -> Option<Breach> {
         self.violation.take().map(|kept| kept.breach)
     }
 
     /// Records a violation. Only the first one counts.
     #[cold]
+    // RENAME: record_violation
     pub(super) fn violated(&mut self, breach: impl FnOnce() -> Breach) {
         if self.violation.is_none() {
             self.violation = Some(Box::new(breach().into()));
         }
     }
 
-    /// Records a violation. If `clocks` says that clocks did not agree, it proves no bug.
+    /// Records a violation, which is excused if there is a `clock_fault`.
     #[cold]
-    pub(super) fn violated_unless(&mut self, clocks: Option<String>, breach: impl FnOnce() -> Breach) {
-        match clocks {
-            None => self.violated(breach),
-            Some(clocks) if self.excused.is_none() => {
-                self.excused = Some(Box::new(Excused { violation: breach().into(), clocks }));
-            }
-            Some(_) => {}
+    pub(super) fn record_unless_excused(&mut self, clock_fault: Option<String>, breach: impl FnOnce() -> Breach) {
+        let Some(clock_fault) = clock_fault else { return self.violated(breach) };
+        if self.excused.is_none() {
+            self.excused = Some(Box::new(Excused { violation: breach().into(), clock_fault }));
         }
     }
 
@@ -70,48 +74,61 @@ impl Finding {
         self.excused.as_deref()
     }
 
-    /// Records a doubt: a violation if the missing kind of note ever appears.
+    /// Records a violation that counts only after [`confirm_provisional`](Self::confirm_provisional).
     #[cold]
-    pub(super) fn doubted(&mut self, breach: impl FnOnce() -> Breach) {
-        if self.violation.is_none() && self.doubt.is_none() {
-            self.doubt = Some(Box::new(breach().into()));
+    pub(super) fn record_provisional(&mut self, breach: impl FnOnce() -> Breach) {
+        if self.violation.is_none() && self.provisional.is_none() {
+            self.provisional = Some(Box::new(breach().into()));
         }
     }
 
-    /// The doubt was wrong.
-    pub(super) fn dismiss(&mut self) {
-        self.doubt = None;
+    /// Drops the provisional violation, if there is one.
+    pub(super) fn dismiss_provisional(&mut self) {
+        self.provisional = None;
     }
 
-    /// The missing kind of note has appeared, so the doubt becomes a violation.
+    /// Makes the provisional violation certain, if there is one.
     #[cold]
-    pub(super) fn confirm(&mut self) {
-        if let Some(doubt) = self.doubt.take() {
-            // The doubt is older than any violation since.
-            self.violation = Some(doubt);
+    pub(super) fn confirm_provisional(&mut self) {
+        if let Some(provisional) = self.provisional.take() {
+            // It was recorded before any certain violation, so it is the first.
+            self.violation = Some(provisional);
         }
     }
 
-    /// Returns the result. `missing` is the event or note that the run lacks, if any.
+    /// Returns the result. `missing` is the event or note that the run lacks, if any. A violation counts despite it.
     pub(super) fn status(&self, missing: Option<Missing>) -> Status {
-        match (&self.violation, &self.excused, missing) {
-            (Some(violation), ..) => violation.breach.clone().into(),
-            (None, Some(excused), _) => excused.status(),
-            (None, None, Some(missing)) => Status::Unobserved(missing),
-            (None, None, None) => Status::Held,
+        if let Some(violation) = &self.violation {
+            return violation.breach.clone().into();
         }
+        if let Some(excused) = &self.excused {
+            return excused.status();
+        }
+        missing.map_or(Status::Held, Status::Unobserved)
     }
 
-    /// Returns the result of a rule that needs all logs, and some things that the run must have had, each with its name.
-    pub(super) fn status_of_logs(&self, model: &Model, needed: &[(bool, &str)]) -> Status {
-        match needed.iter().find(|(has_had, _)| !has_had) {
-            Some((_, name)) => self.status(Some(Missing::any(name))),
-            None => self.status(model.gap.clone()),
-        }
+    /// Returns the result of a rule that also needs the logs of all nodes to be known.
+    pub(super) fn status_needing_logs(&self, model: &Model, missing: Option<Missing>) -> Status {
+        self.status(missing.or_else(|| model.unknown_log.clone()))
     }
+
+    /// Returns that the run lacks any `noun`, such as "commit", if the checker has examined nothing.
+    pub(super) fn missing_evidence(&self, noun: &str) -> Option<Missing> {
+        missing_unless(self.examined > 0, noun)
+    }
+}
+
+/// Returns that the run lacks any `noun`, unless one was observed.
+pub(super) fn missing_unless(was_observed: bool, noun: &str) -> Option<Missing> {
+    if was_observed { None } else { Some(Missing::any(noun)) }
 }
 
 /// Without any noted commit, properties of committed entries are inconclusive.
 pub(super) fn missing_commit(model: &Model) -> Option<Missing> {
-    (model.committed_to() == 0).then(|| Missing::any("commit"))
+    missing_unless(model.committed_to() > 0, "commit")
+}
+
+/// Without any election, properties of leaders are inconclusive.
+pub(super) fn missing_leader(model: &Model) -> Option<Missing> {
+    missing_unless(!model.leaderships.is_empty(), "leader")
 }

@@ -1,11 +1,15 @@
-//! No guest panics, uses a bad pointer or exceeds a limit. A crash that the scenario causes is no trap, and a deliberate halt is
-//! excused.
+//! No guest panics, uses a bad pointer or exceeds a limit. A crash that the scenario causes is no trap, and a
+//! deliberate halt is excused.
+//!
+//! A *guest* is a Raft node that runs as WebAssembly, and all these mistakes end it with a *trap*. A guest can also
+//! *halt*: it stops on purpose, for example after a failed sync. The run lists each halt as an *excuse*, a failure that
+//! does not count. If the user has switched excuses off, a halt is a violation too.
 //!
 //! - Inconclusive without: a node that booted
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
-use super::{Breach, BreachKind, Missing, Status};
+use super::{Breach, BreachKind, Status};
 use crate::excuse::{Excuses, Ground};
 use raftbox_event::{Cause, Decision, DiskFault, Effect, Event, NodeId};
 use raftbox_observe::Observed;
@@ -18,9 +22,10 @@ pub(super) const CLAIM: &str = "No node's program traps";
 #[derive(Clone, Debug, Default)]
 pub(super) struct GuestTrap {
     pub(super) finding: Finding,
+    /// The build that each node runs in each boot, to name it in a violation.
     pub(super) builds: Builds,
     /// The nodes whose disk has had a fault.
-    faulty: Vec<NodeId>,
+    nodes_with_disk_faults: Vec<NodeId>,
 }
 
 impl GuestTrap {
@@ -28,31 +33,38 @@ impl GuestTrap {
         match step.transition {
             Transition::Booted => self.finding.examined += 1,
             Transition::Trapped => self.finding.violated(|| {
-                let (node, boots) = (step.node, model.node(step.node).boots);
-                let build = self.builds.beside(node, boots);
-                let what = format!("S{node}{build} trapped in boot {boots}");
-                step.breach(NAME, what).kind(BreachKind::Trap)
+                let node = step.node;
+                let boot = model.node(node).boots;
+                let build = self.builds.beside(node, boot);
+                let sentence = format!("S{node}{build} trapped in boot {boot}");
+                step.breach(NAME, sentence).kind(BreachKind::Trap)
             }),
             _ => {}
         }
     }
 
-    /// Follows disk faults and halts.
+    /// Judges halts. It also tracks disk faults, because the excuse of a halt says whether the disk had one.
     #[inline]
-    pub(super) fn halts(&mut self, observed: &Observed<'_>, excuses: &mut Excuses) {
+    pub(super) fn observe_event(&mut self, observed: &Observed<'_>, excuses: &mut Excuses) {
         match *observed.event {
+            // A repair is no fault.
             Event::Cause(Cause::Disk { fault, .. }) if fault.mends() => {}
-            Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) => self.faulty.extend([node, with]),
+            Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) => {
+                self.nodes_with_disk_faults.extend([node, with]);
+            }
             Event::Cause(
                 Cause::Disk { node, .. }
                 | Cause::Synced { node, status: ..0, .. }
                 | Cause::Decide { node, decision: Decision::Failed { .. } | Decision::Misdirected { .. }, .. },
-            ) => self.faulty.push(node),
+            ) => self.nodes_with_disk_faults.push(node),
+
             Event::Effect(Effect::Halted { node, code, .. }) => {
-                let ground = if self.faulty.contains(&node) { Ground::DiskHalt } else { Ground::Halt };
-                if !excuses.grant(NAME, node, observed.number(), Some(ground)) {
-                    let what = format!("S{node} halted with code {code}");
-                    self.finding.violated(|| Breach::new(NAME, observed.moment(), what).by(node));
+                let had_disk_fault = self.nodes_with_disk_faults.contains(&node);
+                let reason = if had_disk_fault { Ground::DiskHalt } else { Ground::Halt };
+                let is_excused = excuses.grant(NAME, node, observed.number(), Some(reason));
+                if !is_excused {
+                    let sentence = format!("S{node} halted with code {code}");
+                    self.finding.violated(|| Breach::new(NAME, observed.moment(), sentence).by(node));
                 }
             }
             _ => {}
@@ -60,7 +72,7 @@ impl GuestTrap {
     }
 
     pub(super) fn status(&self, _model: &Model) -> Status {
-        self.finding.status((self.finding.examined == 0).then(|| Missing::any("boot")))
+        self.finding.status(self.finding.missing_evidence("boot"))
     }
 }
 

@@ -1,10 +1,16 @@
-//! A truncation or an installed snapshot removes a durable entry only if a leader of the node's term, or of a later one, lacks it
-//! (paper, figures 2 and 13). A leader may have counted that copy for a commit.
+//! A truncation or an installed snapshot removes a durable entry only if a leader of the node's term, or of a later
+//! one, lacks it (paper, figures 2 and 13). A leader may have counted that copy for a commit.
 //!
-//! A node can remove entries and append them again in one turn, so the log at the end of the turn counts.
+//! ```text
+//! S2 has saved the entries 1 to 6 of its leader.
+//! A delayed AppendEntries with the entries 3 and 4 arrives, and S2 cuts its log after 4.      <- violation
+//! ```
+//!
+//! A node can remove entries and append them again in one *turn*, which is one call into the node. So the rule stores
+//! the removal, and judges the log at the end of the turn. The ID of an entry stands for the whole log up to it.
 
 use super::finding::Finding;
-use super::model::{Model, NodeStep, Removed, Transition};
+use super::model::{Model, NodeStep, RemovedEntries, Transition};
 use super::tree::Id;
 use super::{Clue, Status};
 
@@ -22,41 +28,52 @@ pub(super) struct KeepsMatchingEntries {
 impl KeepsMatchingEntries {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
-            Transition::Truncated(Removed { durable: Some(log), .. })
-            | Transition::Installed { removed: Some(Removed { durable: Some(log), .. }), .. } => {
+            Transition::Truncated(RemovedEntries { durable_log: Some(log), .. })
+            | Transition::Installed { removed: Some(RemovedEntries { durable_log: Some(log), .. }), .. } => {
                 self.removal.get_or_insert((*step, log));
             }
+            // A crash has cut the turn short, perhaps before the node could append the entries again.
             Transition::Down | Transition::Trapped => self.removal = None,
-            Transition::TurnEnded if let Some((removal, log)) = self.removal.take() => self.judge(&removal, log, model),
+            Transition::TurnEnded if let Some((removal, log)) = self.removal.take() => {
+                self.check_removal(&removal, log, model);
+            }
             _ => {}
         }
     }
 
-    fn judge(&mut self, step: &NodeStep, before: Id, model: &Model) {
-        let (id, node, tree) = (step.node, model.node(step.node), &model.tree);
+    fn check_removal(&mut self, step: &NodeStep, old_durable_log: Id, model: &Model) {
+        let id = step.node;
+        let node = model.node(id);
+        let tree = &model.tree;
         self.finding.examined += 1;
-        // Only a log that is now a proper prefix can be wrong. Otherwise the node has all entries again, or a conflict replaced them.
-        let is_shorter = node.end() != before && tree.holds(before, node.end());
-        if !is_shorter || model.gap.is_some() {
+
+        // Only a proper prefix of the old log can be wrong. Otherwise the node has all entries again, or conflicting
+        // ones have replaced them.
+        let is_proper_prefix = node.end() != old_durable_log && tree.holds(old_durable_log, node.end());
+        if !is_proper_prefix || model.unknown_log.is_some() {
             return;
         }
-        let lost = tree.up_to(before, node.last() + 1);
-        let mut leaders = model.leaderships.iter().rev().take_while(|led| led.term >= node.term);
-        if leaders.any(|led| !tree.holds(led.tip, lost)) {
+
+        // A leader that lacks the first lost entry lacks the later ones too, and justifies the whole removal.
+        let first_lost = tree.up_to(old_durable_log, node.last() + 1);
+        if model.leaderships_since(node.term).any(|leader| !tree.holds(leader.latest_log, first_lost)) {
             return;
         }
+
         self.finding.violated(|| {
-            let (how, section) = match step.transition {
+            let (action, section) = match step.transition {
                 Transition::Installed { .. } => ("installed a snapshot", "figure 13, step 6"),
                 _ => ("truncated its log", "figure 2, AppendEntries, step 3"),
             };
-            let (name, (index, term)) = (tree.name(lost), tree.end(lost));
-            let what = format!("S{id} {how} and lost the durable entry {name}, which conflicts with no leader's log");
-            step.breach(NAME, what).entry(index).clues(&[Clue::Origin(index, term)]).section(section)
+            let name = tree.entry_name(first_lost);
+            let (index, term) = tree.end(first_lost);
+            let sentence =
+                format!("S{id} {action} and lost the durable entry {name}, which conflicts with no leader's log");
+            step.breach(NAME, sentence).entry(index).clues(&[Clue::Origin(index, term)]).section(section)
         });
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status(model.gap.clone())
+        self.finding.status(model.unknown_log.clone())
     }
 }

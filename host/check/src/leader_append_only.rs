@@ -1,13 +1,19 @@
 //! A leader never overwrites or deletes entries of its log; it only appends new ones (Leader Append-Only; paper, 5.3).
 //!
-//! A leader that learns of a later term is a follower, and may then remove entries. Not every node notes that step at once. So a
-//! removal counts only when the node goes on in the term that it led: when it appends or commits another entry.
+//! A leader that learns of a later term is a follower, and may then remove entries. Not every node reports its new role
+//! at once. So a removal only makes the node a *suspect*. It counts when the node goes on in the term that it led: when
+//! it appends or commits another entry.
+//!
+//! ```text
+//! S1 leads term 2, and deletes entry 5.     S1 is a suspect
+//! S1 appends an entry of term 2.            <- violation; an entry of term 3 would have cleared S1
+//! ```
 //!
 //! - Inconclusive without: a leader
 
-use super::finding::Finding;
+use super::Status;
+use super::finding::{Finding, missing_leader};
 use super::model::{Model, NodeStep, Transition};
-use super::{Missing, Status};
 use crate::Clue;
 use raftbox_event::NodeId;
 
@@ -29,44 +35,57 @@ impl LeaderAppendOnly {
     }
 
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        let leads = model.node(step.node).leads();
-        if let Some((_, term)) = self.suspect.filter(|(node, _)| *node == step.node) {
-            if leads != Some(term) {
+        let id = step.node;
+        let leader_term = model.node(id).leads();
+        let is_append = matches!(step.transition, Transition::Appended { .. });
+
+        // This step can decide on an earlier removal.
+        if let Some((suspect, suspect_term)) = self.suspect
+            && suspect == id
+        {
+            if leader_term != Some(suspect_term) {
                 self.suspect = None;
-                self.finding.dismiss();
-            } else if matches!(step.transition, Transition::Appended { .. } | Transition::Committed { .. }) {
+                self.finding.dismiss_provisional();
+            } else if is_append || matches!(step.transition, Transition::Committed { .. }) {
                 self.suspect = None;
-                self.finding.confirm();
+                self.finding.confirm_provisional();
             }
         }
-        self.finding.examined += usize::from(leads.is_some() && matches!(step.transition, Transition::Appended { .. }));
-        let (how, removed) = match step.transition {
+
+        let Some(term) = leader_term else { return };
+        if is_append {
+            self.finding.examined += 1;
+        }
+        let (verb, removed) = match step.transition {
             Transition::Truncated(removed) => ("deleted", removed),
             Transition::Appended { replaced: Some(removed), .. } => ("overwrote", removed),
             Transition::Installed { removed: Some(removed), .. } => ("installed a snapshot over", removed),
             _ => return,
         };
-        let (Some(term), None) = (leads, self.suspect) else { return };
-        let id = step.node;
+        // A finding has room for one provisional violation.
+        if self.has_suspect() {
+            return;
+        }
+
         let breach = || {
-            let what = format!("S{id} {how} {removed} of its log while it led term {term}");
-            step.breach(NAME, what)
+            let single_entry = if removed.from == removed.last { Some(removed.from) } else { None };
+            step.breach(NAME, format!("S{id} {verb} {removed} of its log while it led term {term}"))
                 .wrong_step(true)
-                .entry((removed.from == removed.last).then_some(removed.from))
+                .entry(single_entry)
                 .term(term)
                 .clues(&[Clue::Election(id, term), Clue::Entry(id, removed.from)])
                 .section("Leader Append-Only, 5.3")
         };
-        if matches!(step.transition, Transition::Appended { .. }) {
+        // An overwrite both removes and appends, so it confirms itself.
+        if is_append {
             self.finding.violated(breach);
         } else {
             self.suspect = Some((id, term));
-            self.finding.doubted(breach);
+            self.finding.record_provisional(breach);
         }
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = model.leaderships.is_empty().then(|| Missing::any("leader"));
-        self.finding.status(missing.or(model.gap.clone()))
+        self.finding.status_needing_logs(model, missing_leader(model))
     }
 }

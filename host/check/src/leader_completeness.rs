@@ -1,130 +1,167 @@
 //! The log of a new leader has every entry that was committed in an earlier term (Leader Completeness; paper, 5.4).
 //!
-//! This is checked in two cases. When a leader is elected, its log must have the entries that nodes noted as committed
-//! in earlier terms. And after a slow answer, an old leader may note a commit only when the new leader is already
-//! elected. The property covers all higher-numbered terms (figure 3), so the new leader's log at its election must have
-//! that entry too.
+//! The commit and the election can come in either order, so the rule checks at both:
 //!
-//! All committed entries form one log, so one index stands for the commits of a term.
+//! ```text
+//! S1 commits entry 5 in term 2.               S2 wins term 3 without entry 5.
+//! S2 wins term 3 without entry 5.             After a slow answer, S1 commits entry 5 in term 2.
+//! ^ violation at the election                 ^ violation at the commit
+//! ```
+//!
+//! The second case is a violation too, because the property covers all higher-numbered terms (figure 3).
+//!
+//! All committed entries form one log, so one index stands for the commits of a term. And the model's ID of an entry
+//! stands for the whole log up to it, so one comparison at that index is enough.
 //!
 //! - Inconclusive without: a leader, a commit
 
 use super::Status;
-use super::finding::Finding;
-use super::model::{Leadership, Model, Node, NodeStep, Transition};
+use super::finding::{Finding, missing_leader, missing_unless};
+use super::model::{FirstCommit, Model, Node, NodeStep, Transition};
 use crate::Clue;
 
 pub(super) const NAME: &str = "leader-completeness";
 pub(super) const CLAIM: &str = "A new leader has every committed entry";
 
+const SECTION: &str = "Leader Completeness, 5.4";
+
+/// The highest index that was committed in a term or an earlier one.
+#[derive(Clone, Copy, Debug)]
+struct TermCommit {
+    term: u64,
+    index: u64,
+}
+
 /// Compares the logs of new leaders with commits.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LeaderCompleteness {
     pub(super) finding: Finding,
-    /// By term: the highest index that was noted as committed in it or an earlier one.
-    commits: Vec<(u64, u64)>,
+    /// Sorted by term. The indexes never fall.
+    commits: Vec<TermCommit>,
 }
 
 impl LeaderCompleteness {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
-            Transition::Elected { term, again, .. } => self.elected(step, model, term, again),
-            Transition::Committed { index, before, clash: None, term, .. } if index > before => {
-                self.committed(step, model, index, term);
+            Transition::Elected { term, is_repeated, .. } => {
+                // A node that leads its term again after a restart must also have kept its commits of that term.
+                let last_binding_term = if is_repeated { term } else { term.saturating_sub(1) };
+                self.check_election(step, model, term, self.highest_commit_through(last_binding_term));
+            }
+            Transition::Committed { index, before, conflict: None, term, .. } if index > before => {
+                self.check_commit(step, model, index, term);
             }
             _ => {}
         }
     }
 
-    fn elected(&mut self, step: &NodeStep, model: &Model, term: u64, again: bool) {
-        // A node that leads its term again after a restart must also have kept its commits of that term.
-        let until = if again { term } else { term.saturating_sub(1) };
-        let required = self.until(until);
-        let node = model.node(step.node);
-        self.finding.examined += usize::from(node.known && required > 0);
-        if !node.known || node.at(required) == model.committed_at(required) {
+    /// Checks that the new leader of a term has the committed log up to `required_index`.
+    fn check_election(&mut self, step: &NodeStep, model: &Model, term: u64, required_index: u64) {
+        let leader = model.node(step.node);
+        if !leader.known {
             return;
         }
+        if required_index > 0 {
+            self.finding.examined += 1;
+        }
+        if leader.at(required_index) == model.committed_at(required_index) {
+            return;
+        }
+
         self.finding.violated(|| {
-            let (lacking, by) = model.committed[first_lacking(model, node)];
-            let (index, of) = model.tree.end(lacking);
-            let (name, log) = (model.tree.name(lacking), model.tree.log_name(node.end()));
-            let what = format!(
-                "S{} was elected leader of term {term} with {log}, without {name}, which S{by} had \
-                 committed",
-                step.node
+            let FirstCommit { entry, committer } = first_missing_commit(model, leader);
+            let (index, entry_term) = model.tree.end(entry);
+            let sentence = format!(
+                "S{} was elected leader of term {term} with {}, without {}, which S{committer} had committed",
+                step.node,
+                model.tree.log_name(leader.end()),
+                model.tree.entry_name(entry)
             );
-            step.breach(NAME, what)
-                .with([by])
+            step.breach(NAME, sentence)
+                .with([committer])
                 .entry(index)
-                .clues(&[Clue::Copies(index, of), Clue::Commit(by, index), Clue::Election(step.node, term)])
-                .clues(&model.other_members(step.node, by))
+                .clues(&[
+                    Clue::Copies(index, entry_term),
+                    Clue::Commit(committer, index),
+                    Clue::Election(step.node, term),
+                ])
+                .clues(&model.differing_members_clues(step.node, committer))
                 .term(term)
-                .section("Leader Completeness, 5.4")
+                .section(SECTION)
         });
     }
 
-    fn committed(&mut self, step: &NodeStep, model: &Model, index: u64, term: u64) {
-        if index <= self.until(term) {
+    /// Checks that the leaders of all later terms had a committed entry when they were elected.
+    fn check_commit(&mut self, step: &NodeStep, model: &Model, index: u64, term: u64) {
+        if index <= self.highest_commit_through(term) {
             return;
         }
-        self.record(term, index);
-        let id = model.committed_at(index).expect("it was just committed");
-        let later = model.leaderships.iter().rev().take_while(|led| led.term > term);
-        let lacking = later.filter(|led| !model.tree.holds(led.log, id)).last();
-        if let Some(Leadership { term: led, node, event, log, .. }) = lacking {
-            self.finding.violated(|| {
-                let (name, log) = (model.tree.name(id), model.tree.log_name(*log));
-                let when = format!(" in event {event}");
-                let when = model.tree.wording.choose(&when, "");
-                let what = format!(
-                    "S{} committed {name} in term {term}, but{when} S{node} was elected leader of \
-                     term {led} with {log}, without {name}",
-                    step.node
-                );
-                step.breach(NAME, what)
-                    .with([*node])
-                    .entry(index)
-                    .term(term)
-                    .clues(&[
-                        Clue::Copies(index, model.tree.entry(id).term),
-                        Clue::Commit(step.node, index),
-                        Clue::Election(*node, *led),
-                    ])
-                    .clues(&model.other_members(step.node, *node))
-                    .section("Leader Completeness, 5.4")
-            });
-        }
+        self.record_commit(term, index);
+
+        // Of several leaders without the entry, report the one with the lowest term.
+        let entry = model.committed_at(index).expect("it was just committed");
+        let later_leaders = model.leaderships.iter().rev().take_while(|leader| leader.term > term);
+        let Some(leader) = later_leaders.filter(|leader| !model.tree.holds(leader.log_at_election, entry)).last()
+        else {
+            return;
+        };
+
+        self.finding.violated(|| {
+            let name = model.tree.entry_name(entry);
+            let log = model.tree.log_name(leader.log_at_election);
+            // A student in a course's lab sees no numbers of events.
+            let in_event = format!(" in event {}", leader.event);
+            let when = model.tree.wording.default_or_lab(&in_event, "");
+            let sentence = format!(
+                "S{} committed {name} in term {term}, but{when} S{} was elected leader of term {} with {log}, \
+                 without {name}",
+                step.node, leader.node, leader.term
+            );
+            step.breach(NAME, sentence)
+                .with([leader.node])
+                .entry(index)
+                .term(term)
+                .clues(&[
+                    Clue::Copies(index, model.tree.entry(entry).term),
+                    Clue::Commit(step.node, index),
+                    Clue::Election(leader.node, leader.term),
+                ])
+                .clues(&model.differing_members_clues(step.node, leader.node))
+                .section(SECTION)
+        });
     }
 
-    /// The highest index that was committed in that term or an earlier one.
-    fn until(&self, term: u64) -> u64 {
-        match self.commits.last() {
-            Some((last, index)) if *last <= term => *index,
-            _ => {
-                let place = self.commits.partition_point(|(earlier, _)| *earlier <= term);
-                place.checked_sub(1).map_or(0, |place| self.commits[place].1)
-            }
+    /// The highest index that was committed in a term or an earlier one.
+    fn highest_commit_through(&self, term: u64) -> u64 {
+        if let Some(latest) = self.commits.last()
+            && latest.term <= term
+        {
+            return latest.index;
         }
+        let end = self.commits.partition_point(|commit| commit.term <= term);
+        self.commits[..end].last().map_or(0, |commit| commit.index)
     }
 
-    fn record(&mut self, term: u64, index: u64) {
-        let place = self.commits.partition_point(|(earlier, _)| *earlier < term);
-        if self.commits.get(place).is_none_or(|(there, _)| *there != term) {
-            self.commits.insert(place, (term, index));
+    fn record_commit(&mut self, term: u64, index: u64) {
+        let position = self.commits.partition_point(|commit| commit.term < term);
+        if self.commits.get(position).is_none_or(|commit| commit.term != term) {
+            self.commits.insert(position, TermCommit { term, index });
         }
-        for (_, highest) in &mut self.commits[place..] {
-            *highest = index.max(*highest);
+
+        // A late commit of an old leader also binds the terms after its own.
+        for commit in &mut self.commits[position..] {
+            commit.index = commit.index.max(index);
         }
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding
-            .status_of_logs(model, &[(!model.leaderships.is_empty(), "leader"), (!self.commits.is_empty(), "commit")])
+        let missing = missing_leader(model).or(missing_unless(!self.commits.is_empty(), "commit"));
+        self.finding.status_needing_logs(model, missing)
     }
 }
 
-/// The first place at which a log differs from the committed log, or ends.
-fn first_lacking(model: &Model, node: &Node) -> usize {
-    node.log.iter().zip(&model.committed).take_while(|(own, (committed, _))| *own == committed).count()
+/// The first committed entry that a node lacks. There must be one.
+fn first_missing_commit(model: &Model, node: &Node) -> FirstCommit {
+    let common = node.log.iter().zip(&model.committed).take_while(|(entry, commit)| **entry == commit.entry);
+    model.committed[common.count()]
 }

@@ -1,4 +1,13 @@
-//! A leader has the durable votes of a quorum in its term (paper, 5.2). If it notes the votes that it receives, only those count.
+//! A leader has the durable votes of a quorum in its term (paper, 5.2). If it notes the votes that it receives, only
+//! those count.
+//!
+//! The quorum is that of the configuration which the new leader itself has reported.
+//!
+//! ```text
+//! Of five voters, only S1 and S2 have saved a vote for S1 in term 4.
+//! The network duplicates the vote of S2, and S1 counts it twice.
+//! S1 leads term 4.                                                      <- violation
+//! ```
 //!
 //! - Inconclusive without: a leader, a durable vote
 
@@ -20,32 +29,39 @@ pub(super) struct LeaderHasVotes {
 
 impl LeaderHasVotes {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        // A leader of openraft resumes its term after a restart, perhaps with other members. Its election was judged before.
+        // A leader of openraft resumes its term after a restart, perhaps with other members. Its election was judged
+        // before.
         let Transition::Elected { term, resumes: false, .. } = step.transition else { return };
         let leader = step.node;
-        let voters = &model.node(leader).configuration;
-        if !voters.is_known() {
+        let members = &model.node(leader).configuration;
+        if !members.is_known() {
             let missing = || Missing::The(format!("configuration in which S{leader} led term {term}"));
             self.without_configuration.get_or_insert_with(missing);
             return;
         }
         self.finding.examined += 1;
-        let has_voted = |id| model.find(id).is_some_and(|voter| voter.voted(term) == Some(leader));
-        let received = model.node(leader).received_votes.as_ref();
-        let has_arrived = |id| has_voted(id) && (id == leader || received.is_none_or(|all| all.contains(&(term, id))));
-        if voters.is_quorum(has_arrived) {
+
+        // The leader's own vote needs no message.
+        let received_votes = model.node(leader).received_votes.as_ref();
+        let has_arrived = |voter| voter == leader || received_votes.is_none_or(|votes| votes.contains(&(term, voter)));
+        let is_durable = |voter| model.find(voter).is_some_and(|node| node.voted(term) == Some(leader));
+        let vote_counts = |voter| is_durable(voter) && has_arrived(voter);
+        if members.is_quorum(vote_counts) {
             return;
         }
+
         self.finding.violated(|| {
-            let (votes, those) = match voters.is_quorum(has_voted) {
-                true => ("received votes", voters.those(has_arrived)),
-                false => (model.tree.wording.choose("durable votes", "votes"), voters.those(has_voted)),
+            let votes = if members.is_quorum(is_durable) {
+                format!("received votes from {}", members.voter_names(vote_counts))
+            } else {
+                let noun = model.tree.wording.default_or_lab("durable votes", "votes");
+                format!("{noun} from {}", members.voter_names(is_durable))
             };
-            let what = format!("S{leader} led term {term} with {votes} from {those}, not a quorum of {voters}");
-            // Without a rule on replies, a voter can have sent a vote that it had not saved.
-            step.breach(NAME, what)
-                .wrong_step(model.sight.covers(Sight::SENDS))
-                .with(voters.voters())
+            // Unless replies are judged, the mistake can be that of a voter who has sent a vote before saving it.
+            let are_replies_judged = model.sight.covers(Sight::SENDS);
+            step.breach(NAME, format!("S{leader} led term {term} with {votes}, not a quorum of {members}"))
+                .wrong_step(are_replies_judged)
+                .with(members.voters())
                 .term(term)
                 .clues(&[Clue::Election(leader, term), Clue::MissingVotes(leader, term)])
                 .section("5.2")

@@ -1,8 +1,13 @@
 //! No leader of a later term is elected while another leader has a lease (thesis, 6.4.1), and no node answers a read by
 //! an expired lease.
 //!
-//! A lease ends by the clock of its holder. The checker computes the time on that clock from the events that set it. If the
-//! clocks of the nodes did not agree during the lease, an election proves no bug, and the verdict is inconclusive.
+//! ```text
+//! S1 leads term 2, and notes (reports) a lease until 900 ms.
+//! S2 wins term 3 while the clock of S1 shows 850 ms.              <- violation
+//! ```
+//!
+//! A lease ends by the clock of its holder. The model computes the time on that clock from the events that set it. If
+//! the clocks did not agree during the lease, an election proves no bug, and the verdict is inconclusive.
 //!
 //! - Inconclusive without: a commit
 
@@ -26,61 +31,75 @@ pub(super) struct LeaseSafety {
 impl LeaseSafety {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
-            Transition::Elected { term, .. } => self.elected(step, model, term),
+            Transition::Elected { term, .. } => self.check_election(step, model, term),
             Transition::Lease { .. } if !self.has_lease_notes => {
                 self.has_lease_notes = true;
-                self.finding.confirm();
+                self.finding.confirm_provisional();
             }
-            Transition::Read { mode: ReadMode::Lease, .. } => self.read(step, model),
+            Transition::Read { mode: ReadMode::Lease, .. } => self.check_read(step, model),
             _ => {}
         }
     }
 
-    fn elected(&mut self, step: &NodeStep, model: &Model, term: u64) {
-        let node = step.node;
+    /// Checks that no leader of an earlier term can still use a lease.
+    fn check_election(&mut self, step: &NodeStep, model: &Model, term: u64) {
+        let new_leader = step.node;
         for (holder, lease) in model.leases.by_node.iter() {
             self.finding.examined += 1;
-            let local = model.node(*holder).clock.local(step.at);
-            // A leader of an older term that is elected late has no quorum to commit or to read. And a node that leads no more does
-            // not use its lease.
-            let leads = model.node(*holder).leads() == Some(lease.term);
-            if *holder != node && leads && term > lease.term && local < lease.until {
-                self.finding.violated_unless(model.leases.doubt(*holder), || {
-                    let (left, held) = (lease.until - local, lease.term);
-                    let what = format!(
-                        "S{node} was elected in term {term}, but S{holder}, leader of term {held}, has a lease for \
-                         another {left} us by its own clock"
-                    );
-                    step.breach(NAME, what)
-                        .with([*holder])
-                        .term(term)
-                        .clues(&[Clue::Lease(*holder), Clue::Election(node, term)])
-                        .section("thesis, 6.4.1")
-                });
+
+            // A leader of an older term that is elected late has no quorum to commit or to read.
+            if *holder == new_leader || term <= lease.term {
+                continue;
             }
+            // A node that leads no more does not use its lease.
+            let holder_time = model.node(*holder).clock.local(step.at);
+            if model.node(*holder).leads() != Some(lease.term) || holder_time >= lease.until {
+                continue;
+            }
+
+            self.finding.record_unless_excused(model.leases.excusing_clock_fault(*holder), || {
+                let remaining = lease.until - holder_time;
+                let sentence = format!(
+                    "S{new_leader} was elected in term {term}, but S{holder}, leader of term {}, has a lease for \
+                     another {remaining} us by its own clock",
+                    lease.term
+                );
+                step.breach(NAME, sentence)
+                    .with([*holder])
+                    .term(term)
+                    .clues(&[Clue::Lease(*holder), Clue::Election(new_leader, term)])
+                    .section("thesis, 6.4.1")
+            });
         }
     }
 
-    fn read(&mut self, step: &NodeStep, model: &Model) {
-        let node = step.node;
+    /// Checks that a node which answers a read by lease has one. Only its own clock matters, so no fault excuses it.
+    fn check_read(&mut self, step: &NodeStep, model: &Model) {
+        let id = step.node;
         self.finding.examined += 1;
-        let local = model.node(node).clock.local(step.at);
-        match model.leases.by_node.get(&node).map(|lease| lease.until) {
-            Some(until) if local < until => {}
-            Some(until) => self.finding.violated(|| {
-                let what = format!(
-                    "S{node} answered a read by a lease that expired {} us ago by its own clock",
-                    local - until
-                );
-                step.breach(NAME, what).clues(&[Clue::Lease(node)]).section("thesis, 6.4.1")
-            }),
-            None => {
-                let breach = || {
-                    let what = format!("S{node} answered a read by lease, but noted no lease");
-                    step.breach(NAME, what).section("thesis, 6.4.1")
-                };
-                if self.has_lease_notes { self.finding.violated(breach) } else { self.finding.doubted(breach) }
+
+        let Some(lease) = model.leases.by_node.get(&id) else {
+            let breach = || {
+                let sentence = format!("S{id} answered a read by lease, but noted no lease");
+                step.breach(NAME, sentence).section("thesis, 6.4.1")
+            };
+            // Until the first note of a lease, the nodes may just not write such notes.
+            if self.has_lease_notes {
+                self.finding.violated(breach);
+            } else {
+                self.finding.record_provisional(breach);
             }
+            return;
+        };
+
+        let local_time = model.node(id).clock.local(step.at);
+        if local_time >= lease.until {
+            self.finding.violated(|| {
+                let overdue = local_time - lease.until;
+                let sentence =
+                    format!("S{id} answered a read by a lease that expired {overdue} us ago by its own clock");
+                step.breach(NAME, sentence).clues(&[Clue::Lease(id)]).section("thesis, 6.4.1")
+            });
         }
     }
 

@@ -1,7 +1,15 @@
-//! Each operation of a client could have taken effect at one moment between its request and its answer (paper, 8). If the check of
-//! a key needs more than 64 MiB, the verdict is `unknown`.
+//! Each operation of a client could have taken effect at one moment between its request and its answer (paper, 8). If
+//! the check of a key needs more than 64 MiB, the verdict is `unknown`.
 //!
-//! The verdict depends only on the clients' history, and is reached at the end of the run.
+//! ```text
+//! C1   |-- put x 1 --|   |-- put x 2 --|
+//! C2                                       |-- get x: 1 --|      <- violation
+//! ```
+//!
+//! The verdict depends only on the clients' *history*: their requests and answers. It is reached at the end of the run.
+//! `history/linearizability.rs` searches for an order of the operations, and this file turns its result into a ruling.
+//!
+//! Each request and each answer has a *position* in the history. For a [`Recorder`], that is the number of its event.
 //!
 //! - Inconclusive without: an answer to a client that shows a value
 //! - Servers need: a history from the built-in client or your own
@@ -46,14 +54,14 @@ impl Contradiction {
         self.conflict.iter().copied().map(EventNumber::new)
     }
 
-    /// The contradiction that a check has found. `event` returns the event of a place of the history.
-    pub(super) fn new(history: &History, found: &Counterexample, event: impl Fn(u64) -> u64) -> Self {
-        let asked = |place: &usize| event(history.operations[*place].asked);
+    /// Converts a counterexample. `event_at` returns the event at a position of the history.
+    pub(super) fn new(history: &History, counterexample: &Counterexample, event_at: impl Fn(u64) -> u64) -> Self {
+        let request_event = |operation: &usize| event_at(history.operations[*operation].asked);
         Self {
-            culprit: asked(&found.culprit),
-            instead: Contrast::of(history, found).possible,
-            conflict: found.conflict.iter().map(asked).collect(),
-            seen: found.seen.iter().map(asked).collect(),
+            culprit: request_event(&counterexample.culprit),
+            instead: Contrast::of(history, counterexample).possible,
+            conflict: counterexample.conflict.iter().map(request_event).collect(),
+            seen: counterexample.seen.iter().map(request_event).collect(),
         }
     }
 }
@@ -64,8 +72,10 @@ impl Recorder {
     #[must_use]
     pub fn contradiction(&self) -> Option<Contradiction> {
         let history = self.history();
-        let linearizability::Verdict::Not(found) = check(&history, Options::default()).verdict else { return None };
-        Some(Contradiction::new(&history, &found, |place| place))
+        let linearizability::Verdict::Not(counterexample) = check(&history, Options::default()).verdict else {
+            return None;
+        };
+        Some(Contradiction::new(&history, &counterexample, |position| position))
     }
 }
 
@@ -76,39 +86,44 @@ pub(super) fn ruling(recorder: &Recorder) -> Ruling {
 }
 
 /// Counts the operations that have an answer.
+// RENAME: count_answers
 pub(super) fn answers(history: &History) -> usize {
     history.operations.iter().filter(|operation| operation.answered.is_some()).count()
 }
 
 fn status(recorder: &Recorder, history: &History) -> Status {
+    // A history in which no answer shows a value proves nothing.
     match missing(history, None) {
         Some(Doubt::NoAnswer) => return Status::Unobserved(Missing::any("answer to a client")),
         Some(_) => return Status::Unobserved(Missing::any("answer that shows a value")),
         None => {}
     }
+
     match check(history, Options::default()).verdict {
         linearizability::Verdict::Linearizable => Status::Held,
         linearizability::Verdict::Unknown(key) => {
             let why = format!("key {} has too many possible orders of operations", crate::history::shown(&key));
             Status::Unknown(why)
         }
-        linearizability::Verdict::Not(found) => {
-            let event = history.operations[found.culprit].answered.as_ref().map_or(0, |(event, _)| *event);
+        linearizability::Verdict::Not(counterexample) => {
+            // The violation shows when the wrong answer reaches its client.
+            let event = history.operations[counterexample.culprit].answered.as_ref().map_or(0, |(event, _)| *event);
             let moment = EventRef { event, at: recorder.time(event) };
-            wrong_answer(history, &found, moment, |place| seconds(recorder.time(place))).into()
+            wrong_answer(history, &counterexample, moment, |position| seconds(recorder.time(position))).into()
         }
     }
 }
 
-/// Returns the violation that a check has found. `place` names a place of the history.
+/// Returns the violation that a counterexample shows. `describe_position` names a position of the history.
+// RENAME: wrong_answer_breach
 pub(super) fn wrong_answer(
     history: &History,
-    found: &Counterexample,
+    counterexample: &Counterexample,
     moment: EventRef,
-    place: impl Fn(u64) -> String,
+    describe_position: impl Fn(u64) -> String,
 ) -> Breach {
-    let call = history.operations[found.culprit].call.to_string();
-    let answer = Some(Contrast::of(history, found).wrong);
-    Breach::new(NAME, moment, in_one_line(&explain(history, found, place)))
-        .kind(BreachKind::WrongAnswer { call, answer })
+    let call = history.operations[counterexample.culprit].call.to_string();
+    let answer = Some(Contrast::of(history, counterexample).wrong);
+    let explanation = explain(history, counterexample, describe_position);
+    Breach::new(NAME, moment, in_one_line(&explanation)).kind(BreachKind::WrongAnswer { call, answer })
 }

@@ -1,21 +1,28 @@
-//! After the faults, the healed nodes elect a leader, leave any joint configuration, and answer the auditor's read of each key
-//! (paper, 5.6). With `core` in `[faults]` and unchanged members, they must also catch up. They have the time `settle` for this,
-//! and more while they make progress.
+//! After the faults, the healed nodes elect a leader, leave any joint configuration, and answer the auditor's read of
+//! each key (paper, 5.6). With `core` in `[faults]` and unchanged members, they must also catch up. They have the time
+//! `settle` for this, and more while they make progress.
 //!
-//! Clients cannot ask a cluster to leave a joint configuration, so it must do that by itself.
+//! A run has a *fault window*. At its end, the scheduler *heals* at least a majority of the nodes, the *core*. Then one
+//! client, the *auditor*, reads each key. The scheduler ends the run when all is done or the time is over, and this
+//! checker judges the state at that end:
 //!
-//! A node may have a one-way connection to the leader, since the leader may be a node that was not healed. Such a node
-//! need not agree.
+//! 1. The auditor has a value for each key.
+//! 2. The leader has no joint configuration. Clients cannot ask a cluster to leave one, so it must do that by itself.
+//! 3. If the scenario demands it, each healed node knows of all commits up to the last read.
 //!
-//! The verdict is reached at the end of the run. Manual steps after the fault window may keep the cluster from
-//! recovering, so a failure after such steps is inconclusive.
+//! ```text
+//! S1 to S3 are healed. The auditor gets its last answer when index 40 is committed.
+//! The leader never sends S3 the missing entries, and S3 ends with the commit index 25.      <- violation of 3
+//! ```
 //!
-//! If the members change, the checker only asks that the cluster elects a leader, answers, and leaves a joint
-//! configuration. It does not ask that all nodes agree, since a removed node learns nothing more.
+//! The leader may be a node that was not healed, so a healed node may have only a one-way connection to it. Such a node
+//! need not catch up. If the members change, no node needs to, since a removed node learns nothing more.
+//!
+//! Manual steps after the fault window may keep the cluster from recovering, so a failure after them is inconclusive.
 //!
 //! - Inconclusive without: the end of the run
-//! - For servers: A server leads within `settle` after the faults. A missing leader counts only if all members are up, and the
-//!   clients run for 90 % of `settle`. A connected majority must also make progress during the faults.
+//! - For servers: A server leads within `settle` after the faults. A missing leader counts only if all members are up,
+//!   and the clients run for 90 % of `settle`. A connected majority must also make progress during the faults.
 //! - Servers need: a client, and logs that name leaders
 
 use super::model::Model;
@@ -50,37 +57,46 @@ pub struct Expected {
     pub keys: u64,
 }
 
-/// A healed cluster that serves clients, but is not done.
+/// A node that has won a term.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Leader {
+    node: NodeId,
+    term: u64,
+}
+
+/// The reason why a healed cluster is not done, although it serves clients.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Unsettled {
-    /// This leader of that term has a joint configuration.
-    Joint(NodeId, u64),
+    /// This leader has a joint configuration.
+    Joint(Leader),
     /// This node has not learned of every commit.
     Behind(NodeId),
 }
 
+/// Stands for no particular node. Nodes are numbered from 1.
+const NO_NODE: NodeId = 0;
+
+/// Tracks the recovery of the cluster.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Liveness {
     pub(super) expected: Option<Expected>,
-    /// The auditor's reads that were answered.
-    answered: Vec<u64>,
-    /// The highest index that any node had noted as committed when the last of them was answered.
-    owed: u64,
-    /// The last node that became leader, and its term.
-    led: Option<(NodeId, u64)>,
-    /// The number of elections since the healing.
-    elections: u64,
+    /// The numbers of the auditor's reads that were answered.
+    answered_reads: Vec<u64>,
+    /// The highest index that any node had committed when the last of them was answered.
+    required_commit: u64,
+    last_leader: Option<Leader>,
+    elections_since_healing: u64,
     cuts: Cuts,
-    /// The last event.
-    last: EventRef,
-    over: bool,
+    /// A violation is reported at this event.
+    last_event: EventRef,
+    has_run_ended: bool,
 }
 
 impl Liveness {
-    /// Takes note of an event of any kind.
+    /// Gets each event, unlike [`observe`](Self::observe), which the fast paths of `Checkers` skip.
     #[inline]
-    pub(super) fn follow(&mut self, observed: &Observed<'_>) {
-        self.last = observed.moment();
+    pub(super) fn set_last_event(&mut self, observed: &Observed<'_>) {
+        self.last_event = observed.moment();
     }
 
     #[inline]
@@ -89,20 +105,26 @@ impl Liveness {
         match observed.event {
             Event::Cause(Cause::Link { from, to, up }) => self.cuts.set(*from, *to, *up),
             Event::Effect(Effect::Received { client, operation, body }) if *client == expected.auditor => {
-                let number = Attempt::unpack(*operation).operation;
+                // Several attempts of one read can get an answer.
+                let read = Attempt::unpack(*operation).operation;
                 let is_value = matches!(Reply::decode(body), Some(Reply::Ok(Outcome::Value(_))));
-                if is_value && !self.answered.contains(&number) {
-                    self.answered.push(number);
-                    self.owed = model.committed_to();
+                if is_value && !self.answered_reads.contains(&read) {
+                    self.answered_reads.push(read);
+                    self.required_commit = model.committed_to();
                 }
             }
             Event::Effect(Effect::Note { node, .. }) => {
-                // A deposed leader can note its role again, or win late, while its successor leads.
-                if let Some(Body::Role { role: Role::Leader, term, .. }) = observed.note.map(|note| &note.body)
-                    && !self.led.is_some_and(|(other, later)| later > *term && model.node(other).leads().is_some())
-                {
-                    self.led = Some((*node, *term));
-                    self.elections += u64::from(observed.at >= expected.healed);
+                let Some(&Body::Role { role: Role::Leader, term, .. }) = observed.note.map(|note| &note.body) else {
+                    return;
+                };
+
+                // A deposed leader can report its role again, or win late, while its successor leads.
+                if self.last_leader.is_some_and(|last| last.term > term && model.node(last.node).leads().is_some()) {
+                    return;
+                }
+                self.last_leader = Some(Leader { node: *node, term });
+                if observed.at >= expected.healed {
+                    self.elections_since_healing += 1;
                 }
             }
             _ => {}
@@ -111,84 +133,111 @@ impl Liveness {
 
     /// Ends the run.
     pub(super) fn finish(&mut self) {
-        self.over = true;
+        self.has_run_ended = true;
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
         let Some(expected) = &self.expected else { return Status::Unobserved(Missing::any("time limit for recovery")) };
-        if !self.over {
+        if !self.has_run_ended {
             return Status::Unobserved(Missing::The("end of the run".into()));
         }
-        match self.breach(expected, model) {
-            Some(_) if expected.acted => Status::Unobserved(Missing::any("recovery without manual steps")),
-            breach => breach.into(),
-        }
-    }
 
-    fn breach(&self, expected: &Expected, model: &Model) -> Option<Breach> {
-        let answered = self.answered.len() as u64;
-        let standstill =
-            |what| Breach::new(NAME, self.last, what).kind(BreachKind::Standstill).with(expected.core.iter().copied());
-        let core = expected.core.iter().map(|node| format!("S{node}")).collect::<Vec<_>>().join(", ");
-        if answered < expected.keys {
-            let elected = if self.elections > 0 { self.led } else { None };
-            let led = match elected {
-                Some((node, term)) => {
-                    format!("elections since then: {}, the last won by S{node} in term {term}", self.elections)
-                }
-                None => "no leader was elected since then".into(),
-            };
-            // The time limit grows while the cluster answers.
-            let (within, keys) = (expected.within.max(self.last.at.saturating_sub(expected.healed)), expected.keys);
-            let within = seconds(within);
-            let what = format!(
-                "{within} after the fault window ended and {core} were healed, only {answered} of {keys} reads were \
-                 answered; {led}"
-            );
-            let (leader, term) = elected.unzip();
-            return Some(standstill(what).with(leader).term(term));
+        let breach = if (self.answered_reads.len() as u64) < expected.keys {
+            self.unanswered_reads_breach(expected)
+        } else if let Some(unsettled) = self.unsettled(model) {
+            self.unsettled_breach(expected, model, unsettled)
+        } else {
+            return Status::Held;
+        };
+
+        if expected.acted {
+            return Status::Unobserved(Missing::any("recovery without manual steps"));
         }
-        Some(match self.unsettled(model)? {
-            Unsettled::Joint(leader, term) => {
-                let joint = &model.node(leader).configuration;
-                let what = format!(
-                    "{core} were healed, but in the end S{leader}, leader of term {term}, still has the configuration {joint}"
-                );
-                standstill(what).with([leader]).with(joint.voters()).term(term).clues(&[
-                    Clue::Members(leader),
-                    Clue::Election(leader, term),
-                    Clue::Progress(leader, 0),
-                ])
-            }
-            Unsettled::Behind(node) => {
-                let (commit, owed, leader) = (model.commit_of(node), self.owed, self.led.map_or(0, |(node, _)| node));
-                let what = format!(
-                    "{core} were healed, but in the end S{node} has commit index {commit} instead of at least {owed}"
-                );
-                standstill(what).entry(commit).clues(&[Clue::Progress(node, leader), Clue::Progress(leader, node)])
-            }
-        })
+        breach.into()
     }
 
     /// Returns the first condition that the healed nodes do not meet yet after the last read.
     pub(super) fn unsettled(&self, model: &Model) -> Option<Unsettled> {
         let expected = self.expected.as_ref()?;
-        if let Some((leader, term)) = self.led
-            && model.node(leader).configuration.is_joint()
+        if let Some(leader) = self.last_leader
+            && model.node(leader.node).configuration.is_joint()
         {
-            return Some(Unsettled::Joint(leader, term));
+            return Some(Unsettled::Joint(leader));
         }
         if !expected.agree {
             return None;
         }
-        let leader = self.led.map_or(0, |(node, _)| node);
+
+        let leader = self.leader_id();
         let reaches = |from, to| !self.cuts.is_cut(Endpoint::Node(from), Endpoint::Node(to));
-        let behind = |node: &&NodeId| {
-            model.knows_commit_of(**node)
-                && model.commit_of(**node) < self.owed
-                && reaches(leader, **node)
-                && reaches(**node, leader)
-        };
-        expected.core.iter().find(behind).map(|node| Unsettled::Behind(*node))
+        for &node in &expected.core {
+            let is_behind = model.knows_commit_of(node) && model.commit_of(node) < self.required_commit;
+            if is_behind && reaches(leader, node) && reaches(node, leader) {
+                return Some(Unsettled::Behind(node));
+            }
+        }
+        None
     }
+
+    fn leader_id(&self) -> NodeId {
+        self.last_leader.map_or(NO_NODE, |leader| leader.node)
+    }
+
+    fn unanswered_reads_breach(&self, expected: &Expected) -> Breach {
+        // The time limit grows while the cluster answers.
+        let waited = expected.within.max(self.last_event.at.saturating_sub(expected.healed));
+        let failure = format!(
+            "{} after the fault window ended and {} were healed, only {} of {} reads were answered",
+            seconds(waited),
+            healed_names(expected),
+            self.answered_reads.len(),
+            expected.keys
+        );
+
+        let elections = self.elections_since_healing;
+        match self.last_leader {
+            Some(Leader { node, term }) if elections > 0 => {
+                let sentence =
+                    format!("{failure}; elections since then: {elections}, the last won by S{node} in term {term}");
+                self.standstill(expected, sentence).with([node]).term(term)
+            }
+            _ => self.standstill(expected, format!("{failure}; no leader was elected since then")),
+        }
+    }
+
+    fn unsettled_breach(&self, expected: &Expected, model: &Model, unsettled: Unsettled) -> Breach {
+        let healed = healed_names(expected);
+        match unsettled {
+            Unsettled::Joint(Leader { node, term }) => {
+                let joint = &model.node(node).configuration;
+                let sentence = format!(
+                    "{healed} were healed, but in the end S{node}, leader of term {term}, still has the configuration \
+                     {joint}"
+                );
+                let clues = [Clue::Members(node), Clue::Election(node, term), Clue::Progress(node, NO_NODE)];
+                self.standstill(expected, sentence).with([node]).with(joint.voters()).term(term).clues(&clues)
+            }
+            Unsettled::Behind(node) => {
+                let commit = model.commit_of(node);
+                let sentence = format!(
+                    "{healed} were healed, but in the end S{node} has commit index {commit} instead of at least {}",
+                    self.required_commit
+                );
+                let leader = self.leader_id();
+                let clues = [Clue::Progress(node, leader), Clue::Progress(leader, node)];
+                self.standstill(expected, sentence).entry(commit).clues(&clues)
+            }
+        }
+    }
+
+    /// Returns a violation at the end of the run that concerns all healed nodes.
+    fn standstill(&self, expected: &Expected, sentence: String) -> Breach {
+        Breach::new(NAME, self.last_event, sentence).kind(BreachKind::Standstill).with(expected.core.iter().copied())
+    }
+}
+
+/// Lists the healed nodes, as in "S1, S2, S3".
+fn healed_names(expected: &Expected) -> String {
+    let names: Vec<_> = expected.core.iter().map(|node| format!("S{node}")).collect();
+    names.join(", ")
 }

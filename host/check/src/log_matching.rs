@@ -1,14 +1,19 @@
 //! Logs that have an entry with the same index and term are identical up to that entry (Log Matching; paper, 5.3).
 //!
-//! The model keeps all logs in one tree. A log breaks the rule when it adds a tree node whose index and term another
-//! tree node has already.
+//! The model keeps all logs in one tree. It notices a *conflict* when a new log ends with the index and the term of
+//! another one. This rule reports that conflict. `3@2` means index 3 and term 2:
+//!
+//! ```text
+//! S1 has   1@1 2@2 3@2
+//! S2 has   1@1 2@1       and appends 3@2 without a look at the previous entry      <- violation
+//! ```
 //!
 //! - Inconclusive without: an appended entry
 
+use super::Status;
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
 use super::tree::Id;
-use super::{Missing, Status};
 use crate::Clue;
 
 pub(super) const NAME: &str = "log-matching";
@@ -22,44 +27,45 @@ pub(super) struct LogMatching {
 
 impl LogMatching {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        let (how, clash) = match step.transition {
-            Transition::Appended { clash, .. } => {
+        let (verb, conflict) = match step.transition {
+            Transition::Appended { conflict, .. } => {
                 self.finding.examined += 1;
-                ("appended", clash)
+                ("appended", conflict)
             }
-            Transition::Recovered { clash, .. } => ("recovered a log up to", clash),
-            Transition::Installed { clash, .. } => ("installed a snapshot up to", clash),
+            Transition::Recovered { conflict, .. } => ("recovered a log up to", conflict),
+            Transition::Installed { conflict, .. } => ("installed a snapshot up to", conflict),
             _ => return,
         };
-        if let Some(clash) = clash {
-            let mine = match step.transition {
-                Transition::Appended { id, .. } => Some(id),
-                _ => None,
-            };
-            self.finding.violated(|| {
-                let (name, (index, term)) = (model.tree.name(clash), model.tree.end(clash));
-                let why = describe(model, mine, clash);
-                let what = format!("S{} {how} {name} with {why}", step.node);
-                step.breach(NAME, what)
-                    .entry(index)
-                    .clues(&[Clue::Origin(index, term), Clue::Entry(step.node, index.saturating_sub(1))])
-                    .section("Log Matching, 5.3")
-            });
-        }
+        let Some(other_entry) = conflict else { return };
+
+        self.finding.violated(|| {
+            let name = model.tree.entry_name(other_entry);
+            let (index, term) = model.tree.end(other_entry);
+            let difference = describe_difference(step, model, other_entry);
+            step.breach(NAME, format!("S{} {verb} {name} with {difference}", step.node))
+                .entry(index)
+                .clues(&[Clue::Origin(index, term), Clue::Entry(step.node, index.saturating_sub(1))])
+                .section("Log Matching, 5.3")
+        });
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = (self.finding.examined == 0).then(|| Missing::any("appended entry"));
-        self.finding.status(missing.or(model.gap.clone()))
+        self.finding.status_needing_logs(model, self.finding.missing_evidence("appended entry"))
     }
 }
 
-/// The difference. Of some logs only a hash is known.
-fn describe(model: &Model, mine: Option<Id>, theirs: Id) -> &'static str {
-    match mine.map(|mine| (model.tree.entry(mine), model.tree.entry(theirs))) {
-        Some((mine, theirs)) if mine.kind != theirs.kind => "a different kind of content than another log",
-        Some((mine, theirs)) if mine.hash != theirs.hash => "a different command than another log",
-        Some(_) => "different entries before it than another log",
-        None => "a hash that matches no known log",
+/// Says how the log of a step differs from the log that ends with `other_entry`.
+fn describe_difference(step: &NodeStep, model: &Model, other_entry: Id) -> &'static str {
+    // Of a recovered log or a snapshot, only a hash is known.
+    let Transition::Appended { id, .. } = step.transition else { return "a hash that matches no known log" };
+
+    let appended = model.tree.entry(id);
+    let other = model.tree.entry(other_entry);
+    if appended.kind != other.kind {
+        "a different kind of content than another log"
+    } else if appended.hash != other.hash {
+        "a different command than another log"
+    } else {
+        "different entries before it than another log"
     }
 }

@@ -1,10 +1,19 @@
-//! A node uses the members of its log or snapshot (thesis, 4.1). A change may count when it is appended, or when it is applied.
+//! A node uses the members of its log or snapshot (thesis, 4.1). A change may count when it is appended, or when it is
+//! applied.
 //!
-//! In most Rafts a change counts when it is appended, so the last one in the log is in force. In others it counts when it is applied. Until a
-//! node has used an uncommitted change, each one from the last applied one on is accepted.
+//! ```text
+//! S2 appends entry 8, which adds S4, and uses the members S1 to S4.
+//! A new leader overwrites entry 8, but S2 keeps these members.           <- violation
+//! ```
 //!
-//! The members of an entry are those of the first note that names it. A Raft may refuse a change when it applies it. No note names such an
-//! entry, so a node that may have it in force is not judged.
+//! In most Rafts a change counts when it is appended, so the last one in the log is in force. In others it counts when
+//! it is applied. The rule learns the first style when any node uses an uncommitted change. Until then, it accepts each
+//! change from the last applied one on.
+//!
+//! The members of an entry are those of the first node that reports them for it. A Raft may refuse a change when it
+//! applies it. No node reports members for such an entry, so a node that may have it in force is not judged.
+//!
+//! A node can report its log and its members in any order within a *turn*, which is one call into the node.
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
@@ -19,9 +28,11 @@ pub(super) const CLAIM: &str = "A server uses the members of its log or snapshot
 #[derive(Clone, Debug, Default)]
 pub(super) struct MembersFollowLog {
     pub(super) finding: Finding,
-    /// The members that nodes with an empty log have used. A node that joins later can start with others than the founders.
-    initial: Vec<Configuration>,
+    /// The members that nodes with an empty log have used. A node that joins later can start with others than the
+    /// founders.
+    initial_members: Vec<Configuration>,
     /// Whether changes count when they are appended.
+    // RENAME: changes_count_when_appended
     pub(super) counts_appended: bool,
     /// Whether the logs from before the run can have changes that only some nodes know.
     pub(super) has_old_changes: bool,
@@ -29,43 +40,54 @@ pub(super) struct MembersFollowLog {
 
 impl MembersFollowLog {
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
-        let (node, tree) = (model.node(step.node), &model.tree);
-        let own = &node.configuration;
-        if !matches!(step.transition, Transition::TurnEnded) || !node.known || !own.is_known() {
+        let node = model.node(step.node);
+        let tree = &model.tree;
+        let used = &node.configuration;
+        if !matches!(step.transition, Transition::TurnEnded) || !node.known || !used.is_known() {
             return;
         }
-        if node.end() == ROOT && !self.initial.contains(own) {
-            self.initial.push(own.clone());
+
+        // Learn the initial members, and when changes count in this Raft.
+        if node.end() == ROOT && !self.initial_members.contains(used) {
+            self.initial_members.push(used.clone());
         }
-        let last = tree.last_change(node.end());
-        self.counts_appended |= uses_uncommitted(model, own, last);
-        self.finding.examined += usize::from(tree.has_changes());
-        let mut entry = last;
-        while entry != ROOT {
-            let index = tree.index(entry);
-            match model.configuration_of(entry) {
-                Some(members) if members == own => return,
-                Some(members) if self.counts_appended || index <= node.applied => {
-                    return self.report(step, model, entry, members);
-                }
-                None if self.counts_appended || index <= node.commit.max(node.applied) => return,
-                _ => entry = tree.change_before(entry),
+        let last_change = tree.last_config_entry(node.end());
+        self.counts_appended |= uses_uncommitted_change(model, used, last_change);
+
+        // If no entry has the kind `Config`, the nodes may store their changes as ordinary commands.
+        if !tree.has_config_entries() {
+            return;
+        }
+        self.finding.examined += 1;
+
+        // Go back through the changes in the node's log, until one has its members or must be in force.
+        let mut change = last_change;
+        while change != ROOT {
+            let index = tree.index(change);
+            let must_be_in_force = self.counts_appended || index <= node.applied;
+            let may_be_in_force = must_be_in_force || index <= node.commit;
+            match model.configuration_of(change) {
+                Some(members) if members == used => return,
+                Some(members) if must_be_in_force => return self.report(step, model, change, members),
+                None if may_be_in_force => return,
+                _ => change = tree.config_entry_before(change),
             }
         }
-        // If no entry has the kind `Config`, the guest may store its changes as ordinary commands, so its members are not judged.
-        if tree.has_changes()
-            && !self.has_old_changes
-            && !self.initial.contains(own)
-            && let Some(first) = self.initial.first().cloned()
+
+        // No change is in force, so the node must use initial members.
+        if !self.has_old_changes
+            && !self.initial_members.contains(used)
+            && let Some(founders) = self.initial_members.first().cloned()
         {
-            self.report(step, model, ROOT, &first);
+            self.report(step, model, ROOT, &founders);
         }
     }
 
-    /// Judges the members that a node names after its start. Unlike at other times, an empty list does not mean that they are unknown.
+    /// Judges the members that a node names after its start. Unlike at other times, an empty list does not mean that
+    /// they are unknown.
     pub(super) fn check_start(&mut self, step: &NodeStep, model: &Model) {
         let node = model.node(step.node);
-        let last = model.tree.last_change(node.end());
+        let last = model.tree.last_config_entry(node.end());
         if let Some(members) = model.configuration_of(last)
             && *members != node.configuration
         {
@@ -73,35 +95,43 @@ impl MembersFollowLog {
         }
     }
 
-    fn report(&mut self, step: &NodeStep, model: &Model, entry: Id, right: &Configuration) {
+    /// Reports that a node does not use the `expected` members of an entry. The root stands for the initial members.
+    fn report(&mut self, step: &NodeStep, model: &Model, entry: Id, expected: &Configuration) {
         self.finding.violated(|| {
-            let (id, index) = (step.node, model.tree.index(entry));
-            let [used, in_log] = [&model.node(id).configuration, right].map(Configuration::with_learners);
-            let source = match entry {
-                ROOT => String::new(),
-                _ => format!(", from {}", model.tree.name(entry)),
-            };
-            let used = if model.node(id).configuration.is_known() {
-                format!("the members {used}")
+            let id = step.node;
+            let used = &model.node(id).configuration;
+            let used_text = if used.is_known() {
+                format!("the members {}", used.describe_with_learners())
             } else {
                 "no members".into()
             };
-            let what = format!("S{id} uses {used}, but its log or snapshot has {in_log}{source}");
-            let breach = step.breach(NAME, what).with(model.node(id).configuration.voters()).with(right.nodes());
-            breach.entry((entry != ROOT).then_some(index)).clues(&[Clue::Members(id)]).section("thesis, 4.1")
+            let expected_text = expected.describe_with_learners();
+
+            let mut sentence = format!("S{id} uses {used_text}, but its log or snapshot has {expected_text}");
+            let mut index = None;
+            if entry != ROOT {
+                sentence += &format!(", from {}", model.tree.entry_name(entry));
+                index = Some(model.tree.index(entry));
+            }
+            step.breach(NAME, sentence)
+                .with(used.voters())
+                .with(expected.nodes())
+                .entry(index)
+                .clues(&[Clue::Members(id)])
+                .section("thesis, 4.1")
         });
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status(model.gap.clone())
+        self.finding.status(model.unknown_log.clone())
     }
 }
 
 /// Whether a node's members are those of an uncommitted entry, and differ from the members before it.
-fn uses_uncommitted(model: &Model, own: &Configuration, entry: Id) -> bool {
+fn uses_uncommitted_change(model: &Model, used: &Configuration, entry: Id) -> bool {
     if model.tree.index(entry) <= model.committed_to() {
         return false;
     }
-    let before = model.configuration_of(model.tree.change_before(entry));
-    model.configuration_of(entry) == Some(own) && before.is_some_and(|before| before != own)
+    let before = model.configuration_of(model.tree.config_entry_before(entry));
+    model.configuration_of(entry) == Some(used) && before.is_some_and(|before| before != used)
 }

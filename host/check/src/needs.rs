@@ -1,4 +1,8 @@
 //! The notes that properties need, in the order in which the author of a node should write them.
+//!
+//! In a *note*, a Raft node reports a change of its state to the checkers. An author can add one kind of note at a
+//! time, and each kind switches more properties on. [`NEEDS`] has that order, and becomes a table of the manual.
+//! [`NoteKinds`] watches a run, to tell the author which kind to add next.
 
 use crate::sight;
 use raftbox_abi::client::Reply;
@@ -12,7 +16,7 @@ pub struct Need {
     kind: u32,
     /// The name of the note, as in [`Body`](raftbox_abi::note::Body).
     pub note: &'static str,
-    /// The properties.
+    /// The names of the properties that this note adds.
     pub properties: &'static [&'static str],
 }
 
@@ -56,10 +60,10 @@ pub const NEEDS: [Need; 8] = [
 /// The kinds of notes in a run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct NoteKinds {
-    /// One bit for each kind.
-    seen: u32,
+    /// Bit `n` is set if any node has written a valid note of kind `n`.
+    written_kinds: u32,
     /// Whether a client got an answer to a command, so that there must be an entry in a log.
-    answered: bool,
+    has_answer: bool,
 }
 
 impl NoteKinds {
@@ -67,10 +71,10 @@ impl NoteKinds {
     pub fn observe(&mut self, observed: &Observed<'_>) {
         match observed.event {
             Event::Effect(Effect::Note { kind, .. }) if observed.note.is_some() => {
-                self.seen |= 1_u32.checked_shl(*kind).unwrap_or(0);
+                self.written_kinds |= 1_u32.checked_shl(*kind).unwrap_or(0);
             }
-            Event::Effect(Effect::Received { body, .. }) if !self.answered => {
-                self.answered = matches!(Reply::decode(body), Some(Reply::Ok(_)));
+            Event::Effect(Effect::Received { body, .. }) if !self.has_answer => {
+                self.has_answer = matches!(Reply::decode(body), Some(Reply::Ok(_)));
             }
             _ => {}
         }
@@ -79,21 +83,23 @@ impl NoteKinds {
     /// Whether any node wrote a note of this kind.
     #[must_use]
     pub fn has(self, kind: u32) -> bool {
-        self.seen >> kind & 1 == 1
+        (self.written_kinds >> kind) & 1 == 1
     }
 
-    /// Whether the nodes write no notes of this kind, although they had a reason: a client got an answer, so there are a leader and
-    /// entries. Nodes that write no notes at all lack each kind.
+    /// Whether the nodes write no notes of this kind, although they had a reason: a client got an answer, so there are
+    /// a leader and entries. Nodes that write no notes at all lack each kind.
     #[must_use]
     pub fn lacks(self, kind: u32) -> bool {
-        !self.has(kind) && (self.answered || self.seen == 0)
+        !self.has(kind) && (self.has_answer || self.written_kinds == 0)
     }
 
-    /// The needs from the first note on that the nodes do not write; none if they write all.
+    /// The rest of [`NEEDS`], from the first note that the nodes lack. It is empty if they lack none.
     #[must_use]
     pub fn lacking(self) -> &'static [Need] {
-        let first = NEEDS.iter().position(|need| self.lacks(need.kind));
-        first.map_or(&[], |first| &NEEDS[first..])
+        match NEEDS.iter().position(|need| self.lacks(need.kind)) {
+            Some(first) => &NEEDS[first..],
+            None => &[],
+        }
     }
 }
 
@@ -103,10 +109,10 @@ mod tests {
 
     #[test]
     fn the_judge_demands_no_later_note_for_a_property() {
-        let mut judge = crate::RaftJudge::of_guests(crate::model::Model::new(3));
+        let mut judge = crate::RaftJudge::for_guests(crate::model::Model::new(3));
         for need in NEEDS {
             judge.model.sight.learn(need.kind);
-            let off = Vec::from_iter(judge.off().filter(|(rule, _)| need.properties.contains(rule)));
+            let off = Vec::from_iter(judge.disabled_rules().filter(|(rule, _)| need.properties.contains(rule)));
             assert_eq!(off, [], "after {}", need.note);
         }
     }
@@ -116,11 +122,11 @@ mod tests {
         let next = |kinds: NoteKinds| kinds.lacking().first().map(|need| need.note);
         let mut kinds = NoteKinds::default();
         assert_eq!(next(kinds), Some("Role"));
-        kinds.seen = 1 << kind::ROLE | 1 << kind::HARD_STATE | 1 << kind::COMMIT;
+        kinds.written_kinds = 1 << kind::ROLE | 1 << kind::HARD_STATE | 1 << kind::COMMIT;
         assert_eq!(next(kinds), None, "no client got an answer, so there may be no entry");
-        kinds.answered = true;
+        kinds.has_answer = true;
         assert_eq!(next(kinds), Some("Config"));
-        NEEDS.iter().for_each(|need| kinds.seen |= 1 << need.kind);
+        NEEDS.iter().for_each(|need| kinds.written_kinds |= 1 << need.kind);
         assert_eq!(next(kinds), None);
     }
 }

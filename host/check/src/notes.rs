@@ -1,12 +1,19 @@
-//! The notes of a node can be decoded, and do not contradict each other. Otherwise the other verdicts could not be trusted.
+//! The notes of a node can be decoded, and do not contradict each other. Otherwise the other verdicts could not be
+//! trusted.
 //!
-//! Only this checker reports contradictions; the others ignore invalid notes.
+//! In a *note*, a node reports a change of its state. The model finds the contradictions as it applies the notes. Only
+//! this rule reports them; the others ignore invalid notes.
+//!
+//! ```text
+//! S1 notes that it has appended the entries 1 to 4.
+//! S1 notes the commit index 6.                          <- violation
+//! ```
 //!
 //! - Inconclusive without: a note
 
+use super::Status;
 use super::finding::Finding;
 use super::model::{Model, NodeStep, NoteError, Transition};
-use super::{Missing, Status};
 
 pub(super) const NAME: &str = "notes";
 pub(super) const CLAIM: &str = "Each node's notes are consistent";
@@ -19,21 +26,23 @@ pub(super) struct Notes {
 
 impl Notes {
     pub(super) fn observe(&mut self, step: &NodeStep, _model: &Model) {
-        self.finding.examined +=
-            usize::from(!matches!(step.transition, Transition::Booted | Transition::Down | Transition::Trapped));
-        let node = step.node;
+        let is_start_or_stop = matches!(step.transition, Transition::Booted | Transition::Down | Transition::Trapped);
+        if !is_start_or_stop {
+            self.finding.examined += 1;
+        }
+
         match step.error {
-            // `term-monotonic` reports a term that falls.
+            // A node need not note its recovered state; its log is unknown then. `term-monotonic` reports a lower term.
             None | Some(NoteError::NoRecovered | NoteError::TermFell { .. }) => {}
-            Some(error) => {
-                self.finding.violated(|| step.breach(NAME, format!("S{node} {}", describe(error))).entry(entry(error)));
-            }
+            Some(error) => self.finding.violated(|| {
+                let sentence = format!("S{} {}", step.node, describe(error));
+                step.breach(NAME, sentence).entry(entry_index(error))
+            }),
         }
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        let missing = if self.finding.examined > 0 { model.gap.clone() } else { Some(Missing::any("note")) };
-        self.finding.status(missing)
+        self.finding.status_needing_logs(model, self.finding.missing_evidence("note"))
     }
 }
 
@@ -67,7 +76,7 @@ fn describe(error: NoteError) -> String {
 }
 
 /// Returns the index of the entry that a wrong note is about.
-fn entry(error: NoteError) -> Option<u64> {
+fn entry_index(error: NoteError) -> Option<u64> {
     match error {
         NoteError::RecoveredUnknown { last: (index, _) }
         | NoteError::SnapshotUnknown { index, .. }

@@ -1,8 +1,15 @@
-//! A leader appends a change of members only after it has committed the previous one, and old and new quorums overlap (thesis, 4.1
-//! and 4.3). If changes count when they are appended, a new leader can miss a change of an earlier one. So it adds or removes a
-//! voter only after it has committed an entry of its term, or all earlier entries.
+//! A leader appends a change of members only after it has committed the previous one, and old and new quorums overlap
+//! (thesis, 4.1 and 4.3). If changes count when they are appended, a new leader can miss a change of an earlier one. So
+//! it adds or removes a voter only after it has committed an entry of its term, or all earlier entries.
 //!
 //! A joint configuration does not need that commit, and neither does a change of learners.
+//!
+//! ```text
+//! The leader S1 has the commit index 7, and appends entry 8, which adds S4.
+//! Before it has committed entry 8, it appends entry 9, which adds S5.            <- violation
+//! ```
+//!
+//! The rule waits for the end of the *turn*: the call into the node in which it has appended the change.
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
@@ -12,63 +19,84 @@ use super::{Clue, Status};
 pub(super) const NAME: &str = "one-change-at-a-time";
 pub(super) const CLAIM: &str = "A leader changes the members one safe step at a time";
 
-/// Judges each change that a leader appends. Its members and the leader's commit index are known at the end of the turn.
+/// Judges each change that a leader appends. Its members and the leader's commit index are known at the end of the
+/// turn.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OneChangeAtATime {
     pub(super) finding: Finding,
-    appended: Option<(NodeStep, Id)>,
+    /// The last change that was appended in this turn: its step, and its entry.
+    pending_change: Option<(NodeStep, Id)>,
 }
 
 impl OneChangeAtATime {
     #[inline]
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
-            // The first append of an entry is that of its leader.
-            Transition::Appended { id, .. } if model.tree.last_change(id) == id => {
-                self.appended.take_if(|(_, known)| *known != id);
-                self.appended.get_or_insert((*step, id));
+            // The entry changes the members. Its first append is that of its leader, so that step is kept.
+            Transition::Appended { id, .. } if model.tree.last_config_entry(id) == id => {
+                let is_first_append = self.pending_change.is_none_or(|(_, pending)| pending != id);
+                if is_first_append {
+                    self.pending_change = Some((*step, id));
+                }
             }
-            Transition::Down | Transition::Trapped => self.appended = None,
-            Transition::TurnEnded if let Some((append, entry)) = self.appended.take() => {
-                self.judge(&append, entry, model);
+            Transition::Down | Transition::Trapped => self.pending_change = None,
+            Transition::TurnEnded if let Some((append, entry)) = self.pending_change.take() => {
+                self.check_change(&append, entry, model);
             }
             _ => {}
         }
     }
 
-    fn judge(&mut self, step: &NodeStep, entry: Id, model: &Model) {
-        let (id, node, tree) = (step.node, model.node(step.node), &model.tree);
-        let ((index, term), previous) = (tree.end(entry), tree.change_before(entry));
-        let [old, new] = [previous, entry].map(|entry| model.configuration_of(entry));
-        // Some leaders append the members again in the place of an empty entry.
-        let repeats =
-            new.is_some() && new == old || previous != ROOT && tree.entry(previous).hash == tree.entry(entry).hash;
-        if node.leads() != Some(term) || repeats {
+    fn check_change(&mut self, step: &NodeStep, entry: Id, model: &Model) {
+        let id = step.node;
+        let node = model.node(id);
+        let tree = &model.tree;
+        let (index, term) = tree.end(entry);
+        if node.leads() != Some(term) {
             return;
         }
+
+        // Some leaders append the members again in the place of an empty entry. That is no change.
+        let previous = tree.config_entry_before(entry);
+        let old_members = model.configuration_of(previous);
+        let new_members = model.configuration_of(entry);
+        let has_same_members = new_members.is_some() && new_members == old_members;
+        let has_same_content = previous != ROOT && tree.entry(previous).hash == tree.entry(entry).hash;
+        if has_same_members || has_same_content {
+            return;
+        }
+
         self.finding.examined += 1;
-        let breach = |why: String, section| {
-            let breach = step.breach(NAME, format!("S{id} appended the change {} {why}", tree.name(entry)));
-            breach.entry(index).clues(&[Clue::Commit(id, node.commit)]).section(section)
+        let breach = |reason: String, section| {
+            let sentence = format!("S{id} appended the change {} {reason}", tree.entry_name(entry));
+            step.breach(NAME, sentence).entry(index).clues(&[Clue::Commit(id, node.commit)]).section(section)
         };
+
         if tree.index(previous) > node.commit {
-            let why = format!("before it had committed the previous one, {}", tree.name(previous));
-            return self.finding.violated(|| breach(why, "thesis, 4.1"));
+            let reason = format!("before it had committed the previous one, {}", tree.entry_name(previous));
+            return self.finding.violated(|| breach(reason, "thesis, 4.1"));
         }
-        let (Some(old), Some(new)) = (old, new) else { return };
-        if let Some((some, others)) = old.apart_from(new) {
-            let why = format!("from {old} to {new}: their quorums {some}, and {others}, share no node");
-            return self.finding.violated(|| breach(why, "thesis, 4.1").with(old.voters()).with(new.voters()));
+
+        // The other checks need the members of both entries, which are unknown until a node has used them.
+        let Some(old) = old_members else { return };
+        let Some(new) = new_members else { return };
+        if let Some((old_quorum, new_quorum)) = old.disjoint_quorums(new) {
+            let reason = format!("from {old} to {new}: their quorums {old_quorum}, and {new_quorum}, share no node");
+            return self.finding.violated(|| breach(reason, "thesis, 4.1").with(old.voters()).with(new.voters()));
         }
-        let changes_one_voter = !old.is_joint() && !new.is_joint() && !old.voters().eq(new.voters());
-        let has_own_commit = node.at(node.commit).is_some_and(|committed| tree.end(committed).1 == term);
-        if changes_one_voter && !has_own_commit && node.commit + 1 < index {
-            let why = format!("before it had committed an entry of its term {term}");
-            self.finding.violated(|| breach(why, "thesis, 4.1, as corrected in 2015").term(term));
+
+        // A change of an earlier leader, which this one lacks, could compete with this change.
+        let changes_voters_directly = !old.is_joint() && !new.is_joint() && !old.voters().eq(new.voters());
+        let last_committed = node.at(node.commit).map(|committed| tree.end(committed));
+        let has_committed_in_term = last_committed.is_some_and(|(_, committed_term)| committed_term == term);
+        let has_committed_all_earlier = node.commit + 1 >= index;
+        if changes_voters_directly && !has_committed_in_term && !has_committed_all_earlier {
+            let reason = format!("before it had committed an entry of its term {term}");
+            self.finding.violated(|| breach(reason, "thesis, 4.1, as corrected in 2015").term(term));
         }
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status(model.gap.clone())
+        self.finding.status(model.unknown_log.clone())
     }
 }

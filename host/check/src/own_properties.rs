@@ -1,7 +1,8 @@
-//! The guest's own assertions hold: an `always` is true at each visit, and an `unreachable` is never reached. A guest without
-//! assertions has no verdict.
+//! The guest's own assertions hold: an `always` is true at each visit, and an `unreachable` is never reached. A guest
+//! without assertions has no verdict.
 //!
-//! Only a search can check `sometimes` assertions.
+//! A *guest* is a Raft node written for raftbox. It reports the value of an assertion in a note of the kind `Property`.
+//! A `sometimes` assertion must hold in at least one run, so only a search over many seeds can check it.
 //!
 //! - For servers: No `Always` is false, and no `Unreachable` is reached.
 //! - Servers need: assertions with the SDK of Antithesis
@@ -15,6 +16,7 @@ use raftbox_observe::Observed;
 pub(super) const NAME: &str = "own-properties";
 pub(super) const CLAIM: &str = "The nodes' own assertions hold";
 
+/// Reports the first assertion of a guest that fails.
 #[derive(Clone, Debug, Default)]
 pub(super) struct OwnProperties {
     pub(super) finding: Finding,
@@ -23,19 +25,24 @@ pub(super) struct OwnProperties {
 impl OwnProperties {
     #[inline]
     pub(super) fn observe(&mut self, observed: &Observed<'_>) {
-        let (Event::Effect(Effect::Note { node, .. }), Some(note)) = (observed.event, observed.note) else { return };
+        let Event::Effect(Effect::Note { node, .. }) = observed.event else { return };
+        let Some(note) = observed.note else { return };
         let Body::Property { kind, value, name } = &note.body else { return };
         self.finding.examined += 1;
-        let what = match (kind, value) {
+
+        let sentence = match (kind, value) {
             (PropertyKind::Always, false) => format!("the assertion {name:?} of S{node} does not hold"),
             (PropertyKind::Unreachable, true) => format!("S{node} reached {name:?}, which should be unreachable"),
             _ => return,
         };
-        self.finding.violated(|| Breach::new(NAME, observed.moment(), what).by(*node).quoting(name));
+        self.finding.violated(|| Breach::new(NAME, observed.moment(), sentence).by(*node).quoting(name));
     }
 
-    /// `None` without assertions.
+    /// Returns `None` if the guests have reported no assertion.
     pub(super) fn status(&self) -> Option<Status> {
-        (self.finding.examined > 0).then(|| self.finding.status(None))
+        if self.finding.examined == 0 {
+            return None;
+        }
+        Some(self.finding.status(None))
     }
 }

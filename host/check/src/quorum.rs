@@ -1,16 +1,20 @@
-//! Quorums: a majority of the voters, and in a joint configuration a majority of each set (paper, 6).
+//! The members of a Raft group, and their quorums. The rules count votes and copies with this.
+//!
+//! A quorum is a majority of the voters. A *joint* configuration also has the outgoing voters, and needs a majority of
+//! each set (paper, 6). Learners are members, but never count.
 
 use raftbox_event::sorted::SharedSort as _;
 use raftbox_event::{Endpoint, NodeId};
 use std::fmt;
 
-/// The most voters whose sets are all tried.
+/// The most voters for which the search for disjoint quorums runs. It tries all their subsets.
 const VOTERS_MAX: usize = 16;
 
-/// A configuration as a node noted it.
+/// A configuration as a node reported it. Each list is sorted. Without voters, the configuration is unknown.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Configuration {
     voters: Vec<NodeId>,
+    /// The old voters of a joint configuration; otherwise empty.
     outgoing: Vec<NodeId>,
     learners: Vec<NodeId>,
 }
@@ -18,12 +22,12 @@ pub(super) struct Configuration {
 impl Configuration {
     /// Replaces the configuration, and reuses its memory.
     pub(super) fn set(&mut self, voters: &[NodeId], outgoing: &[NodeId], learners: &[NodeId]) {
-        for (kept, noted) in
+        for (list, nodes) in
             [(&mut self.voters, voters), (&mut self.outgoing, outgoing), (&mut self.learners, learners)]
         {
-            kept.clear();
-            kept.extend_from_slice(noted);
-            kept.shared_sort();
+            list.clear();
+            list.extend_from_slice(nodes);
+            list.shared_sort();
         }
     }
 
@@ -34,10 +38,12 @@ impl Configuration {
 
     /// Returns a hash of the voters.
     pub(super) fn hash(&self) -> u64 {
-        raftbox_abi::hash(&Vec::from_iter(self.voters.iter().flat_map(|voter| voter.to_le_bytes())))
+        let bytes: Vec<u8> = self.voters.iter().flat_map(|voter| voter.to_le_bytes()).collect();
+        raftbox_abi::hash(&bytes)
     }
 
     /// Whether a node is a voter or a learner.
+    // RENAME: contains
     pub(super) fn has(&self, node: NodeId) -> bool {
         [&self.voters, &self.outgoing, &self.learners].into_iter().any(|set| set.contains(&node))
     }
@@ -52,28 +58,42 @@ impl Configuration {
         !self.outgoing.is_empty()
     }
 
-    /// Whether the nodes that `agree` are a quorum.
-    pub(super) fn is_quorum(&self, agree: impl Fn(NodeId) -> bool) -> bool {
-        let majority = |voters: &[NodeId]| 2 * voters.iter().filter(|voter| agree(**voter)).count() > voters.len();
-        majority(&self.voters) && (self.outgoing.is_empty() || majority(&self.outgoing))
+    /// Whether the nodes for which `agrees` is true are a quorum.
+    pub(super) fn is_quorum(&self, agrees: impl Fn(NodeId) -> bool) -> bool {
+        let has_majority = |voters: &[NodeId]| {
+            let agreeing = voters.iter().filter(|voter| agrees(**voter)).count();
+            2 * agreeing > voters.len()
+        };
+        has_majority(&self.voters) && (self.outgoing.is_empty() || has_majority(&self.outgoing))
     }
 
     /// A quorum of this configuration and one of `other` that share no node, as text. `None` if all quorums overlap, or
     /// if there are too many voters to try.
-    pub(super) fn apart_from(&self, other: &Self) -> Option<(String, String)> {
-        let mut all: Vec<NodeId> =
-            [&self.voters, &self.outgoing, &other.voters, &other.outgoing].into_iter().flatten().copied().collect();
-        all.shared_sort();
-        all.dedup();
-        if all.len() > VOTERS_MAX {
+    ///
+    /// The search tries each way to split all voters in two. For the voters S1 to S3, against S1 to S5:
+    ///
+    /// ```text
+    /// subset   inside              outside
+    /// 00001    S1: no quorum
+    /// 00010    S2: no quorum
+    /// 00011    S1, S2: 2 of 3      S3, S4, S5: 3 of 5      both are quorums
+    /// ```
+    pub(super) fn disjoint_quorums(&self, other: &Self) -> Option<(String, String)> {
+        let mut all_voters: Vec<NodeId> = self.voters().chain(other.voters()).collect();
+        all_voters.shared_sort();
+        all_voters.dedup();
+        if all_voters.len() > VOTERS_MAX {
             return None;
         }
-        let is_in = |set: u32, id: NodeId| all.binary_search(&id).is_ok_and(|place| set >> place & 1 == 1);
-        // The nodes outside a quorum of one configuration may be a quorum of the other.
-        (0..1u32 << all.len()).find_map(|set| {
-            let disjoint = self.is_quorum(|id| is_in(set, id)) && other.is_quorum(|id| !is_in(set, id));
-            disjoint.then(|| (self.those(|id| is_in(set, id)), other.those(|id| !is_in(set, id))))
-        })
+
+        for subset in 0..(1_u32 << all_voters.len()) {
+            let is_inside = |voter: NodeId| all_voters.binary_search(&voter).is_ok_and(|bit| (subset >> bit) & 1 == 1);
+            let is_outside = |voter: NodeId| !is_inside(voter);
+            if self.is_quorum(is_inside) && other.is_quorum(is_outside) {
+                return Some((self.voter_names(is_inside), other.voter_names(is_outside)));
+            }
+        }
+        None
     }
 
     /// The voters of both sets, each once.
@@ -88,7 +108,7 @@ impl Configuration {
     }
 
     /// Describes the voters and the learners.
-    pub(super) fn with_learners(&self) -> String {
+    pub(super) fn describe_with_learners(&self) -> String {
         if self.learners.is_empty() {
             self.to_string()
         } else {
@@ -97,7 +117,7 @@ impl Configuration {
     }
 
     /// The names of the voters that `agree`.
-    pub(super) fn those(&self, agree: impl Fn(NodeId) -> bool) -> String {
+    pub(super) fn voter_names(&self, agree: impl Fn(NodeId) -> bool) -> String {
         let agreeing: Vec<_> = self.voters().filter(|id| agree(*id)).collect();
         if agreeing.is_empty() { "no node".to_owned() } else { names(&agreeing) }
     }
@@ -138,12 +158,12 @@ mod tests {
 
     #[test]
     fn quorums_of_neighbours_meet() {
-        let apart = |one: &Configuration, other: &Configuration| one.apart_from(other).is_some();
+        let apart = |one: &Configuration, other: &Configuration| one.disjoint_quorums(other).is_some();
         let (three, four) = (configuration(&[1, 2, 3], &[]), configuration(&[1, 2, 3, 4], &[]));
         let (five, new) = (configuration(&[1, 2, 3, 4, 5], &[]), configuration(&[3, 4, 5], &[]));
         let joint = configuration(&[3, 4, 5], &[1, 2, 3]);
         assert!(!apart(&three, &four) && !apart(&three, &three));
-        assert_eq!(three.apart_from(&five), Some(("S1 and S2".into(), "S3, S4 and S5".into())));
+        assert_eq!(three.disjoint_quorums(&five), Some(("S1 and S2".into(), "S3, S4 and S5".into())));
         assert!(apart(&three, &new) && !apart(&three, &joint) && !apart(&joint, &new));
     }
 
@@ -154,7 +174,7 @@ mod tests {
         assert!(!joint.is_quorum(|node| node >= 3), "a majority of the second alone");
         assert!(joint.is_quorum(|node| [2, 3, 4].contains(&node)));
         assert_eq!(joint.to_string(), "S1, S2 and S3, joint with S3, S4 and S5");
-        assert_eq!(joint.those(|node| node >= 3), "S3, S4 and S5");
-        assert_eq!(joint.those(|_| false), "no node");
+        assert_eq!(joint.voter_names(|node| node >= 3), "S3, S4 and S5");
+        assert_eq!(joint.voter_names(|_| false), "no node");
     }
 }

@@ -1,4 +1,10 @@
 //! The result for a property in a run.
+//!
+//! Each checker ends with a [`Ruling`]: a [`Status`], and its *evidence*, the number of steps that it has examined.
+//! Evidence tells a real pass from an empty one. For example, `snapshot-safety` holds in a run without snapshots, but
+//! it is not [judged](Ruling::is_judged) there.
+//!
+//! A ruling does not decide whether the run fails, because a scenario can expect a violation.
 
 use crate::Breach;
 
@@ -17,7 +23,8 @@ pub struct Ruling {
 /// Whether a property held.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Status {
-    /// The checker has seen all that it needs, and no violation. It can have had nothing to [examine](Ruling::examined).
+    /// The checker has seen all that it needs, and no violation. It can have had nothing to
+    /// [examine](Ruling::examined).
     Held,
     /// It was violated.
     Violated(Box<Breach>),
@@ -51,7 +58,7 @@ impl Ruling {
         Self { property, status, examined: Vec::new() }
     }
 
-    /// Sets the evidence.
+    /// Sets the evidence: the number of steps that the checker has examined.
     pub(crate) fn after_examining(self, count: usize) -> Self {
         Self { examined: vec![(String::new(), count as u64)], ..self }
     }
@@ -67,14 +74,17 @@ impl Ruling {
     /// A checker that has missed a part of its group has no evidence.
     fn clear_inconclusive_evidence(&mut self) {
         if matches!(self.status, Status::Unobserved(_) | Status::Unknown(_)) {
-            self.examined.iter_mut().for_each(|(_, count)| *count = 0);
+            for (_, count) in &mut self.examined {
+                *count = 0;
+            }
         }
     }
 
     /// Whether the property was violated, or has held for something that its checker has examined.
     #[must_use]
     pub fn is_judged(&self) -> bool {
-        self.is_violated() || self.status == Status::Held && self.examined.iter().any(|(_, count)| *count > 0)
+        let has_evidence = self.examined.iter().any(|(_, count)| *count > 0);
+        self.is_violated() || (self.status == Status::Held && has_evidence)
     }
 
     /// Returns the violation, if there is one.
@@ -115,23 +125,25 @@ impl From<Option<Breach>> for Status {
     }
 }
 
-/// Adds the ruling of a further group or source. The earliest violation of a rule counts, and a rule has held if any of them has tested it.
+/// Merges the ruling of a further Raft group or source into a list that has one ruling for each property.
 pub(crate) fn add_ruling(rulings: &mut Vec<Ruling>, mut ruling: Ruling) {
+    // Otherwise the count of an inconclusive group would pass as evidence for the status of another group.
     ruling.clear_inconclusive_evidence();
-    let Some(known) = rulings.iter_mut().find(|known| known.property == ruling.property) else {
+    let Some(merged) = rulings.iter_mut().find(|existing| existing.property == ruling.property) else {
         return rulings.push(ruling);
     };
-    known.clear_inconclusive_evidence();
+    merged.clear_inconclusive_evidence();
 
-    let is_stronger = match (&ruling.status, &known.status) {
+    // The earliest violation counts. A rule that has held in one group need not be observed in the others.
+    let replaces_status = match (&ruling.status, &merged.status) {
         (Status::Violated(new), Status::Violated(old)) => new.event < old.event,
         (Status::Violated(_), _) | (Status::Held, Status::Unobserved(_)) => true,
         _ => false,
     };
-    if is_stronger {
-        known.status = ruling.status;
+    if replaces_status {
+        merged.status = ruling.status;
     }
-    known.examined.extend(ruling.examined);
+    merged.examined.extend(ruling.examined);
 }
 
 #[cfg(test)]

@@ -1,5 +1,12 @@
-//! A vote or an acknowledgement leaves a node only after it is durable (paper, figure 2). A leader may send its entries while it
-//! writes them (thesis, 10.2.1).
+//! A vote or an acknowledgement leaves a node only after it is durable (paper, figure 2). A leader may send its entries
+//! while it writes them (thesis, 10.2.1).
+//!
+//! The rule compares each reply, as it leaves, with the node's durable state. So it needs no crash to find the mistake.
+//!
+//! ```text
+//! The log of S2 is durable up to index 5. S2 appends entry 6, and starts a sync.
+//! S2 acknowledges index 6 before the sync has ended.                                  <- violation
+//! ```
 
 use super::finding::Finding;
 use super::model::{Model, NodeStep, Transition};
@@ -20,19 +27,23 @@ impl SavedBeforeReply {
     #[inline]
     pub(super) fn observe(&mut self, step: &NodeStep, model: &Model) {
         match step.transition {
-            Transition::GrantsVote { candidate, term } if candidate == step.node => self.lead(step, model, term),
-            Transition::GrantsVote { candidate, term } => self.vote(step, model, candidate, term),
-            Transition::Acknowledges { term, index } => self.acknowledgement(step, model, term, index),
+            // A vote for the node itself is no message. It means that the node acts as the leader.
+            Transition::GrantsVote { candidate, term } if candidate == step.node => {
+                self.check_leader_term(step, model, term);
+            }
+            Transition::GrantsVote { candidate, term } => self.check_vote(step, model, candidate, term),
+            Transition::Acknowledges { term, index } => self.check_acknowledgement(step, model, term, index),
             _ => {}
         }
     }
 
-    /// Checks that a leader has saved its term. Otherwise it could win that term again after a crash, and create other entries in it.
-    fn lead(&mut self, step: &NodeStep, model: &Model, term: u64) {
+    /// Checks that a leader has saved its term. Otherwise it could win that term again after a crash, and create other
+    /// entries in it.
+    fn check_leader_term(&mut self, step: &NodeStep, model: &Model, term: u64) {
         if model.node(step.node).hard.term < term {
             self.finding.violated(|| {
-                let what = format!("S{} led term {term} before it had saved that term", step.node);
-                step.breach(NAME, what)
+                let sentence = format!("S{} led term {term} before it had saved that term", step.node);
+                step.breach(NAME, sentence)
                     .term(term)
                     .clues(&[Clue::Vote(step.node), Clue::Election(step.node, term)])
                     .section(SECTION)
@@ -40,44 +51,60 @@ impl SavedBeforeReply {
         }
     }
 
-    fn vote(&mut self, step: &NodeStep, model: &Model, candidate: NodeId, term: u64) {
-        let (id, node) = (step.node, model.node(step.node));
+    fn check_vote(&mut self, step: &NodeStep, model: &Model, candidate: NodeId, term: u64) {
+        let id = step.node;
+        let node = model.node(id);
         self.finding.examined += 1;
-        // A second vote in a term is saved too, and breaks another rule.
-        let is_saved = node.voted(term) == Some(candidate) || (node.hard.term, node.hard.vote) == (term, candidate);
+
+        // A second vote in a term counts as saved too. It breaks `one-durable-vote`.
+        let is_first_saved_vote = node.voted(term) == Some(candidate);
+        let is_last_saved_vote = node.hard.term == term && node.hard.vote == candidate;
         // A node that has saved a later term never votes in this one again.
-        if is_saved || node.hard.term > term {
+        let has_left_term = node.hard.term > term;
+        if is_first_saved_vote || is_last_saved_vote || has_left_term {
             return;
         }
+
         self.finding.violated(|| {
-            let what = format!("S{id} sent S{candidate} its vote in term {term} before it had saved that vote");
-            step.breach(NAME, what).with([candidate]).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
+            let sentence = format!("S{id} sent S{candidate} its vote in term {term} before it had saved that vote");
+            step.breach(NAME, sentence).with([candidate]).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
         });
     }
 
     #[inline]
-    fn acknowledgement(&mut self, step: &NodeStep, model: &Model, term: u64, index: u64) {
-        let (id, node) = (step.node, model.node(step.node));
+    fn check_acknowledgement(&mut self, step: &NodeStep, model: &Model, term: u64, index: u64) {
+        let id = step.node;
+        let node = model.node(id);
+
+        // Index 0 promises no entry.
+        if index == 0 {
+            return;
+        }
         // While the reply waited for its sync, a later leader or a snapshot can have replaced the entry.
-        if index == 0 || node.term > term || index < node.installed {
+        if node.term > term || index < node.installed {
             return;
         }
         self.finding.examined += 1;
+
+        let is_durable_index_known = node.known && model.sight.covers(Sight::DURABLE);
         if node.hard.term < term {
             self.finding.violated(|| {
-                let what = format!("S{id} acknowledged entries in term {term} before it had saved that term");
-                step.breach(NAME, what).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
+                let sentence = format!("S{id} acknowledged entries in term {term} before it had saved that term");
+                step.breach(NAME, sentence).term(term).clues(&[Clue::Vote(id)]).section(SECTION)
             });
-        } else if index > node.durable && node.known && model.sight.covers(Sight::DURABLE) {
+        } else if is_durable_index_known && index > node.durable {
             self.finding.violated(|| {
-                let what =
+                let sentence =
                     format!("S{id} acknowledged index {index}, but it had saved its log only up to {}", node.durable);
-                step.breach(NAME, what).entry(index).clues(&[Clue::Entry(id, index), Clue::Sync(id)]).section(SECTION)
+                step.breach(NAME, sentence)
+                    .entry(index)
+                    .clues(&[Clue::Entry(id, index), Clue::Sync(id)])
+                    .section(SECTION)
             });
         }
     }
 
     pub(super) fn status(&self, model: &Model) -> Status {
-        self.finding.status(model.gap.clone())
+        self.finding.status(model.unknown_log.clone())
     }
 }

@@ -1,7 +1,11 @@
 //! How much of a Raft group a source of notes can see.
 //!
-//! A guest can note everything, but the log of a server shows only terms and leaders. A [`Sight`] has the kinds of notes that a source
-//! promises, or that a rule needs. A [`Sighting`] is a piece of information for which there is no note.
+//! In a *note*, a node reports a change of its state to the judge. A *guest*, a Raft node written for raftbox, can note
+//! everything. Other sources derive notes from less: the log of a server shows only terms and leaders.
+//!
+//! A [`Sight`] is a set of kinds of notes: those that a source promises, or those that a rule needs. For example,
+//! `leader-has-votes` needs `HARD_STATE`. Without those notes, each leader would seem to have no votes, so the rule is
+//! off. A [`Sighting`] is a piece of information for which there is no note.
 
 use raftbox_abi::note::{kind, rpc};
 use raftbox_event::NodeId;
@@ -9,16 +13,20 @@ use raftbox_event::NodeId;
 /// The name of the notes about sent messages, for the author of a guest.
 pub(crate) const SENDS_NAME: &str = "rpc::sends";
 
-/// Returns the name of a kind of note, as in [`Body`](raftbox_abi::note::Body).
+/// Returns the name of a kind of note, as in [`Body`](raftbox_abi::note::Body). Panics if it is not in `Sight::NAMES`.
 pub(crate) const fn name_of(kind: u32) -> &'static str {
+    // A `const fn` cannot use iterators.
     let mut row = 0;
-    while Sight::NAMES[row].0.0 != 1 << kind {
+    loop {
+        let (Sight(bits), name) = Sight::NAMES[row];
+        if bits == 1 << kind {
+            return name;
+        }
         row += 1;
     }
-    Sight::NAMES[row].1
 }
 
-/// A set of kinds of notes. A source that promises a kind writes every note of that kind.
+/// A set of kinds of notes, with one bit for each. A source that promises a kind writes every note of that kind.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Sight(u32);
 
@@ -43,9 +51,10 @@ impl Sight {
     pub const APPLY: Self = Self(1 << kind::APPLY);
     /// The votes and acknowledgements that leave a node.
     pub const SENDS: Self = Self(1 << rpc::SENDS);
-    /// Those that reach a node.
+    /// The votes and acknowledgements that reach a node.
     pub const RECEIVES: Self = Self(1 << rpc::RECEIVES);
-    /// Each change of a log, when it happens. A source that infers logs from messages cannot promise that.
+    /// Each change of a log, when it happens. This is no kind of note, but a promise about their timing. A source that
+    /// infers logs from messages cannot give it.
     pub const EXACT_LOGS: Self = Self(1 << 31);
 
     /// The kinds that a guest can write, in the order in which its author should add them.
@@ -73,7 +82,8 @@ impl Sight {
     /// Adds the kind of a note that a guest has written. With its first note of a kind, a guest promises all of them.
     #[inline]
     pub(crate) fn learn(&mut self, kind: u32) {
-        self.0 |= 1 << kind | Self::EXACT_LOGS.0;
+        // A guest reports its own log, so that is always exact.
+        self.0 |= (1 << kind) | Self::EXACT_LOGS.0;
     }
 
     /// Whether it has all kinds of another set.
@@ -121,8 +131,10 @@ pub struct Ballot {
     pub term: u64,
     /// The node that gets the vote.
     pub candidate: NodeId,
-    /// The most that the candidate can have.
+    /// The most up-to-date log that the candidate can have.
+    // RENAME: candidate_last
     pub theirs: (u64, u64),
-    /// The least that the voter must have.
+    /// The least up-to-date log that the voter can have.
+    // RENAME: voter_last
     pub own: (u64, u64),
 }

@@ -1,5 +1,12 @@
 //! The term of a running node never falls (paper, figure 2). `durable-state-monotonic` compares terms across a restart.
 //!
+//! The model compares the terms, because a rule sees only the state after a step. This rule reports the model's result.
+//!
+//! ```text
+//! S2 is a follower in term 5.
+//! A delayed message of term 4 arrives, and S2 adopts that term.      <- violation
+//! ```
+//!
 //! - For servers: The term of a running server never falls. raftbox does not compare terms across a restart.
 //! - Servers need: `log.term`
 
@@ -22,8 +29,10 @@ impl TermMonotonic {
         let Some(NoteError::TermFell { from, to, since }) = step.error else { return };
         self.finding.violated(|| {
             let node = step.node;
-            let what = format!("S{node} went back from term {from} to term {to}");
-            let breach = step.breach(NAME, what).term(from).section("figure 2");
+            let sentence = format!("S{node} went back from term {from} to term {to}");
+            let breach = step.breach(NAME, sentence).term(from).section("figure 2");
+
+            // If the terms come from a server's output, the evidence is the two printed lines.
             match model.tree.wording {
                 Wording::Logs => breach.clues(&[Clue::Printed(node, since), Clue::Printed(node, step.event)]),
                 Wording::Guest | Wording::Lab | Wording::Facts => breach.clues(&[Clue::Vote(node)]),

@@ -1,20 +1,30 @@
-//! All logs of the notes, as one tree.
+//! All logs that the nodes of a Raft group have had in a run, as one tree. The model adds to it, and the rules read it.
 //!
-//! A node of the tree is an entry *with its whole past*: two logs share it if and only if they are equal up to it. So
-//! the number of its last tree node stands for a log, and equal prefixes have equal numbers. By the Log Matching
-//! property (paper, 5.3), no two tree nodes have the same index and term.
+//! An entry of the tree is a log entry *with its whole past*: two logs share it if and only if they are equal up to it.
+//! So the ID of its last entry stands for a log, and equal logs have equal IDs. `3@2` means index 3 and term 2:
 //!
-//! The root is the empty log, or the *base*: a log from before the run, whose entries are unknown.
+//! ```text
+//! root ── 1@1 ─┬─ 2@1 ── 3@2      the log of S1 and S2 is the ID of this 3@2
+//!              └─ 2@2 ── 3@2      the log of S3 has another ID, because its entry 2 differs
+//! ```
+//!
+//! These two entries 3@2 violate Log Matching (paper, 5.3). In a correct run, index and term identify an entry.
+//!
+//! The root is the empty log, or the *base*: a log from before the run, whose entries are unknown. The tree only grows.
 
 use crate::Wording;
 use raftbox_abi::note::EntryKind;
 
-/// The number of a tree node.
+/// The number of an entry in the tree. It also stands for the log that ends with that entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: EntryId
 pub(super) struct Id(u32);
 
 /// The empty log, or the base.
 pub(super) const ROOT: Id = Id(u32::MAX);
+
+/// The hash of a log whose source does not know it.
+pub(super) const UNKNOWN_HASH: u64 = 0;
 
 /// A log entry, and with it a log prefix.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,21 +37,21 @@ pub(super) struct Entry {
     /// The hash of the log up to it, by [`chain`](raftbox_abi::chain).
     pub(super) prefix: u64,
     parent: Id,
-    /// The next older tree node at the same index, or the root if there is none.
-    other: Id,
-    /// The last change of the members up to it, or the root.
-    change: Id,
+    /// The next older entry with the same index, or the root. These links form one list for each index.
+    older_at_index: Id,
+    /// The last entry up to this one that changes the members, or the root.
+    last_config: Id,
 }
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Tree {
     entries: Vec<Entry>,
-    /// For each index after the base, the newest tree node there.
+    /// For each index after the base, the newest entry there: the head of that index's list.
     newest: Vec<Id>,
     /// The last index and term of the base, and its hash.
     base: (u64, u64),
-    base_prefix: u64,
-    has_changes: bool,
+    base_hash: u64,
+    has_config_entries: bool,
     /// The words for its entries and logs.
     pub(super) wording: Wording,
 }
@@ -53,23 +63,34 @@ impl Tree {
         self.base.0
     }
 
-    /// Makes a log the base, and returns whether that was possible. All other logs must continue it.
-    pub(super) fn begin_at(&mut self, last: (u64, u64), prefix: u64) -> bool {
-        // Later indexes must not overflow.
-        let is_possible = self.entries.is_empty() && self.base() == 0 && i64::try_from(last.0).is_ok();
-        if is_possible {
-            (self.base, self.base_prefix) = (last, prefix);
-        }
-        is_possible
+    /// Whether an index is that of an entry from before the run.
+    #[inline]
+    pub(super) fn is_in_base(&self, index: u64) -> bool {
+        (1..=self.base()).contains(&index)
     }
 
-    /// The place of an index in a list that begins after the base.
+    /// Makes the log with this last index and term the base, which all other logs must continue. Returns whether that
+    /// was possible.
+    pub(super) fn try_set_base(&mut self, last: (u64, u64), log_hash: u64) -> bool {
+        let (last_index, _) = last;
+        let is_empty = self.entries.is_empty() && self.base() == 0;
+        let later_indexes_may_overflow = i64::try_from(last_index).is_err();
+        if !is_empty || later_indexes_may_overflow {
+            return false;
+        }
+
+        self.base = last;
+        self.base_hash = log_hash;
+        true
+    }
+
+    /// The position of an index in a list that begins after the base.
     #[inline]
-    pub(super) fn place(&self, index: u64) -> Option<usize> {
+    pub(super) fn offset_of(&self, index: u64) -> Option<usize> {
         usize::try_from(index.checked_sub(self.base() + 1)?).ok()
     }
 
-    /// The entry of a tree node other than the root.
+    /// The entry with an ID. Panics for the root.
     #[inline]
     pub(super) fn entry(&self, id: Id) -> &Entry {
         &self.entries[id.0 as usize]
@@ -82,83 +103,96 @@ impl Tree {
     }
 
     /// Whether any entry changes the members.
-    pub(super) fn has_changes(&self) -> bool {
-        self.has_changes
+    pub(super) fn has_config_entries(&self) -> bool {
+        self.has_config_entries
     }
 
     /// The last entry of a log that changes the members; the root if there is none.
     #[inline]
-    pub(super) fn last_change(&self, log: Id) -> Id {
-        if log == ROOT { ROOT } else { self.entry(log).change }
+    pub(super) fn last_config_entry(&self, log: Id) -> Id {
+        if log == ROOT { ROOT } else { self.entry(log).last_config }
     }
 
-    /// The same for the log before an entry.
-    pub(super) fn change_before(&self, entry: Id) -> Id {
-        self.last_change(self.entry(entry).parent)
+    /// The last entry before this one that changes the members; the root if there is none.
+    pub(super) fn config_entry_before(&self, entry: Id) -> Id {
+        self.last_config_entry(self.entry(entry).parent)
     }
 
-    /// The index of a tree node.
+    /// The index of an entry, which is the last index of its log.
     #[inline]
     pub(super) fn index(&self, id: Id) -> u64 {
         if id == ROOT { self.base() } else { self.entry(id).index }
     }
 
-    /// The tree nodes at an index, newest first. There is one for each term in which a leader wrote there, so there are
-    /// few.
-    fn at(&self, index: u64) -> impl Iterator<Item = Id> {
-        let first = self.place(index).and_then(|place| self.newest.get(place)).copied();
-        std::iter::successors(first, |id| Some(self.entry(*id).other).filter(|id| *id != ROOT))
-    }
-
-    /// A tree node with this index and term, other than the given one.
-    pub(super) fn twin(&self, index: u64, term: u64, than: Id) -> Option<Id> {
-        self.at(index).find(|id| *id != than && self.entry(*id).term == term)
-    }
-
-    /// The tree node of the log that ends with this index and term and has this hash. A hash of 0 is unknown, and fits each log.
-    pub(super) fn find(&self, index: u64, term: u64, prefix: u64) -> Option<Id> {
-        if (index, term, prefix) == (0, 0, 0) || index > 0 && (index, term) == self.base {
-            return Some(ROOT);
-        }
-        self.at(index).find(|id| {
-            let entry = self.entry(*id);
-            entry.term == term && (prefix == 0 || entry.prefix == prefix)
+    /// The entries at an index, newest first. There are few: one for each term in which a leader wrote there.
+    fn entries_at(&self, index: u64) -> impl Iterator<Item = Id> {
+        let newest = self.offset_of(index).and_then(|offset| self.newest.get(offset)).copied();
+        std::iter::successors(newest, |id| match self.entry(*id).older_at_index {
+            ROOT => None,
+            older => Some(older),
         })
     }
 
-    /// The tree node of the log `parent` with one more entry, and whether it is new.
+    /// An entry with this index and term, other than `excluded`. Pass the root to exclude none.
+    // RENAME: find_other_entry
+    pub(super) fn twin(&self, index: u64, term: u64, excluded: Id) -> Option<Id> {
+        self.entries_at(index).find(|id| *id != excluded && self.entry(*id).term == term)
+    }
+
+    /// The log that ends with this index and term, and has this hash. [`UNKNOWN_HASH`] fits each log.
+    pub(super) fn find(&self, index: u64, term: u64, log_hash: u64) -> Option<Id> {
+        let is_empty_log = index == 0 && term == 0 && log_hash == 0;
+        let is_base = index > 0 && (index, term) == self.base;
+        if is_empty_log || is_base {
+            return Some(ROOT);
+        }
+
+        self.entries_at(index).find(|id| {
+            let entry = self.entry(*id);
+            entry.term == term && (log_hash == UNKNOWN_HASH || entry.prefix == log_hash)
+        })
+    }
+
+    /// Returns the log `parent` with one more entry, and whether that log is new to the tree.
     pub(super) fn append(&mut self, parent: Id, term: u64, kind: EntryKind, hash: u64) -> (Id, bool) {
+        // A follower usually appends an entry that its leader has put into the tree already.
         let index = self.index(parent) + 1;
-        let known = self.at(index).find(|id| {
+        let existing = self.entries_at(index).find(|id| {
             let entry = self.entry(*id);
             (entry.parent, entry.term, entry.kind, entry.hash) == (parent, term, kind, hash)
         });
-        if let Some(known) = known {
-            return (known, false);
+        if let Some(existing) = existing {
+            return (existing, false);
         }
-        let before = if parent == ROOT { self.base_prefix } else { self.entry(parent).prefix };
-        let prefix = raftbox_abi::chain(before, term, kind, hash);
+
+        let parent_hash = if parent == ROOT { self.base_hash } else { self.entry(parent).prefix };
+        let prefix = raftbox_abi::chain(parent_hash, term, kind, hash);
         let id = Id(u32::try_from(self.entries.len()).expect("a run has less than 2^32 entries"));
         assert_ne!(id, ROOT, "a run has less than 2^32 entries");
-        let place = self.place(index).expect("logs fit into memory");
-        let other = match self.newest.get_mut(place) {
+
+        // The new entry becomes the head of the list of its index.
+        let offset = self.offset_of(index).expect("logs fit into memory");
+        let older_at_index = match self.newest.get_mut(offset) {
             Some(newest) => std::mem::replace(newest, id),
             None => {
-                assert_eq!(place, self.newest.len(), "an entry's parent is in the tree");
+                assert_eq!(offset, self.newest.len(), "an entry's parent is in the tree");
                 self.newest.push(id);
                 ROOT
             }
         };
-        let change = if kind == EntryKind::Config { id } else { self.last_change(parent) };
-        self.has_changes |= change == id;
-        self.entries.push(Entry { index, term, kind, hash, prefix, parent, other, change });
+
+        let last_config = if kind == EntryKind::Config { id } else { self.last_config_entry(parent) };
+        self.has_config_entries |= kind == EntryKind::Config;
+        self.entries.push(Entry { index, term, kind, hash, prefix, parent, older_at_index, last_config });
         (id, true)
     }
 
-    /// Sets `log` to the log that ends with `last`. Stops as soon as the rest is equal.
-    pub(super) fn spell(&self, last: Id, log: &mut Vec<Id>) {
+    /// Sets `log` to the entries after the base of the log that ends with `last`.
+    pub(super) fn list_entries(&self, last: Id, log: &mut Vec<Id>) {
         let len = usize::try_from(self.index(last) - self.base()).expect("logs fit into memory");
         log.resize(len, ROOT);
+
+        // Fill it from the end. If the old content has the right entry, it has all earlier ones too.
         let mut id = last;
         for slot in log.iter_mut().rev() {
             if *slot == id {
@@ -169,8 +203,9 @@ impl Tree {
         }
     }
 
-    /// The log that ends with `last`, up to an index at most. The number of steps is the difference of their lengths.
+    /// The log that ends with `last`, without its entries after an index. This takes one step for each of those.
     #[inline]
+    // RENAME: prefix_up_to
     pub(super) fn up_to(&self, last: Id, index: u64) -> Id {
         let mut id = last;
         while id != ROOT && self.entry(id).index > index {
@@ -181,33 +216,38 @@ impl Tree {
 
     /// Whether the log that ends with `last` begins with the log that ends with `prefix`.
     #[inline]
+    // RENAME: starts_with
     pub(super) fn holds(&self, last: Id, prefix: Id) -> bool {
         self.up_to(last, self.index(prefix)) == prefix
     }
 
     /// The last index up to which two logs are equal.
-    pub(super) fn common(&self, one: Id, other: Id) -> u64 {
-        let (mut one, mut other) = (self.up_to(one, self.index(other)), self.up_to(other, self.index(one)));
-        while one != other {
-            (one, other) = (self.entry(one).parent, self.entry(other).parent);
+    pub(super) fn last_common_index(&self, first: Id, second: Id) -> u64 {
+        // Cut both to the same length, and then walk towards the root until they meet.
+        let mut first_prefix = self.up_to(first, self.index(second));
+        let mut second_prefix = self.up_to(second, self.index(first));
+        while first_prefix != second_prefix {
+            first_prefix = self.entry(first_prefix).parent;
+            second_prefix = self.entry(second_prefix).parent;
         }
-        self.index(one)
+        self.index(first_prefix)
     }
 
     /// The index and the term with which a log ends.
+    // RENAME: index_and_term
     pub(super) fn end(&self, id: Id) -> (u64, u64) {
         if id == ROOT { self.base } else { (self.entry(id).index, self.entry(id).term) }
     }
 
-    /// The last entry of a log, as text.
-    pub(super) fn name(&self, id: Id) -> String {
+    /// An entry as text, such as "3@2".
+    pub(super) fn entry_name(&self, id: Id) -> String {
         let (index, term) = self.end(id);
-        self.wording.entry(index, term)
+        self.wording.entry_name(index, term)
     }
 
     /// A log, as text.
     pub(super) fn log_name(&self, id: Id) -> String {
-        if self.index(id) == 0 { "an empty log".to_owned() } else { format!("a log up to {}", self.name(id)) }
+        if self.index(id) == 0 { "an empty log".to_owned() } else { format!("a log up to {}", self.entry_name(id)) }
     }
 }
 
@@ -225,7 +265,7 @@ mod tests {
         let (one, two) = (log(&mut tree, &[1, 1, 2]), log(&mut tree, &[1, 1, 2]));
         assert_eq!(one, two);
         assert_eq!(tree.entries.len(), 3);
-        assert_eq!(tree.name(one), "3@2");
+        assert_eq!(tree.entry_name(one), "3@2");
     }
 
     #[test]
@@ -252,7 +292,7 @@ mod tests {
         assert_eq!(tree.find(9, 2, prefix), None);
         let mut spelled = Vec::new();
         for (last, terms) in [(long, &[1, 1, 2, 2][..]), (fork, &[1, 3]), (short, &[1, 1]), (ROOT, &[])] {
-            tree.spell(last, &mut spelled);
+            tree.list_entries(last, &mut spelled);
             let found: Vec<_> = spelled.iter().map(|id| tree.entry(*id).term).collect();
             assert_eq!(found, terms);
         }

@@ -1,15 +1,21 @@
-//! The members, the leader, and nodes that count as new.
+//! The members of a Raft group, its leader, and nodes that count as new.
+//!
+//! The model cannot decode log entries. It learns the members of an entry from the first node that reports them, in a
+//! *note* with the entry's index. The members of the whole group are those of the last committed such entry.
+//!
+//! A node normally must keep its votes and entries for ever. But an operator may remove S3, give it an empty disk, and
+//! add it again. S3 then counts as a new node, and the model forgets its past.
 
-use super::{Model, Node};
+use super::{HardState, Model};
 use crate::quorum::Configuration;
 use crate::tree::Id;
 use raftbox_event::{DiskFault, NodeId};
 
 impl Model {
     /// Stores the configuration that a node noted for an index of its log.
-    pub(super) fn configured(&mut self, id: NodeId, index: u64) {
+    pub(super) fn record_configuration(&mut self, id: NodeId, index: u64) {
         let node = self.node(id);
-        if index > 0 && !node.recovered {
+        if index > 0 && !node.has_recovered {
             // The log is still the one before the crash, which can have another entry there.
             self.node_mut(id).early_configuration = Some(index);
             return;
@@ -19,6 +25,7 @@ impl Model {
     }
 
     /// Stores the members of an entry, unless they are known.
+    // RENAME: record_members
     pub(crate) fn name_members(&mut self, entry: Id, members: Configuration) {
         if self.configuration_of(entry).is_none() {
             self.configurations.push((entry, members));
@@ -31,20 +38,20 @@ impl Model {
     }
 
     /// The number of different configurations in the notes.
-    pub(crate) fn configurations(&self) -> usize {
+    pub(crate) fn configuration_count(&self) -> usize {
         self.configurations.len()
     }
 
     /// The committed configurations, each with its index, in the order of their notes.
     fn committed_configurations(&self) -> impl Iterator<Item = (u64, &Configuration)> {
-        let committed = |(entry, configuration)| {
-            let index = self.tree.index(entry);
-            (self.committed_at(index) == Some(entry)).then_some((index, configuration))
-        };
-        self.configurations.iter().filter_map(move |(entry, configuration)| committed((*entry, configuration)))
+        self.configurations
+            .iter()
+            .filter(|(entry, _)| self.committed_at(self.tree.index(*entry)) == Some(*entry))
+            .map(|(entry, configuration)| (self.tree.index(*entry), configuration))
     }
 
     /// The last committed configuration.
+    // RENAME: committed_members
     pub(crate) fn members(&self) -> Option<&Configuration> {
         self.committed_configurations().max_by_key(|(index, _)| *index).map(|(_, configuration)| configuration)
     }
@@ -54,18 +61,22 @@ impl Model {
         self.committed_at(self.committed_configurations().map(|(index, _)| index).max()?)
     }
 
-    /// Whether a node's disk has an uncommitted entry that makes the node a member. A leader can count it towards a quorum.
+    /// Whether a node's disk has the committed configuration, and an uncommitted one that makes the node a member.
+    /// A leader can count such a node towards a quorum.
     pub(crate) fn is_joining(&self, id: NodeId) -> bool {
-        let (Some(node), Some(members)) = (self.find(id), self.members_entry()) else { return false };
-        let is_stored = |entry| node.has_durable(self.tree.index(entry), entry);
-        let follows = |entry| self.tree.index(entry) > self.committed_to() && is_stored(entry);
-        is_stored(members) && self.configurations.iter().any(|(entry, next)| next.has(id) && follows(*entry))
+        let Some(node) = self.find(id) else { return false };
+        let Some(committed_entry) = self.members_entry() else { return false };
+
+        let is_on_disk = |entry| node.has_durable(self.tree.index(entry), entry);
+        let mut uncommitted =
+            self.configurations.iter().filter(|(entry, _)| self.tree.index(*entry) > self.committed_to());
+        is_on_disk(committed_entry) && uncommitted.any(|(entry, members)| members.has(id) && is_on_disk(*entry))
     }
 
     /// The node that leads the highest term, if one does.
     pub(crate) fn leader(&self) -> Option<NodeId> {
-        let leads = |(id, node): (NodeId, &Node)| Some((node.leads()?, id));
-        (1..).zip(&self.nodes).filter_map(leads).max().map(|(_, id)| id)
+        let terms_and_leaders = self.nodes().filter_map(|(id, node)| Some((node.leads()?, id)));
+        terms_and_leaders.max().map(|(_, leader)| leader)
     }
 
     /// The commit index of each node, from S1 on.
@@ -74,33 +85,43 @@ impl Model {
     }
 
     /// Handles a disk fault: a node that is down may get another disk, an empty one, or older data.
-    pub(super) fn damaged(&mut self, id: NodeId, fault: DiskFault) {
-        let with = match fault {
-            DiskFault::Wiped | DiskFault::Restored { .. } => None,
-            DiskFault::Swapped { with } => Some(with),
-            DiskFault::Rot { .. } | DiskFault::Lies { .. } | DiskFault::BackedUp => return,
-        };
-        let committed = self.committed_to();
-        for id in [Some(id), with].into_iter().flatten() {
-            if self.find(id).is_some_and(|node| !node.up) {
-                self.node_mut(id).replaced.get_or_insert(committed);
+    pub(super) fn on_disk_fault(&mut self, id: NodeId, fault: DiskFault) {
+        match fault {
+            DiskFault::Wiped | DiskFault::Restored { .. } => self.record_disk_replacement(id),
+            DiskFault::Swapped { with } => {
+                self.record_disk_replacement(id);
+                self.record_disk_replacement(with);
             }
+            DiskFault::Rot { .. } | DiskFault::Lies { .. } | DiskFault::BackedUp => {}
         }
     }
 
-    /// Forgets the votes and entries of a node whose disk was replaced, if a committed configuration has excluded the node: the one
-    /// in force at the replacement, or a later one. No quorum needs them any more.
-    pub(super) fn forget_if_new(&mut self, id: NodeId) {
-        let Some(since) = self.node_mut(id).replaced.take() else { return };
-        let before = self.committed_configurations().map(|(index, _)| index).filter(|index| *index <= since).max();
-        let was_removed = self
-            .committed_configurations()
-            .any(|(index, configuration)| before.is_none_or(|before| index >= before) && !configuration.has(id));
-        if was_removed {
-            let node = self.node_mut(id);
-            (node.hard, node.durable, node.resumes) = (super::HardState::default(), 0, 0);
-            node.votes.clear();
-            node.log.clear();
+    fn record_disk_replacement(&mut self, id: NodeId) {
+        if self.find(id).is_some_and(|node| !node.up) {
+            let commit = self.committed_to();
+            self.node_mut(id).commit_at_disk_replacement.get_or_insert(commit);
         }
+    }
+
+    /// Forgets the votes and entries of a node whose disk was replaced, if a committed configuration has excluded the
+    /// node. No quorum needs them any more.
+    pub(super) fn forget_if_new(&mut self, id: NodeId) {
+        let Some(commit_at_replacement) = self.node_mut(id).commit_at_disk_replacement.take() else { return };
+
+        // The configuration in force at the replacement counts, and each later one.
+        let indexes = self.committed_configurations().map(|(index, _)| index);
+        let index_in_force = indexes.filter(|index| *index <= commit_at_replacement).max().unwrap_or(0);
+        let was_removed =
+            self.committed_configurations().any(|(index, members)| index >= index_in_force && !members.has(id));
+        if !was_removed {
+            return;
+        }
+
+        let node = self.node_mut(id);
+        node.hard = HardState::default();
+        node.durable = 0;
+        node.applied_before_boot = 0;
+        node.votes.clear();
+        node.log.clear();
     }
 }

@@ -1,73 +1,96 @@
-//! The changes of the model for the facts of real servers (`facts`).
+//! The changes of the model for real servers, which print their steps as *facts*. `facts/source.rs` calls them.
 //!
-//! Facts do not say when data becomes durable. But a node that sends a vote or an acknowledgement *promises* that it is. So only
-//! promised data counts as durable here, and a restart must keep that.
+//! Facts do not say when data becomes durable. But a node that sends a vote or an acknowledgement *promises* that it
+//! is. So only promised data counts as durable here, and a restart must keep that.
+//!
+//! For example, S2 appends the entries 1 to 5, acknowledges 3, and crashes. It must recover at least 3 entries. If it
+//! recovers all 5, still only 3 count as durable, and the next crash may lose the other two.
 
-use super::{HardChange, HardState, Model, Transition};
+use super::{HardState, Model, Transition};
 use crate::Missing;
 use crate::quorum::Configuration;
-use crate::tree::{Id, ROOT};
+use crate::tree::{Id, ROOT, UNKNOWN_HASH};
 use raftbox_abi::note::EntryKind;
 use raftbox_event::NodeId;
 
 impl Model {
-    /// A node promises a term and a vote. An earlier reply can leave after a later one.
-    pub(crate) fn promise(&mut self, id: NodeId, now: HardState) -> Transition {
-        let change = self.hard_state(id, now);
-        if change.before.term <= now.term {
-            return Transition::HardState { change };
+    /// Records that a reply of a node promises a term and a vote.
+    pub(crate) fn promise(&mut self, id: NodeId, promised: HardState) -> Transition {
+        let mut change = self.store_hard_state(id, promised);
+
+        // An earlier reply can leave after a later one. Its vote is recorded, but the durable term has not fallen.
+        if promised.term < change.before.term {
+            self.node_mut(id).hard = change.before;
+            change.before = promised;
         }
-        self.node_mut(id).hard = change.before;
-        Transition::HardState { change: HardChange { before: now, ..change } }
+        Transition::HardState { change }
     }
 
-    /// Gives all nodes the log from before the run that ends with this entry. `prefix` is its hash, or 0 if that is unknown.
-    pub(crate) fn begin_at(&mut self, last: (u64, u64), prefix: u64) {
-        if last.0 > 0 && self.tree.begin_at(last, prefix) {
+    /// Gives all nodes the log from before the run that ends with this index and term. A `log_hash` of 0 is unknown.
+    // RENAME: set_base
+    pub(crate) fn begin_at(&mut self, last: (u64, u64), log_hash: u64) {
+        let (last_index, _) = last;
+        if last_index > 0 && self.tree.try_set_base(last, log_hash) {
             for node in &mut self.nodes {
-                node.base = last.0;
+                node.base = last_index;
             }
         }
     }
 
-    /// Finds the log that a node has recovered, by its `last` entry. `first` has the members in that entry, if it is the only one.
-    pub(crate) fn find_recovered(&mut self, last: (u64, u64), first: Option<Configuration>) -> Option<Id> {
+    /// Finds the log that a node has recovered, by the index and term of its last entry. If that is its only entry and
+    /// has the `initial_members`, this adds it to the tree.
+    pub(crate) fn find_recovered(&mut self, last: (u64, u64), initial_members: Option<Configuration>) -> Option<Id> {
+        let (last_index, last_term) = last;
         if self.tree.base() == 0
-            && let Some(members) = first
+            && let Some(members) = initial_members
         {
-            let (entry, _) = self.tree.append(ROOT, last.1, EntryKind::Config, members.hash());
+            let (entry, _) = self.tree.append(ROOT, last_term, EntryKind::Config, members.hash());
             self.name_members(entry, members);
             return Some(entry);
         }
-        self.tree.find(last.0, last.1, 0)
+        self.tree.find(last_index, last_term, UNKNOWN_HASH)
     }
 
+    /// Marks the log of a node as unknown, because the model does not have the log that it has recovered.
+    // RENAME: mark_recovered_log_unknown
     pub(crate) fn lose_recovered(&mut self, id: NodeId) {
-        self.lose(id, || Missing::The(format!("log that S{id} recovered")));
+        self.mark_log_unknown(id, || Missing::The(format!("log that S{id} recovered")));
     }
 
-    /// Before a node reports the log that it has recovered, drops the promises that need not hold any more. Returns the others.
-    ///
-    /// With `may_forget`, its disk was damaged or is not judged. Also, a node may remove an entry that a leader contradicts, and crash
-    /// before it prints the fact about that.
+    /// Drops the promises that need not hold any more, before the rules see the log that a node has recovered. Returns
+    /// the others: the hard state and the durable index. With `may_forget`, its disk was damaged or is not judged.
     pub(crate) fn limit_promises(&mut self, id: NodeId, recovered: Option<Id>, may_forget: bool) -> (HardState, u64) {
         let node = self.node(id);
-        let promised = node.at(node.durable).unwrap_or(ROOT);
-        let leaders = self.leaderships.iter().rev().take_while(|led| led.term >= node.hard.term);
-        let mut durable = leaders.map(|led| self.tree.common(promised, led.tip)).fold(node.durable, u64::min);
+        let promised_log = node.at(node.durable).unwrap_or(ROOT);
+
+        // A node may remove an entry that a leader contradicts, and crash before it prints the fact about that.
+        let mut durable = node.durable;
+        for leadership in self.leaderships_since(node.hard.term) {
+            durable = durable.min(self.tree.last_common_index(promised_log, leadership.latest_log));
+        }
+
         if may_forget {
-            durable = durable.min(self.tree.common(promised, recovered.unwrap_or(ROOT)));
+            durable = durable.min(self.tree.last_common_index(promised_log, recovered.unwrap_or(ROOT)));
             self.node_mut(id).hard = HardState::default();
         }
+
         let node = self.node_mut(id);
         node.durable = durable;
         (node.hard, durable)
     }
 
-    /// After that report, only these promises count as durable. `unsent` is the term of a recovered vote that has never left.
-    pub(crate) fn keep_promises(&mut self, id: NodeId, hard: HardState, durable: u64, unsent: Option<u64>) {
+    /// Goes back to these promises after a recovery, which has marked the whole recovered state as durable.
+    /// `unsent_vote_term` is the term of a recovered vote that has never left the node.
+    pub(crate) fn keep_promises(
+        &mut self,
+        id: NodeId,
+        promised: HardState,
+        durable: u64,
+        unsent_vote_term: Option<u64>,
+    ) {
         let node = self.node_mut(id);
-        (node.hard, node.durable) = (hard, durable.clamp(node.base, node.last()));
-        node.votes.retain(|(term, _)| Some(*term) != unsent);
+        node.hard = promised;
+        node.durable = durable.clamp(node.base, node.last());
+        node.votes.retain(|vote| Some(vote.term) != unsent_vote_term);
     }
 }
