@@ -215,7 +215,8 @@ fn only_the_events_know_how_signals_and_scopes_are_stored() {
 
 #[test]
 fn only_released_functions_read_the_text_of_a_violation() {
-    let edges = ["check", "scenarios", "explain", "tools"].map(|layer| format!("host/{layer}/src/released"));
+    let edges = ["check/src/compat", "scenarios/src/compat/released", "explain/src/compat", "tools/src/compat"];
+    let edges = edges.map(|folder| format!("host/{folder}"));
     let words = ["Breach::from_released", "Ruling::from_released", "Failure::load"];
     for folder in ["host", "web"] {
         absent(folder, &words, &edges.each_ref().map(String::as_str), "read the fields of a Breach");

@@ -47,7 +47,7 @@ pub fn keep(version: &str) -> Result<()> {
     fs::write(folder.join("guests.br"), archive::of(&guests, 10)?)?;
     println!("{} has what links and run files of {version} need.", folder.display());
     println!(
-        "Add this line to `releases!` in host/scenarios/src/release.rs:\n    {version:?} {:?}",
+        "Add this line to `releases!` in host/scenarios/src/compat/kept_releases.rs:\n    {version:?} {:?}",
         sha256(raftbox_guest_bytes::BYTES)
     );
     Ok(())
