@@ -59,7 +59,7 @@ mod split;
 pub mod unwind;
 
 pub use calls::monitor::has_reports;
-// FORWARD: `compat::Version`. Only `tests/released/clusters.rs` uses this path.
+// `tests/released` uses this path.
 pub use compat::corrections;
 pub use ending::{Ending, Failure};
 pub use files::{Disk, Questions, Recording, WrittenFile};

@@ -152,6 +152,12 @@ impl Settings {
         self.quirks().supported_variations(wanted)
     }
 
+    /// Whether the machine only guesses which loops wait, so that its pauses can make a correct test time out.
+    #[must_use]
+    pub fn guesses_waiting_loops(&self) -> bool {
+        self.quirks().guesses_waiting_loops
+    }
+
     /// Returns the old behaviours that the stored versions stand for.
     pub(crate) fn quirks(&self) -> Quirks {
         Quirks::new(StoredVersions {

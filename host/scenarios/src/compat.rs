@@ -31,9 +31,11 @@
 //! | [`kept_releases`] | the built-in scenarios and guests of each release |
 //! | [`lesson`] | lessons in the format of release 0.1.3 |
 //! | `formats` | the identity of a run in each format of run files and links |
+//! | `schedules` | the variations that earlier versions of the schedule lack |
 
 mod formats;
 pub mod kept_releases;
 pub mod lesson;
 pub mod released;
+mod schedules;
 pub mod stored;

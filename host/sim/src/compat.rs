@@ -14,6 +14,13 @@ pub mod plans;
 pub(crate) mod quirks;
 pub mod unsynced;
 
+/// The names of release 0.1.0.
+pub use crate::world::{
+    in_flight::{InFlight as Mail, Message as Letter},
+    injector::{Injection as Order, Injector as Decider},
+    turn::NodeContext as Body,
+};
+
 /// The name of release 0.1.0.
 pub use crate::scheduler::Scheduler as Agenda;
 /// The name of release 0.1.0.

@@ -53,9 +53,6 @@ pub use raftbox_scenario::setup::{Boots, Setup};
 use std::rc::Rc;
 use turn::{LogLine, NodeContext, Turn};
 
-/// The names of release 0.1.0.
-pub use self::{in_flight as mail, injector as decider};
-
 /// `Ok` if a cause was applied, and otherwise the reason why it was ignored.
 ///
 /// An ignored cause is a normal part of a run. In a `Result<Applied, Abort>`, only the outer error ends the run.
@@ -255,11 +252,6 @@ impl<E: Engine<Turn>> World<E> {
     /// The faults within turns.
     pub fn injector(&mut self) -> &mut Injector {
         &mut self.turn().decider
-    }
-
-    /// The name of [`injector`](Self::injector) in release 0.1.0.
-    pub fn decider(&mut self) -> &mut Injector {
-        self.injector()
     }
 
     /// How many turns were taken.

@@ -133,12 +133,15 @@ pub mod world {
 
     /// The messages in flight, by name.
     pub mod in_flight {
-        pub use raftbox_sim::world::in_flight::{InFlight, Letter, Mail, Message};
+        pub use raftbox_sim::compat::{Letter, Mail};
+        pub use raftbox_sim::world::in_flight::{InFlight, Message};
     }
 
     /// Faults within a turn: crashes after an effect, failed writes, fault points of the guest.
     pub mod injector {
-        pub use raftbox_sim::world::injector::{Decider, Injection, Injector, Moment, Order, Site, Sites};
+        pub use raftbox_event::crash_point::CrashPoint as Moment;
+        pub use raftbox_sim::compat::{Decider, Order};
+        pub use raftbox_sim::world::injector::{Injection, Injector, Site, Sites};
     }
 
     #[cfg(feature = "wasmtime")]
@@ -149,6 +152,7 @@ pub mod world {
 
     /// One turn of one node: the `Host` that serves the node's imports and records its effects.
     pub mod turn {
-        pub use raftbox_sim::world::turn::{Body, EVENTS_MAX, LogLine, NodeContext, Turn};
+        pub use raftbox_sim::compat::Body;
+        pub use raftbox_sim::world::turn::{EVENTS_MAX, LogLine, NodeContext, Turn};
     }
 }

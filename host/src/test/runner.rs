@@ -185,7 +185,7 @@ impl Binary {
             return Err(wrong(format!("--vary {kind} applies only between the machines of a cluster")));
         }
         if self.settings.supported(requested) != requested {
-            let version = if requested.before_6() == requested { 5 } else { 6 };
+            let version = requested.first_schedule();
             let name = &self.name;
             return Err(wrong(format!("--vary needs schedule {version}, but {name} was built for an earlier one")));
         }
@@ -321,7 +321,7 @@ impl Runner {
     ) -> Result<(Run, J::Notes), MachineError> {
         // The machine pauses a loop that never waits. Under schedule 4, that can make a correct test time out. Such a
         // test gets a second try, unless the user has chosen the pauses.
-        let mut result = if settings.has_schedule_5 || self.scheduling.fixed.loop_pause.is_some() {
+        let mut result = if !settings.guesses_waiting_loops() || self.scheduling.fixed.loop_pause.is_some() {
             judge.run(&self.program, settings, seed, schedule)
         } else {
             v0_1_4::run_fairly(judge, &self.program, settings, seed, schedule)
@@ -330,7 +330,7 @@ impl Runner {
         // If a test passes, its paused loops are not reported.
         if let Ok((run, _)) = &mut result
             && run.ending == Ending::Exit(0)
-            && settings.has_schedule_5
+            && !settings.guesses_waiting_loops()
         {
             run.loops.clear();
         }

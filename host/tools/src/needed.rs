@@ -7,7 +7,7 @@ use raftbox_scenario::plan::Header;
 use raftbox_scenario::step::Act;
 use raftbox_scenario::{Faults, Network, Scenario};
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::scheduler::faults;
+use raftbox_sim::scheduler::fault_schedule;
 use raftbox_sim::world::turn::Turn;
 use std::ops::ControlFlow;
 use std::rc::Rc;
@@ -56,7 +56,8 @@ fn each_fault(scenario: &Scenario, seed: u64) -> Vec<(String, Scenario)> {
     let steps = scenario.step.iter().enumerate().filter(|(_, step)| is_fault(&step.act));
     let steps = steps.map(|(place, step)| without(&step.to_string(), &|scenario| drop(scenario.step.remove(place))));
     let has_crash = scenario.step.iter().any(|step| matches!(step.act, Act::Crash(..)));
-    let is_random = !faults::draw(&Scenario { clock: scenario.clock.exact(), ..scenario.clone() }, seed).is_empty();
+    let is_random =
+        !fault_schedule::draw(&Scenario { clock: scenario.clock.exact(), ..scenario.clone() }, seed).is_empty();
     let others = [
         without("the random faults", &|scenario| scenario.faults = Faults::default()).filter(|_| is_random),
         without("an unreliable network", &|scenario| {

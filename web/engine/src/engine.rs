@@ -513,7 +513,7 @@ impl Node<Turn> for BrowserNode {
 
 /// A host in the place of one that an exception took with it, so that there is one to give back. The run is aborted.
 fn lost() -> Box<Turn> {
-    use raftbox_sim::world::{decider::Injector, turn::NodeContext};
+    use raftbox_sim::world::{injector::Injector, turn::NodeContext};
     let mut turn = Turn::new(Injector::default());
     turn.begin(Box::new(NodeContext::new(0, 0)), 0);
     Box::new(turn)

@@ -69,12 +69,6 @@ impl Variations {
         Variation::ALL.into_iter().filter(move |kind| self.has(*kind))
     }
 
-    /// Returns it without the kinds that version 6 of the schedule has added.
-    #[must_use]
-    pub fn before_6(self) -> Self {
-        self.iter().filter(|kind| !kind.cuts_tcp() && *kind != Variation::Clock).collect()
-    }
-
     /// Returns it without a kind.
     #[must_use]
     pub fn without(self, kind: Variation) -> Self {

@@ -1,8 +1,12 @@
-//! Released methods of the scheduler's parts that raftbox itself does not call.
+//! Released methods of the world and the scheduler's parts that raftbox itself does not call.
 
+use crate::engine::Engine;
 use crate::scheduler::network::Network;
 use crate::scheduler::script::{IGNORED, Remark};
 use crate::scheduler::workload::Workload;
+use crate::world::World;
+use crate::world::injector::Injector;
+use crate::world::turn::Turn;
 use raftbox_event::Endpoint;
 
 impl Network {
@@ -25,5 +29,12 @@ impl Remark {
     #[must_use]
     pub fn is_ignored(&self) -> bool {
         self.why.starts_with(IGNORED)
+    }
+}
+
+impl<E: Engine<Turn>> World<E> {
+    /// The name of [`injector`](Self::injector) in release 0.1.0.
+    pub fn decider(&mut self) -> &mut Injector {
+        self.injector()
     }
 }

@@ -14,9 +14,6 @@ use raftbox_event::{Alteration, Endpoint, MessageName};
 use std::collections::VecDeque;
 use std::sync::Arc;
 
-/// The names of release 0.1.0.
-pub use self::{InFlight as Mail, Message as Letter};
-
 /// The most rows, and the most columns, of the table of links.
 const TABLE_SIZE_MAX: u32 = 256;
 /// The most buffers that wait for reuse.

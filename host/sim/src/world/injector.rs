@@ -24,10 +24,6 @@ use raftbox_event::sorted::{Map, Set};
 use raftbox_event::units::Ratio;
 use raftbox_event::{Decision, Effect, NodeId};
 
-/// The names of release 0.1.0.
-pub use self::{Injection as Order, Injector as Decider};
-pub use raftbox_event::crash_point::CrashPoint as Moment;
-
 /// The position of a decision in a run: the node, its boot, the call in that boot, and the opportunity in that call.
 ///
 /// Effects, visits to fault points and disk operations are counted separately. For an effect, `(2, 1, 40, 0)` means

@@ -28,9 +28,6 @@ use raftbox_event::draw::{Concern, Draw};
 use raftbox_event::{Cause, Decision, Effect, Encoder, Endpoint, Micros, NodeId, one_line};
 use raftbox_observe::roster::Roster;
 
-/// The name of release 0.1.0.
-pub use self::NodeContext as Body;
-
 /// The most events that a node may cause in one simulated second. Busy nodes cause a few thousand. The limit stops
 /// message storms, for example of nodes that reply to every reply.
 pub const EVENTS_MAX: u32 = 1_000_000;
