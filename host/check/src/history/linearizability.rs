@@ -12,6 +12,7 @@
 //! | `explanation`, `drawing` | a counterexample as text, and as a picture |
 //! | `index` | numbers for items, found by their hash |
 //! | `search` | the search for an order |
+//! | `order`, `visited` | the order that it builds, and the states that it has tried |
 //! | `pieces` | the search of a long history, piece by piece |
 //! | `reason` | the operations that contradict an impossible answer |
 //! | `tests` | comparison with all orders of small histories |
@@ -31,7 +32,6 @@ mod machine;
 mod order;
 mod part;
 mod pieces;
-mod places;
 mod reason;
 mod search;
 mod starts;
@@ -40,6 +40,7 @@ mod states;
 mod tests;
 mod unanswered;
 mod values;
+mod visited;
 
 use crate::history::{Answer, History, by_key};
 use part::Part;

@@ -33,9 +33,9 @@ impl Entries {
     pub(super) fn new(ops: &[Op]) -> Self {
         let mut times: Vec<(u64, u32)> = Vec::new();
         for (number, op) in ops.iter().enumerate() {
-            times.push((op.asked, call(number)));
+            times.push((op.invoked_at, call(number)));
             if op.returns() {
-                times.push((op.answered, call(number) + 1));
+                times.push((op.returned_at, call(number) + 1));
             }
         }
         times.shared_sort();

@@ -1,8 +1,8 @@
 //! The lengths that appends have answered. A key that only grows passes through each of them.
 
 use super::machine::Op;
-use super::places::Done;
 use super::values::{Step, ValueId, Values};
+use super::visited::DoneSet;
 use raftbox_event::sorted::SharedSort as _;
 
 /// The appends with such an answer. It is empty for a key with other writes.
@@ -41,8 +41,8 @@ impl Lengths {
     }
 
     /// Whether the next of these appends still fits if another operation comes first.
-    pub(super) fn has_room(&mut self, op: &Op, value: ValueId, ops: &[Op], done: &Done, values: &Values) -> bool {
-        self.first += self.appends[self.first..].iter().take_while(|(_, number)| done.has(*number)).count();
+    pub(super) fn has_room(&mut self, op: &Op, value: ValueId, ops: &[Op], done: &DoneSet, values: &Values) -> bool {
+        self.first += self.appends[self.first..].iter().take_while(|(_, number)| done.contains(*number)).count();
         let Some((after, next)) = self.appends.get(self.first) else { return true };
         if !Values::is_known(value) {
             return true;

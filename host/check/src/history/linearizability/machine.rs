@@ -13,9 +13,9 @@ pub(super) struct Op {
     pub(super) step: Step,
     /// Whether it may have no effect, for example because it has no answer.
     pub(super) open: bool,
-    pub(super) asked: u64,
+    pub(super) invoked_at: u64,
     /// The last time at which it may take effect; unlimited without an answer.
-    pub(super) answered: u64,
+    pub(super) returned_at: u64,
     /// An equal operation with the same answer whose request was earlier and whose answer was no later.
     pub(super) twin: Option<u32>,
     /// If the key only grows: the operation that read its longest value.
@@ -35,7 +35,7 @@ impl Op {
 
     /// Whether there is a time after which the operation cannot take effect.
     pub(super) fn returns(&self) -> bool {
-        self.answered != u64::MAX
+        self.returned_at != u64::MAX
     }
 
     /// Whether the operation replaces the value without regard to the old one.
@@ -156,9 +156,9 @@ pub(super) fn prepare(
         let key = if is_one_key { Ok(0) } else { keys.binary_search(&operation.key.as_slice()) };
         let key = key.expect("it is among them");
         let key = u32::try_from(key).expect("there are fewer keys than bytes of memory");
-        let answered = operation.answered.as_ref().map_or(u64::MAX, |(answered, _)| *answered);
+        let returned_at = operation.answered.as_ref().map_or(u64::MAX, |(answered, _)| *answered);
         let open = operation.answered.is_none();
-        ops.push(Op { key, step, open, asked: operation.asked, answered, twin: None, goal: None });
+        ops.push(Op { key, step, open, invoked_at: operation.asked, returned_at, twin: None, goal: None });
         history_places.push(*place);
     }
     (ops, history_places, keys.len())
@@ -177,7 +177,7 @@ fn twins(ops: &mut [Op]) {
     for number in 0..ops.len() {
         let op = ops[number];
         let same = before.entry((op.key, op.step)).or_default();
-        while same.pop_if(|other| ops[*other].answered > op.answered).is_some() {}
+        while same.pop_if(|other| ops[*other].returned_at > op.returned_at).is_some() {}
         ops[number].twin = same.last().map(|twin| u32::try_from(*twin).expect("there are few operations"));
         same.push(number);
     }

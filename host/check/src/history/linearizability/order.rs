@@ -1,66 +1,105 @@
 //! The order that a search found. A later search can continue at any point of it.
+//!
+//! `search` looks for a sequential order of concurrent operations. It *places* one operation after the other, and keeps
+//! a [`Frame`] for each step, so that it can go back. `pieces` checks a long history in overlapping pieces. It keeps
+//! only the start of each order ([`Order::cut`]), because later answers can contradict its end.
+//!
+//! Two kinds of operations need no frame, unless another operation reads their effect:
+//!
+//! - An *open* operation may have no effect, for example because it has no answer.
+//! - A *blind* write has an answer that fits every value, as a put has. It can hide right before a write that
+//!   overwrites it.
+//!
+//! Such an operation *expires* when the search passes its return without having placed it. Before an overwriting write,
+//! the search forgets the value of the key: that value is *lost*.
 
 use super::machine::Op;
 use super::values::ValueId;
 
-/// The state of a search, apart from the set of operations that it has placed in the order.
+/// The state of a search, apart from the set of operations that it has placed.
 #[derive(Clone, Copy)]
-pub(super) struct Now {
-    /// The state of the keys.
-    pub(super) state: u32,
-    /// The value before `state` became `LOST` (see `search.rs`), or else the same as `state`.
-    pub(super) held: u32,
-    /// Whether the last operation changed the key, and no operation has read it since.
-    pub(super) unseen: bool,
-    /// The latest request time of the placed operations.
-    pub(super) latest: u64,
-    /// The last overwriting operation may have overwritten operations that were requested before this.
-    pub(super) limit: u64,
+pub(super) struct SearchState {
+    /// The number of the key's value, or `LOST` (see `search.rs`). With several keys, it stands for all their values.
+    pub(super) store: u32,
+    /// The same as `store`, but it keeps its value when that becomes `LOST`.
+    pub(super) store_before_loss: u32,
+    /// Whether the last operation is an open or blind write, which was placed only so that another one reads it.
+    pub(super) has_unread_write: bool,
+    /// The latest request time of the placed operations. An operation that has returned before it cannot come next.
+    pub(super) latest_invocation: u64,
+    /// A blind write that was requested before this time can hide before the last overwriting write.
+    pub(super) overwrite_limit: u64,
 }
 
-impl From<ValueId> for Now {
-    /// The situation before all operations.
-    fn from(first: ValueId) -> Self {
-        Self { state: first, held: first, unseen: false, latest: 0, limit: 0 }
+impl From<ValueId> for SearchState {
+    /// The state before all operations.
+    fn from(initial: ValueId) -> Self {
+        Self {
+            store: initial,
+            store_before_loss: initial,
+            has_unread_write: false,
+            latest_invocation: 0,
+            overwrite_limit: 0,
+        }
     }
 }
 
 /// One step of an order.
 pub(super) struct Frame {
-    /// The operation; `None` if the value of the key was lost.
+    /// The operation that the step places. It is `None` if the step loses the value of the key.
     pub(super) op: Option<usize>,
-    /// The situation before it.
-    pub(super) situation: Now,
+    pub(super) state_before: SearchState,
     /// Whether no alternative need be tried.
     pub(super) forced: bool,
-    /// The length of `Order::expired` before this step.
-    pub(super) expired: usize,
+    /// The length of [`Order::expired`] before this step.
+    pub(super) expired_before: usize,
 }
 
-/// An order of operations, named by their places in the search.
+/// An order of operations. It names them by their indexes in the input of the search.
 pub(super) struct Order {
     pub(super) frames: Vec<Frame>,
-    /// The operations that returned without a place of their own.
+    /// The expired operations, in the order in which they expired.
     pub(super) expired: Vec<usize>,
-    /// The situation after the last operation.
-    pub(super) end: Now,
+    /// The state after the last frame.
+    pub(super) final_state: SearchState,
 }
 
 impl Order {
-    /// Returns the earliest point at which every operation has its place that was answered up to `until` and needs one:
-    /// the operations before it, and the situation. The search knew only requests before `last`.
-    pub(super) fn cut(&self, ops: &[Op], until: u64, last: u64) -> (Vec<usize>, Now) {
-        let is_needed = |number: usize| !ops[number].open && !ops[number].is_blind() && ops[number].answered <= until;
-        let mut end =
-            self.frames.iter().rposition(|frame| frame.op.is_some_and(is_needed)).map_or(0, |place| place + 1);
-        // After a write comes the operation for which it was placed.
-        while self.frames.get(end).is_some_and(|frame| frame.situation.unseen) {
-            end += 1;
+    /// Finds the shortest start of the order that explains the answers up to the time `until`. Returns the operations
+    /// that are placed or expired in it, and the state after it. The search knew only requests before `horizon`.
+    ///
+    /// ```text
+    /// operation    request  return       frame  step
+    /// A put 1         1        3           0    lose the value
+    /// B put 2         2        4           1    place B
+    /// C get -> 2      5        7           2    place C; A expires, and 2 is lost as no reader remains
+    /// D put 3         6        8           3    place D
+    /// E get -> 3      9       10           4    place E
+    /// ```
+    ///
+    /// With `until` = 8, only C needs its frame, because the puts are blind. So the cut follows frame 2. It returns B,
+    /// C and A, and the value 2 from before the loss. The next search gets D and E again.
+    pub(super) fn cut(&self, ops: &[Op], until: u64, horizon: u64) -> (Vec<usize>, SearchState) {
+        let needs_frame = |op: &Op| !op.open && !op.is_blind() && op.returned_at <= until;
+        let last_needed = self.frames.iter().rposition(|frame| frame.op.is_some_and(|index| needs_frame(&ops[index])));
+        let mut frame_count = last_needed.map_or(0, |index| index + 1);
+
+        // Never cut between a write and the operation for which it was placed.
+        while self.frames.get(frame_count).is_some_and(|frame| frame.state_before.has_unread_write) {
+            frame_count += 1;
         }
-        let next = self.frames.get(end);
-        let (now, expired) = next.map_or((self.end, self.expired.len()), |frame| (frame.situation, frame.expired));
-        let placed = self.frames[..end].iter().filter_map(|frame| frame.op);
-        let placed = placed.chain(self.expired[..expired].iter().copied()).collect();
-        (placed, Now { state: now.held, limit: now.limit.min(last), ..now })
+
+        // The first dropped frame remembers how things stood at the cut.
+        let first_dropped = self.frames.get(frame_count);
+        let expired_count = first_dropped.map_or(self.expired.len(), |frame| frame.expired_before);
+        let mut state = first_dropped.map_or(self.final_state, |frame| frame.state_before);
+
+        // The next search has more operations. They may read the lost value, and no write here has overwritten them.
+        state.store = state.store_before_loss;
+        state.overwrite_limit = state.overwrite_limit.min(horizon);
+
+        let placed = self.frames[..frame_count].iter().filter_map(|frame| frame.op);
+        let expired = self.expired[..expired_count].iter().copied();
+        (placed.chain(expired).collect(), state)
     }
 }

@@ -2,7 +2,7 @@
 
 use super::Initial;
 use super::machine::{Op, prepare, relate};
-use super::order::{Now, Order};
+use super::order::{Order, SearchState};
 use super::search::{Bounds, Found, Misfits, Used, search};
 use super::values::Values;
 use crate::history::History;
@@ -14,7 +14,7 @@ pub(super) struct Part<'a> {
     pub(super) history_places: Vec<usize>,
     keys: usize,
     /// The situation before all operations.
-    pub(super) first: Now,
+    pub(super) first: SearchState,
     pub(super) values: Values,
     pub(super) bounds: Bounds<'a>,
     pub(super) used: Used,
@@ -23,7 +23,7 @@ pub(super) struct Part<'a> {
 /// Some operations of a [`Part`], and the situation before them.
 #[derive(Clone)]
 pub(super) struct Selection {
-    pub(super) first: Now,
+    pub(super) first: SearchState,
     /// The operations in the order of their requests, each with whether it may have no effect.
     pub(super) ops: Vec<(usize, bool)>,
     /// Whether an operation that may have no effect has its answer if it has an effect.
@@ -40,9 +40,9 @@ pub(super) struct Ordered {
 
 impl Ordered {
     /// Like [`Order::cut`], but the operations have their numbers in the part.
-    pub(super) fn cut(&self, until: u64, last: u64) -> (Vec<usize>, Now) {
-        let (placed, now) = self.order.cut(&self.ops, until, last);
-        (placed.into_iter().map(|place| self.numbers[place]).collect(), now)
+    pub(super) fn cut(&self, until: u64, last: u64) -> (Vec<usize>, SearchState) {
+        let (placed, state) = self.order.cut(&self.ops, until, last);
+        (placed.into_iter().map(|place| self.numbers[place]).collect(), state)
     }
 }
 
@@ -61,7 +61,7 @@ impl<'a> Part<'a> {
         Self { ops, history_places, keys, first, values, bounds, used: Used::default() }
     }
 
-    fn search(&mut self, ops: &[Op], first: Now, watch: &mut Option<Misfits>) -> (Found, Order) {
+    fn search(&mut self, ops: &[Op], first: SearchState, watch: &mut Option<Misfits>) -> (Found, Order) {
         let (found, used, order) = search(ops, self.keys, first, &mut self.values, self.bounds, watch);
         self.used.configurations += used.configurations;
         self.used.steps += used.steps;
@@ -80,7 +80,7 @@ impl<'a> Part<'a> {
 
     /// The number of operations that were requested before this time.
     pub(super) fn requested_before(&self, time: u64) -> usize {
-        self.ops.partition_point(|op| op.asked < time)
+        self.ops.partition_point(|op| op.invoked_at < time)
     }
 
     /// Searches for an order of some operations.

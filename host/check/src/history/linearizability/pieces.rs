@@ -10,7 +10,7 @@
 
 use super::effort::Effort;
 use super::machine::Op;
-use super::order::Now;
+use super::order::SearchState;
 use super::part::{Ordered, Part, Selection};
 use super::search::{BYTES_A_STEP, Found};
 use super::unanswered::Unanswered;
@@ -31,7 +31,7 @@ const WINDOW: usize = 4;
 
 /// A point of an order.
 struct Checkpoint {
-    now: Now,
+    state: SearchState,
     /// The number of answers that the order explains.
     answers: usize,
     /// The operations without a place up to `next`, but not those that never get an answer.
@@ -85,18 +85,18 @@ impl Pieces {
 
     /// Prepares the same search with pieces of another size.
     pub(super) fn of_size(part: &Part<'_>, until: u64, size: usize) -> Self {
-        let answered = |op: &&Op| !op.open && op.answered <= until;
-        let mut answers: Vec<u64> = part.ops.iter().filter(answered).map(|op| op.answered).collect();
+        let answered = |op: &&Op| !op.open && op.returned_at <= until;
+        let mut answers: Vec<u64> = part.ops.iter().filter(answered).map(|op| op.returned_at).collect();
         answers.shared_sort();
         let sees = |op: &&Op| answered(op) && !op.is_blind();
-        let mut seeing: Vec<u64> = part.ops.iter().filter(sees).map(|op| op.answered).collect();
+        let mut seeing: Vec<u64> = part.ops.iter().filter(sees).map(|op| op.returned_at).collect();
         seeing.shared_sort();
         let mut latest = 0;
         let latest = part.ops.iter().map(|op| {
-            latest = if op.open { latest } else { op.answered.max(latest) };
+            latest = if op.open { latest } else { op.returned_at.max(latest) };
             latest
         });
-        let first = Checkpoint { now: part.first, answers: 0, rest: Vec::new(), next: 0, unanswered: Vec::new() };
+        let first = Checkpoint { state: part.first, answers: 0, rest: Vec::new(), next: 0, unanswered: Vec::new() };
         let (latest, unanswered) = (latest.collect(), Unanswered::new(&part.ops));
         Self { size, answers, seeing, latest, checkpoints: vec![first], unanswered }
     }
@@ -124,7 +124,7 @@ impl Pieces {
         part: &Part<'_>,
         mut ops: Vec<(usize, bool)>,
         last: u64,
-        first: Now,
+        first: SearchState,
         is_fresh: bool,
     ) -> Selection {
         let end = part.requested_before(last);
@@ -138,19 +138,19 @@ impl Pieces {
     pub(super) fn piece(&self, part: &Part<'_>, answers: usize) -> Selection {
         let (tip, last) = (self.tip(), self.answers[answers - 1]);
         let there = tip.rest.iter().copied().chain(tip.next..part.requested_before(last));
-        let there = there.filter(|number| part.ops[*number].asked < last && !part.ops[*number].open);
-        let ops = there.map(|number| (number, part.ops[number].answered > last)).collect();
-        self.complete(part, ops, last, tip.now, false)
+        let there = there.filter(|number| part.ops[*number].invoked_at < last && !part.ops[*number].open);
+        let ops = there.map(|number| (number, part.ops[number].returned_at > last)).collect();
+        self.complete(part, ops, last, tip.state, false)
     }
 
     /// The last operations before an answer: those that were not answered `size` answers earlier. Those that were
     /// requested by then may have taken effect before. `None` if these are all operations.
-    pub(super) fn window(&self, part: &Part<'_>, answer: usize, size: usize, first: Now) -> Option<Selection> {
+    pub(super) fn window(&self, part: &Part<'_>, answer: usize, size: usize, first: SearchState) -> Option<Selection> {
         let (last, time) = (self.answers[answer], self.answers[answer.checked_sub(size)?]);
         let end = part.requested_before(last);
         let start = self.latest[..end].partition_point(|latest| *latest <= time);
-        let there = (start..end).filter(|number| part.ops[*number].answered > time && !part.ops[*number].open);
-        let may_be_before = |op: &Op| op.answered > last || op.asked < time;
+        let there = (start..end).filter(|number| part.ops[*number].returned_at > time && !part.ops[*number].open);
+        let may_be_before = |op: &Op| op.returned_at > last || op.invoked_at < time;
         let ops = there.map(|number| (number, may_be_before(&part.ops[number]))).collect();
         Some(self.complete(part, ops, last, first, true))
     }
@@ -186,14 +186,14 @@ impl Pieces {
         let overlap = if answers == self.answers.len() { 0 } else { (answers - self.tip().answers).min(self.size) / 4 };
         let kept = answers - overlap;
         let last = self.answers[answers - 1];
-        let (mut placed, now) = found.cut(self.answers[kept - 1], last);
+        let (mut placed, state) = found.cut(self.answers[kept - 1], last);
         placed.shared_sort();
         let (tip, next) = (self.tip(), part.requested_before(last).max(self.tip().next));
         let there = tip.rest.iter().copied().chain(tip.next..next).filter(|number| !part.ops[*number].open);
         let rest = there.filter(|number| placed.binary_search(number).is_err()).collect();
         let unanswered: Vec<usize> = placed.into_iter().filter(|number| part.ops[*number].open).collect();
         self.unanswered.mark(&unanswered, true);
-        self.checkpoints.push(Checkpoint { now, answers: kept, rest, next, unanswered });
+        self.checkpoints.push(Checkpoint { state, answers: kept, rest, next, unanswered });
     }
 
     /// Removes checkpoints, but not the first.

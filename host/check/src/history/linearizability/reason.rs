@@ -29,7 +29,7 @@ const WRITERS_MAX: usize = 2;
 /// The reason why `last`, the time of the first impossible answer, is impossible.
 pub(super) fn counterexample(pieces: &mut Pieces, part: &mut Part<'_>, history: &History, last: u64) -> Counterexample {
     let effort = Effort::new(part);
-    let culprit = part.ops.iter().position(|op| op.answered == last && !op.open).expect("it is somebody's answer");
+    let culprit = part.ops.iter().position(|op| op.returned_at == last && !op.open).expect("it is somebody's answer");
     let answer = pieces.answers.partition_point(|answer| *answer < last);
     let window = window(pieces, part, &effort, answer, culprit);
     let conflict = conflict(part, &effort, window.clone(), culprit);
@@ -51,7 +51,7 @@ fn window(pieces: &Pieces, part: &mut Part<'_>, effort: &Effort, answer: usize, 
     }
     pieces.short_window(part, effort, answer).unwrap_or_else(|| {
         let there = 0..part.requested_before(last);
-        let ops = there.map(|number| (number, part.ops[number].open || part.ops[number].answered > last)).collect();
+        let ops = there.map(|number| (number, part.ops[number].open || part.ops[number].returned_at > last)).collect();
         Selection { first: part.first, ops, keeps_answers: false }
     })
 }
@@ -138,7 +138,7 @@ fn instead(
 fn writers(part: &Part<'_>, conflict: &[usize], culprit: usize) -> Vec<usize> {
     let mut writers = Vec::new();
     for observer in conflict.iter().chain([&culprit]) {
-        let (seen, answered) = (part.ops[*observer].sees(), part.ops[*observer].answered);
+        let (seen, answered) = (part.ops[*observer].sees(), part.ops[*observer].returned_at);
         let wrote = |number: &usize| {
             let op = &part.ops[*number];
             op.leaves().is_some_and(|value| Some((op.key, value)) == seen) && number != observer

@@ -20,7 +20,7 @@
 //!
 //! * **Lost writes.** If no operation reads the effect of a put, delete or append, it needs no place of its own: it
 //!   comes right before an overwriting operation. So the search places only the overwriting operation. Each other write
-//!   that was called early enough (`limit`) may be placed later, or return without a place.
+//!   that was called early enough (`overwrite_limit`) may be placed later, or return without a place.
 //! * **Lost values.** If a value is overwritten before any operation reads it, the search does not compute it. The
 //!   state is [`LOST`], which fits every lost write. Only an operation that overwrites the key ends this state.
 //! * **Wanted values.** The search places a write only if a remaining operation can read its value (`demand`).
@@ -31,10 +31,10 @@ use super::demand::Demand;
 use super::entries::{END, Entries, HEAD, call, is_call, operation};
 use super::lengths::Lengths;
 use super::machine::Op;
-use super::order::{Frame, Now, Order};
-use super::places::{Done, Places, Situation};
+use super::order::{Frame, Order, SearchState};
 use super::states::States;
 use super::values::{Step, ValueId, Values, apply};
+use super::visited::{DoneSet, Situation, VisitedStates};
 
 /// The result of a search.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -97,17 +97,17 @@ struct Search<'a> {
     values: &'a mut Values,
     states: States,
     /// Whether all operations are of one key.
-    one: bool,
+    is_one_key: bool,
     /// The values that can still be read, if the rules for lost writes apply.
     demand: Option<Demand>,
     lengths: Lengths,
     entries: Entries,
-    done: Done,
-    places: Places,
+    done: DoneSet,
+    visited: VisitedStates,
     order: Vec<Frame>,
     /// Operations that returned without a place, because they need none.
     expired: Vec<usize>,
-    now: Now,
+    state: SearchState,
     /// The number of operations that still need a place.
     left: usize,
     /// The number of visited entries, and the bytes that were compared before this search.
@@ -126,15 +126,15 @@ impl Search<'_> {
     /// Whether an operation may return without a place.
     fn is_free(&self, number: usize) -> bool {
         let op = &self.ops[number];
-        op.open || self.can_be_lost(op) && (self.now.state == LOST || op.asked < self.now.limit)
+        op.open || self.can_be_lost(op) && (self.state.store == LOST || op.invoked_at < self.state.overwrite_limit)
     }
 
     /// Whether an equal operation must be placed before this one.
-    fn waits(&self, number: usize) -> bool {
+    fn waits_for_twin(&self, number: usize) -> bool {
         let op = &self.ops[number];
         let Some(twin) = op.twin.map(|twin| twin as usize) else { return false };
         let other = &self.ops[twin];
-        if self.done.has(twin) || other.answered <= self.now.latest {
+        if self.done.contains(twin) || other.returned_at <= self.state.latest_invocation {
             return false;
         }
         // A twin that needs no place comes first only if the two can swap roles, so that this operation is left out instead.
@@ -146,27 +146,27 @@ impl Search<'_> {
         self.demand.as_mut().is_none_or(|demand| demand.wants(value, self.values))
     }
 
-    /// The state after this operation, if it may come next.
-    fn comes(&mut self, number: usize) -> Option<u32> {
+    /// The values of the keys after this operation, if it may come next.
+    fn store_after(&mut self, number: usize) -> Option<u32> {
         let op = &self.ops[number];
-        if op.answered < self.now.latest || self.waits(number) {
+        if op.returned_at < self.state.latest_invocation || self.waits_for_twin(number) {
             return None;
         }
-        let lost = self.now.state == LOST;
+        let lost = self.state.store == LOST;
         if self.demand.is_some() {
             if lost != op.overwrites() {
                 return None;
             }
-        } else if self.one && self.now.unseen && op.overwrites() {
+        } else if self.is_one_key && self.state.has_unread_write && op.overwrites() {
             return None;
         }
         if let Step::Append(suffix, None) = op.step
             && let Some(demand) = &mut self.demand
-            && !demand.may_grow(self.now.state, suffix, self.values)
+            && !demand.may_grow(self.state.store, suffix, self.values)
         {
             return None;
         }
-        let value = if lost { LOST } else { self.states.value(self.now.state, op.key) };
+        let value = if lost { LOST } else { self.states.value(self.state.store, op.key) };
         if op.open && !self.lengths.has_room(op, value, self.ops, &self.done, self.values) {
             return None;
         }
@@ -180,12 +180,14 @@ impl Search<'_> {
         {
             return None;
         }
-        Some(self.states.with(self.now.state, op.key, new))
+        Some(self.states.with(self.state.store, op.key, new))
     }
 
     /// Whether a key that only grows can still reach its longest value.
     fn leads_to_goal(&self, op: &Op, new: ValueId) -> bool {
-        let Some(goal) = op.goal.map(|goal| goal as usize).filter(|goal| !self.done.has(*goal)) else { return true };
+        let Some(goal) = op.goal.map(|goal| goal as usize).filter(|goal| !self.done.contains(*goal)) else {
+            return true;
+        };
         let Step::Read(longest) = self.ops[goal].step else { return true };
         self.values.can_grow_to(new, longest)
     }
@@ -193,7 +195,7 @@ impl Search<'_> {
     /// Removes an operation from the remaining ones.
     fn remove(&mut self, number: usize) {
         let op = &self.ops[number];
-        self.done.flip(number);
+        self.done.toggle(number);
         self.entries.take(number, op);
         if let Some(demand) = &mut self.demand {
             demand.remove(op, self.values);
@@ -202,7 +204,7 @@ impl Search<'_> {
 
     fn put_back(&mut self, number: usize) {
         let op = &self.ops[number];
-        self.done.flip(number);
+        self.done.toggle(number);
         self.entries.put_back(number, op);
         self.lengths.put_back(op);
         if let Some(demand) = &mut self.demand {
@@ -224,58 +226,64 @@ impl Search<'_> {
     }
 
     /// The latest request time of operations that this one can overwrite, if it comes next.
-    fn limit(&mut self, number: usize) -> u64 {
+    fn overwrite_limit(&mut self, number: usize) -> u64 {
         let op = &self.ops[number];
         if !op.overwrites() {
-            return self.now.limit.min(op.answered);
+            return self.state.overwrite_limit.min(op.returned_at);
         }
         let mut entry = self.next(call(number));
         while entry != END && (is_call(entry) || self.is_free(operation(entry))) {
             entry = self.next(entry);
         }
-        if entry == END { op.answered } else { op.answered.min(self.ops[operation(entry)].answered) }
+        if entry == END { op.returned_at } else { op.returned_at.min(self.ops[operation(entry)].returned_at) }
     }
 
-    /// One more than the last operation that may have been overwritten.
-    fn covered(&mut self) -> u32 {
-        let (mut covered, mut entry) = (0, self.next(HEAD));
-        while self.demand.is_some() && self.now.state != LOST && entry != END {
+    /// The entry of the last remaining write that may have been overwritten, or 0.
+    fn last_overwritable(&mut self) -> u32 {
+        let (mut last_overwritable, mut entry) = (0, self.next(HEAD));
+        while self.demand.is_some() && self.state.store != LOST && entry != END {
             let op = &self.ops[operation(entry)];
-            if (if is_call(entry) { op.asked } else { op.answered }) >= self.now.limit {
+            if (if is_call(entry) { op.invoked_at } else { op.returned_at }) >= self.state.overwrite_limit {
                 break;
             }
             if is_call(entry) && op.is_blind() {
-                covered = entry;
+                last_overwritable = entry;
             }
             entry = self.next(entry);
         }
-        covered
+        last_overwritable
     }
 
     /// Whether the current state is new, and may lead to an order.
     fn is_new(&mut self) -> bool {
-        let held = Some(self.now.state).filter(|state| *state != LOST);
+        let held = Some(self.state.store).filter(|store| *store != LOST);
         if self.demand.as_mut().is_some_and(|demand| demand.is_stranded(held, self.values)) {
             return false;
         }
-        let Now { state, unseen, .. } = self.now;
-        let covered = self.covered();
-        self.places.insert(&self.done, Situation { state, unseen, covered })
+        let SearchState { store, has_unread_write, .. } = self.state;
+        let last_overwritable = self.last_overwritable();
+        self.visited.insert(&self.done, Situation { store, has_unread_write, last_overwritable })
     }
 
     /// Places an operation next, unless that leads to a visited state.
-    fn put(&mut self, number: usize, state: u32, forced: bool) -> bool {
+    fn try_place(&mut self, number: usize, store: u32, forced: bool) -> bool {
         let op = &self.ops[number];
-        let limit = if self.demand.is_some() { self.limit(number) } else { 0 };
-        self.order.push(Frame { op: Some(number), situation: self.now, forced, expired: self.expired.len() });
+        let overwrite_limit = if self.demand.is_some() { self.overwrite_limit(number) } else { 0 };
+        self.order.push(Frame {
+            op: Some(number),
+            state_before: self.state,
+            forced,
+            expired_before: self.expired.len(),
+        });
         self.expire_before(number);
         self.remove(number);
         self.left -= usize::from(!op.open && !self.can_be_lost(op));
-        let latest = self.now.latest.max(op.asked);
-        let unseen = op.open || self.can_be_lost(op);
-        self.now = Now { state, held: state, unseen, latest, limit };
-        if self.demand.is_some() && !self.now.unseen && !self.wants(state) {
-            self.now.state = LOST;
+        let latest_invocation = self.state.latest_invocation.max(op.invoked_at);
+        let has_unread_write = op.open || self.can_be_lost(op);
+        self.state =
+            SearchState { store, store_before_loss: store, has_unread_write, latest_invocation, overwrite_limit };
+        if self.demand.is_some() && !self.state.has_unread_write && !self.wants(store) {
+            self.state.store = LOST;
         }
         self.keep_if_new()
     }
@@ -283,11 +291,11 @@ impl Search<'_> {
     /// Makes the value of the key [`LOST`], unless that leads to a visited state.
     fn lose(&mut self) -> bool {
         let Some(demand) = &mut self.demand else { return false };
-        if self.now.state == LOST || self.now.unseen || !demand.may_lose(self.now.state, self.values) {
+        if self.state.store == LOST || self.state.has_unread_write || !demand.may_lose(self.state.store, self.values) {
             return false;
         }
-        self.order.push(Frame { op: None, situation: self.now, forced: true, expired: self.expired.len() });
-        self.now.state = LOST;
+        self.order.push(Frame { op: None, state_before: self.state, forced: true, expired_before: self.expired.len() });
+        self.state.store = LOST;
         self.keep_if_new()
     }
 
@@ -309,17 +317,17 @@ impl Search<'_> {
             let op = &self.ops[number];
             self.left += usize::from(!op.open && !self.can_be_lost(op));
         }
-        while self.expired.len() > frame.expired {
+        while self.expired.len() > frame.expired_before {
             let number = self.expired.pop().expect("there are more");
             self.put_back(number);
         }
-        self.now = frame.situation;
+        self.state = frame.state_before;
         Some(frame)
     }
 
     /// Undoes steps up to the last operation with alternatives. Returns the entry at which to continue; `None` if there
     /// is none.
-    fn back(&mut self) -> Option<u32> {
+    fn backtrack(&mut self) -> Option<u32> {
         loop {
             let Frame { op, forced, .. } = self.undo()?;
             if !forced && let Some(op) = op {
@@ -335,16 +343,16 @@ impl Search<'_> {
     }
 
     /// A read that fits now, if there is one.
-    fn observer(&mut self) -> Option<(usize, u32)> {
+    fn fitting_read(&mut self) -> Option<(usize, u32)> {
         let mut entry = self.next(HEAD);
         while entry != END && (is_call(entry) || self.is_useless(operation(entry))) {
             let number = operation(entry);
             // A read that determines an unknown first value is a decision, so it is not forced.
             if is_call(entry)
                 && self.ops[number].observes()
-                && let Some(state) = self.comes(number).filter(|state| *state == self.now.state)
+                && let Some(store) = self.store_after(number).filter(|store| *store == self.state.store)
             {
-                return Some((number, state));
+                return Some((number, store));
             }
             entry = self.next(entry);
         }
@@ -361,13 +369,15 @@ impl Search<'_> {
             entry = self.next(entry);
         }
         let number = self.demand.as_mut()?.closed_write(self.ops, &next, self.values)?;
-        self.comes(number).map(|state| (number, state))
+        self.store_after(number).map(|store| (number, store))
     }
 
     /// Places all operations that are best placed here. Returns whether this leads to a new state.
-    fn settle(&mut self) -> bool {
-        while let Some((number, state)) = if self.now.state == LOST { self.closed_write() } else { self.observer() } {
-            if !self.put(number, state, true) {
+    fn place_forced(&mut self) -> bool {
+        while let Some((number, store)) =
+            if self.state.store == LOST { self.closed_write() } else { self.fitting_read() }
+        {
+            if !self.try_place(number, store, true) {
                 return false;
             }
         }
@@ -385,7 +395,7 @@ impl Search<'_> {
     }
 
     fn bytes(&self) -> u64 {
-        self.places.bytes() + self.states.bytes() + self.values.bytes() - self.held
+        self.visited.bytes() + self.states.bytes() + self.values.bytes() - self.held
     }
 
     fn run(&mut self, bounds: Bounds<'_>, watch: &mut Option<Misfits>) -> Found {
@@ -393,8 +403,8 @@ impl Search<'_> {
         let mut entry = END;
         loop {
             if fresh {
-                if !self.settle() {
-                    let Some(next) = self.back() else { return Found::Nothing };
+                if !self.place_forced() {
+                    let Some(next) = self.backtrack() else { return Found::Nothing };
                     entry = next;
                 } else {
                     entry = self.next(HEAD);
@@ -418,16 +428,16 @@ impl Search<'_> {
                 // This operation returns here, so it must come before, but it does not fit.
                 fresh = self.lose();
                 if !fresh {
-                    let Some(next) = self.back() else { return Found::Nothing };
+                    let Some(next) = self.backtrack() else { return Found::Nothing };
                     entry = next;
                 }
                 continue;
             }
             if is_call(entry) {
                 let number = operation(entry);
-                match self.comes(number) {
-                    Some(state) => fresh = self.put(number, state, false),
-                    None => self.watched(number, watch),
+                match self.store_after(number) {
+                    Some(store) => fresh = self.try_place(number, store, false),
+                    None => self.record_misfit(number, watch),
                 }
             }
             if !fresh {
@@ -437,9 +447,9 @@ impl Search<'_> {
     }
 
     /// Records the value of the key if the operation is watched.
-    fn watched(&self, number: usize, watch: &mut Option<Misfits>) {
+    fn record_misfit(&self, number: usize, watch: &mut Option<Misfits>) {
         let Some(watch) = watch.as_mut().filter(|watch| watch.op == number) else { return };
-        let value = self.states.value(self.now.state, self.ops[number].key);
+        let value = self.states.value(self.state.store, self.ops[number].key);
         if watch.held.len() < WATCHED_MAX && !watch.held.contains(&value) {
             watch.held.push(value);
         }
@@ -447,33 +457,33 @@ impl Search<'_> {
 }
 
 /// Searches for an order of operations, which are sorted by request time. With several keys, each of them has the value
-/// `start.state` before. Also returns the order, if there is one.
+/// `start.store` before. Also returns the order, if there is one.
 pub(super) fn search(
     ops: &[Op],
     keys: usize,
-    start: Now,
+    start: SearchState,
     values: &mut Values,
     bounds: Bounds<'_>,
     watch: &mut Option<Misfits>,
 ) -> (Found, Used, Order) {
-    let (one, read, held) = (keys <= 1, values.read(), values.bytes());
+    let (is_one_key, read, held) = (keys <= 1, values.read(), values.bytes());
     // A watched operation must meet every value, not only wanted ones.
-    let demand = (one && watch.is_none()).then(|| Demand::new(ops, values));
+    let demand = (is_one_key && watch.is_none()).then(|| Demand::new(ops, values));
     let needs_place = |op: &&Op| !(op.open || demand.is_some() && op.is_blind());
     let left = ops.iter().filter(needs_place).count();
     let mut search = Search {
         lengths: if demand.is_some() { Lengths::new(ops) } else { Lengths::default() },
         ops,
         values,
-        states: States::new(keys, start.state),
-        one,
+        states: States::new(keys, start.store),
+        is_one_key,
         demand,
         entries: Entries::new(ops),
-        done: Done::new(ops.len()),
-        places: Places::default(),
+        done: DoneSet::new(ops.len()),
+        visited: VisitedStates::default(),
         order: Vec::new(),
         expired: Vec::new(),
-        now: if one { start } else { Now::from(0) },
+        state: if is_one_key { start } else { SearchState::from(0) },
         left,
         looked: ops.len() as u64,
         read,
@@ -481,9 +491,9 @@ pub(super) fn search(
     };
     let found = search.run(bounds, watch);
     let (bytes, steps) = (search.bytes(), search.steps());
-    let used = Used { configurations: search.places.len() as u64, bytes, steps };
+    let used = Used { configurations: search.visited.len() as u64, bytes, steps };
     if let Some(demand) = search.demand {
         search.values.ranges = demand.into_ranges();
     }
-    (found, used, Order { frames: search.order, expired: search.expired, end: search.now })
+    (found, used, Order { frames: search.order, expired: search.expired, final_state: search.state })
 }
