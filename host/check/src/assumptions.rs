@@ -1,14 +1,20 @@
 //! Assumptions of the properties that a fault or a step can break by itself.
 //!
-//! Even correct nodes cannot keep a property whose assumption is broken, so the verdict must not blame them. [`ASSUMPTIONS`] and
-//! [`NUMBERS`] list every such case. Either the verdict is inconclusive, or the violation counts and names the fault. It counts for faults
+//! Raft assumes, for example, that a disk keeps what it has confirmed. A random fault or a *step*, an action that a
+//! scenario prescribes, can wipe that disk. Even correct nodes cannot keep a property then, so the verdict must not
+//! blame them. [`ASSUMPTIONS`] and [`NUMBERS`] list every such case, and the manual's table is generated from them.
+//!
+//! Either the verdict is inconclusive, or the violation counts and names the fault in a *caveat*. It counts for faults
 //! that users choose on purpose: to see the violation, to expect it in a scenario, or to shrink it.
+//!
+//! The second half of this file writes those caveats. [`Checkers`](crate::Checkers) pass it the events, with their
+//! *model* of the nodes' state. It keeps the first fault that breaks each assumption.
 
 mod numbers;
 
 use super::model::{Model, NodeStep};
 use super::{Breach, Caveat};
-use numbers::Numbers;
+use numbers::ReusedNumbers;
 use raftbox_event::units::seconds;
 use raftbox_event::{Cause, Decision, DiskFault, Endpoint, Event, EventNumber, Micros, NodeId, node_index};
 use raftbox_observe::Observed;
@@ -69,7 +75,10 @@ const DISKS: Assumption = Assumption {
     counts: true,
 };
 
-/// The condition of the declaration `survives = ["replace"]`. It is not in [`ASSUMPTIONS`], whose length is part of a released type.
+/// The assumption under which a new node may reuse the number of a removed one.
+///
+/// It is the condition of the declaration `survives = ["replace"]`. It is not in [`ASSUMPTIONS`], whose length is part
+/// of a released type.
 pub const NUMBERS: Assumption = Assumption {
     needs: "A removed node with an empty disk never completes a quorum of a configuration from before its removal.",
     steps: &["wipe", "restore", "replace"],
@@ -107,157 +116,189 @@ const TIMEOUTS: Assumption = Assumption {
 struct BrokenAssumption {
     event: EventNumber,
     machines: Vec<Endpoint>,
-    what: String,
+    description: String,
+}
+
+/// Adds a fault to a violation, with the machines that it has hit.
+fn name_fault(breach: &mut Breach, machines: &[Endpoint], description: String) {
+    breach.add_machines(machines);
+    breach.caveats.push(Caveat::Assumption(description));
 }
 
 /// Follows the assumptions whose violations count.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Assumptions {
-    /// The disks, from S1 on.
+    /// The writes, syncs and backups of each disk, from S1 on.
     disks: Vec<Unsynced>,
-    lost: Option<BrokenAssumption>,
-    numbers: Numbers,
-    altered: Option<BrokenAssumption>,
-    /// The nodes with a damaged disk, each with the time of the first damage.
-    damaged: Vec<(NodeId, Micros)>,
+    /// Breaks [`DISKS`].
+    first_data_loss: Option<BrokenAssumption>,
+    /// Follows [`NUMBERS`].
+    reused_numbers: ReusedNumbers,
+    /// Breaks [`CLIENTS`].
+    first_altered_message: Option<BrokenAssumption>,
+    /// The nodes whose disk has changed a byte, each with the first time. Too many of them break [`MAJORITY`].
+    damaged_disks: Vec<(NodeId, Micros)>,
 }
 
 impl Assumptions {
-    pub(super) fn new(nodes: NodeId) -> Self {
-        Self { disks: vec![Unsynced::default(); nodes as usize], ..Self::default() }
+    pub(super) fn new(node_count: NodeId) -> Self {
+        Self { disks: vec![Unsynced::default(); node_count as usize], ..Self::default() }
     }
 
     /// Processes an event. `model` is the one before it.
     #[inline]
     pub(super) fn observe(&mut self, observed: &Observed<'_>, model: &Model) {
         if let Event::Cause(cause) = observed.event {
-            self.cause(observed, cause, model);
+            self.observe_cause(observed, cause, model);
         }
     }
 
     /// Processes a change of the model. `model` is the one after it.
     #[inline]
     pub(super) fn observe_change(&mut self, step: &NodeStep, model: &Model) {
-        self.numbers.observe(step, model);
+        self.reused_numbers.observe(step, model);
     }
 
-    /// Follows the disks, after `observe` has seen the event.
+    /// Updates the disks. Call it after `observe`, which needs their state from before the event.
     #[inline]
     pub(super) fn follow_disks(&mut self, event: &Event<'_>) {
         unsynced::follow(&mut self.disks, |disk| disk, event);
     }
 
-    fn cause(&mut self, observed: &Observed<'_>, cause: &Cause, model: &Model) {
-        let is_up = |node: NodeId| model.find(node).is_some_and(|node| node.up);
-        let is_member =
-            |node: NodeId| model.members().is_none_or(|members| members.has(node)) || model.is_joining(node);
-        let lost = match *cause {
-            Cause::Deliver { message, ref alterations, .. }
-                if !alterations.is_empty()
-                    && [message.from, message.to].iter().any(|end| matches!(end, Endpoint::Client(_))) =>
-            {
-                let what = format!("message {message} was changed at {}", seconds(observed.at));
-                self.altered.get_or_insert(BrokenAssumption {
-                    event: observed.number(),
-                    machines: vec![message.from, message.to],
-                    what,
-                });
-                return;
+    /// Processes an input of the run, which can be a fault.
+    fn observe_cause(&mut self, observed: &Observed<'_>, cause: &Cause, model: &Model) {
+        if let Cause::Deliver { message, ref alterations, .. } = *cause
+            && !alterations.is_empty()
+            && [message.from, message.to].iter().any(|end| matches!(end, Endpoint::Client(_)))
+        {
+            self.first_altered_message.get_or_insert(BrokenAssumption {
+                event: observed.number(),
+                machines: vec![message.from, message.to],
+                description: format!("message {message} was changed at {}", seconds(observed.at)),
+            });
+        }
+
+        if let Cause::Disk { node, fault: DiskFault::Rot { .. } } = *cause
+            && !self.has_damaged_disk(node)
+        {
+            self.damaged_disks.push((node, observed.at));
+        }
+
+        if let Some(loss) = self.describe_data_loss(cause, model) {
+            let description = format!("{loss} at {}", seconds(observed.at));
+            self.record_data_loss(observed, cause, description, model);
+        }
+    }
+
+    /// Describes how an input makes a disk lose confirmed data, if it does.
+    fn describe_data_loss(&self, cause: &Cause, model: &Model) -> Option<String> {
+        // Only a node that is down can boot, or get another disk.
+        let is_down = |node: NodeId| model.find(node).is_none_or(|node| !node.up);
+        match *cause {
+            // `survivors` says which writes have outlived the crash.
+            Cause::Boot { node, ref survivors } if is_down(node) => {
+                let disk = self.disks.get(node_index(node))?;
+                if disk.loses_confirmed(survivors) {
+                    Some(format!("S{node}'s disk lost confirmed writes"))
+                } else {
+                    None
+                }
             }
-            Cause::Boot { node, ref survivors } if !is_up(node) => {
-                let disk = self.disks.get(node_index(node));
-                disk.is_some_and(|disk| disk.loses_confirmed(survivors))
-                    .then(|| format!("S{node}'s disk lost confirmed writes"))
-            }
-            Cause::Disk { node, fault: DiskFault::Wiped } if !is_up(node) => Some(format!("S{node}'s disk was wiped")),
-            Cause::Disk { node, fault: DiskFault::Swapped { with } } if !is_up(node) && !is_up(with) => {
+            Cause::Disk { node, fault: DiskFault::Wiped } if is_down(node) => Some(format!("S{node}'s disk was wiped")),
+            Cause::Disk { node, fault: DiskFault::Swapped { with } } if is_down(node) && is_down(with) => {
                 Some(format!("S{node} and S{with} exchanged their disks"))
             }
-            Cause::Disk { node, fault: DiskFault::Restored { from } } if !is_up(node) => self.restores(node, from),
+            Cause::Disk { node, fault: DiskFault::Restored { from } } if is_down(node) => {
+                self.describe_restore(node, from)
+            }
             Cause::Disk { node, fault: DiskFault::Rot { file, offset, .. } } => {
-                self.rots(observed.at, node, file, offset)
+                self.describe_undetectable_rot(node, file, offset)
             }
             Cause::Decide { node, decision: Decision::Misdirected { .. }, .. } => {
                 Some(format!("S{node}'s disk wrote to a wrong place"))
             }
             _ => None,
-        };
-        let Some(what) = lost.map(|what| format!("{what} at {}", seconds(observed.at))) else { return };
-        if let Cause::Disk { node, fault: DiskFault::Wiped | DiskFault::Restored { .. } } = *cause
-            && !is_member(node)
-        {
-            // Raft allows a new disk for a node that is no member. `numbers` reports it only if a quorum later depends on that node.
-            self.numbers.replace(node, what, model);
-        } else if self.lost.is_none() {
-            let other = match *cause {
-                Cause::Disk {
-                    fault: DiskFault::Swapped { with: other } | DiskFault::Restored { from: other }, ..
-                } => Some(other),
+        }
+    }
+
+    /// Describes how the backup of `source` replaces the data of `node`, unless that changes nothing.
+    fn describe_restore(&self, node: NodeId, source: NodeId) -> Option<String> {
+        let source_disk = self.disks.get(node_index(source)).filter(|disk| disk.has_backup())?;
+        if node != source {
+            return Some(format!("S{node}'s disk was replaced by a backup of S{source}"));
+        }
+        let is_backup_current = source_disk.is_backed_up();
+        if is_backup_current { None } else { Some(format!("S{node}'s disk was restored from an older backup")) }
+    }
+
+    /// Describes the change of a byte, unless the node can detect it. It can if a later write proves that the byte was
+    /// durable. Otherwise the damage looks like a write that a crash has torn.
+    fn describe_undetectable_rot(&self, node: NodeId, file: u32, offset: u64) -> Option<String> {
+        let proven_lengths = self.disks.get(node_index(node))?.provable();
+        if proven_lengths.iter().any(|(proven_file, length)| *proven_file == file && offset < *length) {
+            return None;
+        }
+        Some(format!("S{node}'s disk changed a byte in a way that no node can detect"))
+    }
+
+    fn record_data_loss(&mut self, observed: &Observed<'_>, cause: &Cause, description: String, model: &Model) {
+        // Raft allows a new disk for a node that is no member. That matters only if a quorum later depends on the node.
+        if let Cause::Disk { node, fault: DiskFault::Wiped | DiskFault::Restored { .. } } = *cause {
+            let may_be_member = model.members().is_none_or(|members| members.has(node)) || model.is_joining(node);
+            if !may_be_member {
+                self.reused_numbers.record_new_disk(node, description, model);
+                return;
+            }
+        }
+
+        if self.first_data_loss.is_none() {
+            let second_node = match *cause {
+                Cause::Disk { fault: DiskFault::Swapped { with }, .. } => Some(with),
+                Cause::Disk { fault: DiskFault::Restored { from }, .. } => Some(from),
                 _ => None,
             };
-            let machines = observed.event.node().into_iter().chain(other).map(Endpoint::Node).collect();
-            self.lost = Some(BrokenAssumption { event: observed.number(), machines, what });
+            let machines = observed.event.node().into_iter().chain(second_node).map(Endpoint::Node).collect();
+            self.first_data_loss = Some(BrokenAssumption { event: observed.number(), machines, description });
         }
     }
 
-    /// A copy replaces the data of a disk. That breaks nothing if the disk has the same data.
-    fn restores(&self, node: NodeId, from: NodeId) -> Option<String> {
-        let disk = self.disks.get(node_index(from)).filter(|disk| disk.has_backup())?;
-        match node == from {
-            true if disk.is_backed_up() => None,
-            true => Some(format!("S{node}'s disk was restored from an older backup")),
-            false => Some(format!("S{node}'s disk was replaced by a backup of S{from}")),
-        }
-    }
-
-    /// A byte changes. A node can detect that only if a later write proves that the byte was durable.
-    fn rots(&mut self, at: Micros, node: NodeId, file: u32, offset: u64) -> Option<String> {
-        if self.damaged.iter().all(|(damaged, _)| *damaged != node) {
-            self.damaged.push((node, at));
-        }
-        let provable = self.disks.get(node_index(node))?.provable();
-        let is_detectable = provable.iter().any(|(of, bytes)| *of == file && offset < *bytes);
-        (!is_detectable).then(|| format!("S{node}'s disk changed a byte in a way that no node can detect"))
-    }
-
-    /// If a fault broke an assumption of a property before it was violated, the violation names that fault. `slow` says why no
-    /// leader can be elected, if messages take too long.
-    pub(super) fn add_caveat(&self, breach: &mut Breach, model: &Model, slow: Option<&String>) {
-        // The rules on steps compare a node with others, so they need the disks as Election Safety does.
+    /// Names a fault in a violation, if that fault has broken an assumption of the property. If messages take too long
+    /// for any election, `slow_network` describes that.
+    pub(super) fn add_caveat(&self, breach: &mut Breach, model: &Model, slow_network: Option<&String>) {
+        // The rules on single steps of a node compare it with others, so they need the disks as Election Safety does.
         let property = if crate::is_step_rule(&breach.property) { "election-safety" } else { &*breach.property };
-        let needs = |assumption: Assumption| assumption.properties.contains(&property);
-        let before = |fault: &Option<BrokenAssumption>, assumption| {
-            fault.clone().filter(|fault| fault.event <= breach.event && needs(assumption))
-        };
-        let faults = [(&self.lost, DISKS), (&self.numbers.broken, NUMBERS), (&self.altered, CLIENTS)];
-        let first =
-            faults.into_iter().filter_map(|(fault, needs)| before(fault, needs)).min_by_key(|fault| fault.event);
-        let (machines, what) = if let Some(fault) = first {
-            (fault.machines, fault.what)
-        } else if needs(MAJORITY)
-            && self.is_damaged(model)
-            && let Some(what) = self.majority()
+        let relies_on = |assumption: &Assumption| assumption.properties.contains(&property);
+
+        // A single event breaks these three. The earliest one counts, unless it follows the violation.
+        let faults = [
+            (DISKS, &self.first_data_loss),
+            (NUMBERS, &self.reused_numbers.broken),
+            (CLIENTS, &self.first_altered_message),
+        ];
+        let relevant =
+            faults.iter().filter(|(assumption, _)| relies_on(assumption)).filter_map(|(_, fault)| fault.as_ref());
+        let earliest = relevant.filter(|fault| fault.event <= breach.event).min_by_key(|fault| fault.event);
+
+        if let Some(fault) = earliest {
+            name_fault(breach, &fault.machines, fault.description.clone());
+        } else if relies_on(&MAJORITY) && self.has_damage_cost_quorum(model) {
+            let machines: Vec<Endpoint> = self.damaged_disks.iter().map(|(node, _)| Endpoint::Node(*node)).collect();
+            let damages = self.damaged_disks.iter().map(|(node, at)| format!("S{node}'s at {}", seconds(*at)));
+            name_fault(breach, &machines, format!("disks were damaged, {}", raftbox_event::names(damages)));
+        } else if relies_on(&TIMEOUTS)
+            && let Some(description) = slow_network
         {
-            (self.damaged.iter().map(|(node, _)| Endpoint::Node(*node)).collect(), what)
-        } else if needs(TIMEOUTS)
-            && let Some(what) = slow
-        {
-            (Vec::new(), what.clone())
-        } else {
-            return;
-        };
-        breach.add_machines(&machines);
-        breach.caveats.push(Caveat::Assumption(what));
+            name_fault(breach, &[], description.clone());
+        }
     }
 
-    /// Whether the undamaged disks are no quorum of the members.
-    fn is_damaged(&self, model: &Model) -> bool {
-        let is_whole = |node| self.damaged.iter().all(|(damaged, _)| *damaged != node);
-        model.members().is_some_and(|members| !members.is_quorum(is_whole))
+    fn has_damaged_disk(&self, node: NodeId) -> bool {
+        self.damaged_disks.iter().any(|(damaged, _)| *damaged == node)
     }
 
-    fn majority(&self) -> Option<String> {
-        let each = self.damaged.iter().map(|(node, at)| format!("S{node}'s at {}", seconds(*at)));
-        (!self.damaged.is_empty()).then(|| format!("disks were damaged, {}", raftbox_event::names(each)))
+    /// Whether disks are damaged, and the others are no quorum of the members.
+    fn has_damage_cost_quorum(&self, model: &Model) -> bool {
+        let Some(members) = model.members() else { return false };
+        !self.damaged_disks.is_empty() && !members.is_quorum(|node| !self.has_damaged_disk(node))
     }
 }

@@ -1,4 +1,10 @@
 //! Failures that do not fail their run, because a fault or the scenario explains them.
+//!
+//! For example, a correct server may exit when a sync fails. The checker that finds a failure also looks for such a
+//! reason, and passes it to [`Excuses::grant`]. If that excuses the failure, the checker reports no violation. The
+//! result of the run counts its excuses, and a scenario can switch them off.
+//!
+//! A *program* is an ordinary server or client. A *guest* is a Raft node that is written for raftbox.
 
 use raftbox_event::{EventNumber, NodeId};
 use std::fmt;
@@ -13,11 +19,13 @@ pub struct Excuse {
     /// The event that showed the failure.
     pub event: EventNumber,
     /// The kind of failure, and its explanation.
+    // RENAME: reason
     pub ground: Ground,
 }
 
 /// The reason for an excuse. Its text is a fixed phrase, by which a search counts the excuses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+// RENAME: ExcuseReason
 pub enum Ground {
     /// A program ended on purpose because of its disk.
     Exit(DiskTrouble),
@@ -30,6 +38,7 @@ pub enum Ground {
     /// A server chose an exit code other than 0 after SIGTERM.
     Signal,
     /// A server exited with code 0 while clients used the cluster, as a removed member does.
+    // RENAME: EarlyExit
     Retirement,
     /// A guest halted after a fault of its disk.
     DiskHalt,
@@ -39,7 +48,7 @@ pub enum Ground {
     Clocks,
 }
 
-/// A fault of a disk, as a program meets it.
+/// A fault of a disk, as a program encounters it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum DiskTrouble {
     /// A write of this process failed.
@@ -82,24 +91,25 @@ impl fmt::Display for DiskTrouble {
 /// The excuses of a run.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Excuses {
+    /// Whether the scenario counts every failure, also one with a reason.
     pub(crate) are_off: bool,
     pub(crate) granted: Vec<Excuse>,
 }
 
 impl Excuses {
-    /// Excuses a failure if it has a ground and excuses are on. Returns whether it did.
+    /// Excuses a failure if it has a reason and excuses are on. Returns whether it did.
     pub(crate) fn grant(
         &mut self,
         property: &'static str,
         node: NodeId,
         event: EventNumber,
-        ground: Option<Ground>,
+        reason: Option<Ground>,
     ) -> bool {
         if self.are_off {
             return false;
         }
-        let Some(ground) = ground else { return false };
-        self.granted.push(Excuse { property, node, event, ground });
+        let Some(reason) = reason else { return false };
+        self.granted.push(Excuse { property, node, event, ground: reason });
         true
     }
 }

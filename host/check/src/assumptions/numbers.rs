@@ -19,7 +19,7 @@ use raftbox_event::{Endpoint, NodeId};
 struct OldDisk {
     node: NodeId,
     /// The fault in words.
-    what: String,
+    description: String,
     hard: HardState,
     /// Its durable log.
     log: Id,
@@ -29,18 +29,18 @@ struct OldDisk {
 
 /// Follows the node IDs that are used again with another disk.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Numbers {
+pub(super) struct ReusedNumbers {
     old: Vec<OldDisk>,
     /// The votes for a candidate with an older log, each as its voter and its term.
     wrong_votes: Vec<(NodeId, u64)>,
     pub(super) broken: Option<BrokenAssumption>,
 }
 
-impl Numbers {
+impl ReusedNumbers {
     /// Records that a node which is no member loses its disk. `model` is the one before that.
-    pub(super) fn replace(&mut self, node: NodeId, what: String, model: &Model) {
+    pub(super) fn record_new_disk(&mut self, node: NodeId, description: String, model: &Model) {
         if let (Some(state), Some(removal)) = (model.find(node), model.members_entry()) {
-            self.old.push(OldDisk { node, what, hard: state.hard, log: durable_log(node, model), removal });
+            self.old.push(OldDisk { node, description, hard: state.hard, log: durable_log(node, model), removal });
         }
     }
 
@@ -118,9 +118,9 @@ impl Numbers {
         is_needed.then(|| BrokenAssumption {
             event: step.event,
             machines: Vec::from_iter([old.node].into_iter().chain(members.voters()).map(Endpoint::Node)),
-            what: format!(
+            description: format!(
                 "{}, and its number then gave a quorum to an outdated configuration (voters: {members})",
-                old.what
+                old.description
             ),
         })
     }
