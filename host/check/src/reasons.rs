@@ -1,12 +1,18 @@
 //! Finds the reason of a failure in the output of a Go or Rust program.
+//!
+//! A failed program can print thousands of lines, and raftbox reports one. The checker of exits and the runner of tests
+//! get it from [`crash`], [`failed_tests`] or [`last_line`]. All of them only read text.
+//!
+//! A *crash* is a panic, a fatal error of Go, or a message with which raftbox stops the program. A *defect* is a crash
+//! that no program chooses on purpose, such as a nil pointer. No fault excuses that.
 
 use raftbox_event::abridged;
 use raftbox_observe::host_line;
 
 /// The starts of the lines by which Go or the host ends a program.
-const CRASHES: [&str; 3] = ["panic: ", "fatal error: ", host_line::PREFIX];
+const CRASH_PREFIXES: [&str; 3] = ["panic: ", "fatal error: ", host_line::PREFIX];
 /// The starts of the messages with which the runtimes of Go and Rust report a defect.
-const DEFECTS: [&str; 22] = [
+const DEFECT_PREFIXES: [&str; 22] = [
     "runtime error: ",
     "assignment to entry in nil map",
     "interface conversion: ",
@@ -30,12 +36,12 @@ const DEFECTS: [&str; 22] = [
     "RefCell already",
     "internal error: entered unreachable",
 ];
-/// The number of those at the start that are panics of Go, from which a program can recover.
-const OF_RECOVERED: usize = 8;
+/// The first messages of [`DEFECT_PREFIXES`], up to this count, are panics from which a Go program can recover.
+const RECOVERABLE_DEFECT_COUNT: usize = 8;
 /// The most characters of a reason.
-const REASON_MAX: usize = 500;
+const REASON_CHARS_MAX: usize = 500;
 /// Go's own packages, by their first name. A failure is not in their frames.
-const LIBRARY: &str = "archive bufio bytes cmp compress container context crypto database encoding errors fmt hash html internal io iter \
+const GO_STANDARD_PACKAGES: &str = "archive bufio bytes cmp compress container context crypto database encoding errors fmt hash html internal io iter \
     log maps math mime net os panic path reflect regexp runtime slices sort strconv strings sync syscall testing text time unicode";
 /// The loggers of Go. The schedule of goroutines skips them, so a change of this list changes the run of a seed.
 const LOGGERS: [&str; 11] = [
@@ -52,98 +58,149 @@ const LOGGERS: [&str; 11] = [
     "k8s.io/klog",
 ];
 
+/// The name under which [`failed_tests`] lists a crash that belongs to no known test.
+pub(crate) const UNKNOWN_TEST: &str = "panic";
+/// Go indents the messages and the subtests of a test by this.
+const TEST_INDENT: &str = "    ";
+
 /// Whether a function of Go belongs to a logger.
 #[doc(hidden)]
 #[must_use]
 pub fn is_logger(function: &str) -> bool {
-    LOGGERS.iter().any(|logger| function.starts_with(logger))
+    starts_with_any(function, &LOGGERS)
+}
+
+fn starts_with_any(text: &str, prefixes: &[&str]) -> bool {
+    prefixes.iter().any(|prefix| text.starts_with(prefix))
 }
 
 /// Whether a line begins the report of a crash.
 #[must_use]
 pub fn begins_crash(line: &str) -> bool {
-    CRASHES.iter().any(|start| line.starts_with(start))
-        || line.starts_with("thread '") && line.contains(" panicked at ")
+    let is_rust_panic = line.starts_with("thread '") && line.contains(" panicked at ");
+    is_rust_panic || starts_with_any(line, &CRASH_PREFIXES)
 }
 
-/// Whether a line in the report of a crash names a defect, such as a nil pointer. No program ends in this way on purpose.
+/// Whether a line in the report of a crash names a defect.
 pub(crate) fn names_defect(line: &str) -> bool {
-    let message = CRASHES.iter().find_map(|start| line.strip_prefix(start)).unwrap_or(line);
-    DEFECTS.iter().any(|start| message.starts_with(start))
+    let message = CRASH_PREFIXES.iter().find_map(|start| line.strip_prefix(start)).unwrap_or(line);
+    starts_with_any(message, &DEFECT_PREFIXES)
 }
 
 /// Whether a line has the message of a defect of Go anywhere, because the program has recovered from it.
 pub(crate) fn mentions_defect(line: &str) -> bool {
     // The other messages also occur in ordinary sentences.
-    DEFECTS[..OF_RECOVERED].iter().any(|message| line.contains(message))
+    DEFECT_PREFIXES[..RECOVERABLE_DEFECT_COUNT].iter().any(|message| line.contains(message))
 }
 
 /// Returns the message of a panic that Go's HTTP server has recovered and logged, if it names a defect.
 pub(crate) fn recovered_defect(line: &str) -> Option<String> {
-    let (_, message) = line.split_once(": panic serving ")?.1.split_once(": ")?;
-    // A logger of JSON has the stack in the same line.
-    names_defect(message).then(|| short(message.split_once("\\n").map_or(message, |(first, _)| first)))
+    // For example: "http: panic serving 10.0.1.1:4000: runtime error: index out of range".
+    let (_, address_and_message) = line.split_once(": panic serving ")?;
+    let (_, message) = address_and_message.split_once(": ")?;
+    if !names_defect(message) {
+        return None;
+    }
+
+    // A logger of JSON has the stack in the same line, after an escaped line break.
+    Some(shorten(before(message, "\\n")))
 }
 
-fn short(text: &str) -> String {
-    abridged(text.trim(), REASON_MAX)
+fn shorten(text: &str) -> String {
+    abridged(text.trim(), REASON_CHARS_MAX)
 }
 
-/// Returns the place and the message of the first panic of a Rust program.
+/// Returns the text before the first `separator`, or all of it.
+fn before<'a>(text: &'a str, separator: &str) -> &'a str {
+    text.split_once(separator).map_or(text, |(start, _)| start)
+}
+
+/// Returns the location and the message of the first panic of a Rust program.
 #[must_use]
 pub fn rust_panic(output: &str) -> Option<String> {
-    let mut lines = output.lines().skip_while(|line| !line.contains(" panicked at "));
-    let (_, place) = lines.next()?.split_once(" panicked at ")?;
-    Some(short(&format!("{place} {}", lines.next().unwrap_or_default())))
+    let mut lines = output.lines();
+    let (_, location) = lines.find_map(|line| line.split_once(" panicked at "))?;
+    let message = lines.next().unwrap_or_default();
+    Some(shorten(&format!("{location} {message}")))
 }
 
-/// Returns the reason why a program crashed, with its place in the program's own code.
+/// Returns the reason why a program crashed, with its location in the program's own code.
+///
+/// This report of Go gives "panic: no quorum; at cut.go:41". Each frame has two lines.
+///
+/// ```text
+/// panic: no quorum [recovered]
+///
+/// goroutine 1 [running]:
+/// panic({0x1})                      skipped: Go itself
+///     runtime/panic.go:8 +0x1
+/// kv.(*logger).Panicf(...)          skipped: it panics for its caller
+///     kv/log.go:3
+/// kv/log.(*Log).Cut(0x1)
+///     kv/log/cut.go:41 +0x2f
+/// ```
 #[must_use]
+// RENAME: crash_reason
 pub fn crash(output: &str) -> Option<String> {
-    let mut lines = output.lines().skip_while(|line| !CRASHES.iter().any(|start| line.starts_with(start)));
     if let Some(panic) = rust_panic(output) {
-        let limit = if panic.contains("capacity overflow") { " (in raftbox, `usize` has 32 bits)" } else { "" };
-        return Some(format!("panicked at {panic}{limit}"));
+        let hint = if panic.contains("capacity overflow") { " (in raftbox, `usize` has 32 bits)" } else { "" };
+        return Some(format!("panicked at {panic}{hint}"));
     }
-    let line = lines.next()?;
-    let line = short(line.split(" [recovered").next().unwrap_or(line));
-    let stack = lines.skip_while(|line| !line.starts_with("goroutine ")).skip(1).take_while(|line| !line.is_empty());
-    let stack: Vec<&str> = stack.collect();
+
+    let mut lines = output.lines();
+    let first_line = lines.find(|line| starts_with_any(line, &CRASH_PREFIXES))?;
+    let message = shorten(before(first_line, " [recovered"));
+
+    // The first stack is that of the goroutine that has crashed.
+    let after_heading = lines.skip_while(|line| !line.starts_with("goroutine ")).skip(1);
+    let stack: Vec<&str> = after_heading.take_while(|line| !line.is_empty()).collect();
+
     // The message is that of the first panic. The frames above it are deferred functions, which can panic again.
-    let first = stack.iter().rposition(|line| line.starts_with("panic(")).unwrap_or(0);
-    let place = |frames: &[&str]| frames.windows(2).find_map(|frame| own_place(frame[0], frame[1]).map(str::to_owned));
-    Some(match place(&stack[first..]).or_else(|| place(&stack)) {
-        Some(place) => format!("{line}; at {place}"),
-        None => line,
-    })
+    let first_panic = stack.iter().rposition(|line| line.starts_with("panic(")).unwrap_or(0);
+    match first_user_location(&stack[first_panic..]).or_else(|| first_user_location(&stack)) {
+        Some(location) => Some(format!("{message}; at {location}")),
+        None => Some(message),
+    }
+}
+
+fn first_user_location<'a>(stack: &[&'a str]) -> Option<&'a str> {
+    stack.array_windows().find_map(|[function_line, path_line]| user_location(function_line, path_line))
 }
 
 /// Returns the file and the line of a frame of Go, unless it belongs to Go itself or to a logger.
-fn own_place<'a>(function: &str, place: &'a str) -> Option<&'a str> {
-    let place = place.strip_prefix('\t')?.split(" +0x").next()?.rsplit('/').next()?;
-    let function = function.trim_start_matches("created by ");
-    let first = function.split(['/', '.', '(']).next()?;
-    let name = function.rsplit_once('(').map_or(function, |(name, _)| name).rsplit('.').next()?;
-    let is_foreign = LIBRARY.split_whitespace().any(|package| package == first)
+fn user_location<'a>(function_line: &str, path_line: &'a str) -> Option<&'a str> {
+    let path = before(path_line.strip_prefix('\t')?, " +0x");
+    let location = path.rsplit('/').next()?;
+
+    // `kv/log.(*Log).Cut(0x1)` has the root package `kv` and the name `Cut`.
+    let function = function_line.trim_start_matches("created by ");
+    let root_package = function.split(['/', '.', '(']).next()?;
+    let without_arguments = function.rsplit_once('(').map_or(function, |(start, _)| start);
+    let name = without_arguments.rsplit('.').next()?;
+
+    let is_skipped = GO_STANDARD_PACKAGES.split_whitespace().any(|package| package == root_package)
         || is_logger(function)
         || name.starts_with("Panic")
-        || place.starts_with("_testmain.go");
-    (!is_foreign).then_some(place)
+        || location.starts_with("_testmain.go");
+    if is_skipped { None } else { Some(location) }
 }
 
 /// Returns the last line with any text, without the date and time that Go's package `log` puts before it.
 #[must_use]
 pub fn last_line(output: &str) -> Option<String> {
-    let mut line = output.lines().rfind(|line| !line.trim().is_empty())?;
-    for separator in ['/', ':'] {
-        let is_stamp =
-            |word: &str| word.contains(separator) && word.chars().all(|c| c.is_ascii_digit() || "/:.".contains(c));
-        line = line.split_once(' ').filter(|(word, _)| is_stamp(word)).map_or(line, |(_, rest)| rest);
-    }
-    Some(short(line))
+    let line = output.lines().rfind(|line| !line.trim().is_empty())?;
+    let without_date = strip_stamp(line, '/');
+    Some(shorten(strip_stamp(without_date, ':')))
 }
 
-/// Says whether a line of a source file only logs. Returns `None` if the file is not known.
+/// Removes the first word if it is a date or a time with this separator, such as `2000/01/01` or `00:00:00.5`.
+fn strip_stamp(line: &str, separator: char) -> &str {
+    let Some((word, rest)) = line.split_once(' ') else { return line };
+    let is_stamp = word.contains(separator) && word.chars().all(|c| c.is_ascii_digit() || "/:.".contains(c));
+    if is_stamp { rest } else { line }
+}
+
+/// Says whether a line of a source file only logs, as `t.Log` does. Returns `None` if the file is not known.
 pub type IsLog<'a> = &'a dyn Fn(&str, usize) -> Option<bool>;
 
 /// Whether the output of a Go program reports a failed test.
@@ -151,99 +208,148 @@ pub(crate) fn has_failed_test(output: &str) -> bool {
     output.lines().any(|line| line.starts_with("--- FAIL: "))
 }
 
-/// Returns the failed tests in the output of a Go test, in order, each with its error. Subtests belong to their test.
+/// Returns the name and the error of each failed test in the output of Go, in order. Subtests belong to their test.
 #[must_use]
 pub fn failed_tests(output: &str, is_log: IsLog<'_>) -> Vec<(String, String)> {
     let lines: Vec<&str> = output.lines().collect();
-    let (mut failed, crash) = (Vec::new(), crash(output));
-    let mut from = 0;
-    for (number, line) in lines.iter().enumerate() {
+    let any_crash = crash(output);
+
+    let mut failed = Vec::new();
+    let mut previous_test_end = 0;
+    for (index, line) in lines.iter().enumerate() {
         if line.starts_with("--- PASS: ") {
-            from = number + 1;
+            previous_test_end = index + 1;
         }
-        let Some(rest) = line.strip_prefix("--- FAIL: ") else { continue };
-        let test = rest.split(' ').next().unwrap_or(rest);
-        let end = number + 1 + lines[number + 1..].iter().take_while(|line| line.starts_with("    ")).count();
-        // With -v the messages come before this line.
-        let start = lines[..number].iter().rposition(|line| line.strip_prefix("=== RUN   ") == Some(test));
-        let own = &lines[start.unwrap_or(from)..end];
-        let has_panicked = lines.get(end).is_some_and(|line| begins_crash(line));
-        // A crash that does not follow this failure can be that of another test, so the test's own error comes first.
-        let message = match wrong_output(&lines[end..]) {
-            Some(difference) => Some(difference),
-            None if has_panicked && crash.is_some() => crash.clone(),
-            None => error(own, is_log).or_else(|| crash.clone()),
+        let Some(name_and_duration) = line.strip_prefix("--- FAIL: ") else { continue };
+        let test = before(name_and_duration, " ");
+
+        // The messages of the test follow this line, indented. With -v they come before it, after its `RUN`.
+        let run_line = lines[..index].iter().rposition(|line| line.strip_prefix("=== RUN   ") == Some(test));
+        let start = run_line.unwrap_or(previous_test_end);
+        let indented_count = lines[index + 1..].iter().take_while(|line| line.starts_with(TEST_INDENT)).count();
+        let end = index + 1 + indented_count;
+
+        let crash_follows = lines.get(end).is_some_and(|line| begins_crash(line));
+        let message = if let Some(difference) = describe_wrong_example(&lines[end..]) {
+            Some(difference)
+        } else if crash_follows && any_crash.is_some() {
+            any_crash.clone()
+        } else {
+            // A crash elsewhere can be that of another test, so the test's own error comes first.
+            find_test_error(&lines[start..end], is_log).or_else(|| any_crash.clone())
         };
         failed.push((test.to_owned(), message.unwrap_or_else(|| "it failed".into())));
-        from = end;
+        previous_test_end = end;
     }
-    // After a timeout Go lists the tests that still run.
-    let running = lines.iter().skip_while(|line| line.trim() != "running tests:").nth(1);
-    let running = running.and_then(|line| line.trim().split([' ', '/']).next());
-    let test = running.or_else(|| lines.iter().find_map(|line| test_in(line))).unwrap_or("panic");
-    let is_new = |crash: &String| {
-        failed.is_empty() || !crash.starts_with(host_line::PREFIX) && failed.iter().all(|(_, message)| message != crash)
-    };
-    let crash = crash.filter(is_new);
-    failed.extend(crash.map(|crash| (test.to_owned(), crash)));
+
+    // A crash can end a test without a `FAIL`. A stop by raftbox is listed only if nothing else has failed.
+    if let Some(reason) = any_crash {
+        let is_from_host = reason.starts_with(host_line::PREFIX);
+        let is_listed = failed.iter().any(|(_, message)| *message == reason);
+        if failed.is_empty() || (!is_from_host && !is_listed) {
+            let test = find_crashed_test(&lines).unwrap_or(UNKNOWN_TEST);
+            failed.push((test.to_owned(), reason));
+        }
+    }
     failed
 }
 
-/// Describes the output of an example, which Go prints after its result.
-fn wrong_output(lines: &[&str]) -> Option<String> {
+/// Returns the test that ran at a crash. After a timeout, Go lists those. Otherwise a stack can name one.
+fn find_crashed_test<'a>(lines: &[&'a str]) -> Option<&'a str> {
+    let first_running = lines.iter().skip_while(|line| line.trim() != "running tests:").nth(1);
+    match first_running {
+        // For example: "TestC/subtest (10m0s)".
+        Some(line) => line.trim().split([' ', '/']).next(),
+        None => lines.iter().find_map(|line| test_in(line)),
+    }
+}
+
+/// Describes the wrong output of an `Example` function, if the lines begin with Go's `got:` and `want:`.
+fn describe_wrong_example(lines: &[&str]) -> Option<String> {
     let rest = lines.strip_prefix(&["got:"])?;
-    let (got, rest) = rest.split_at(rest.iter().position(|line| ["want:", "want (unordered):"].contains(line))?);
-    let is_wanted = |line: &&&str| !["FAIL", "--- ", "=== "].iter().any(|start| line.starts_with(start));
-    let want = Vec::from_iter(rest[1..].iter().take_while(is_wanted).copied());
-    Some(short(&format!("it printed {:?}, and expects {:?}", got.join("\n").trim(), want.join("\n").trim())))
+    let want_heading = rest.iter().position(|line| ["want:", "want (unordered):"].contains(line))?;
+    let got = rest[..want_heading].join("\n");
+
+    // The expected output ends at the next line of the test runner.
+    let after_heading = rest[want_heading + 1..].iter().copied();
+    let want_lines: Vec<&str> =
+        after_heading.take_while(|line| !starts_with_any(line, &["FAIL", "--- ", "=== "])).collect();
+    let want = want_lines.join("\n");
+    Some(shorten(&format!("it printed {:?}, and expects {:?}", got.trim(), want.trim())))
 }
 
 /// Returns the error and the user's message in the table that an assertion of testify prints, without the diff.
-fn of_testify(lines: &[&str]) -> String {
-    let (mut words, mut is_wanted) = (Vec::new(), false);
-    for (label, text) in lines.iter().map_while(|line| line.split_once('\t')?.1.split_once('\t')) {
-        match (label.trim(), text.trim()) {
-            ("Error:" | "Messages:", _) => is_wanted = true,
-            ("", text) if text != "Diff:" => {}
-            _ => is_wanted = false,
+fn testify_message(lines: &[&str]) -> String {
+    let mut words = Vec::new();
+    let mut is_in_wanted_row = false;
+    for line in lines {
+        // Tabs separate the indent, the label and the text.
+        let Some((_, row)) = line.split_once('\t') else { break };
+        let Some((label, text)) = row.split_once('\t') else { break };
+        match label.trim() {
+            "Error:" | "Messages:" => is_in_wanted_row = true,
+            // A line without a label continues its row.
+            "" if text.trim() != "Diff:" => {}
+            _ => is_in_wanted_row = false,
         }
-        if is_wanted {
+        if is_in_wanted_row {
             words.extend(text.split_whitespace());
         }
     }
     words.join(" ")
 }
 
-/// Returns the error among the lines of a test. Go prints errors and log lines alike, so without the sources it is the last message.
-/// A test without an error may have printed its reason.
-fn error(lines: &[&str], is_log: IsLog<'_>) -> Option<String> {
-    let message = |place: usize| {
-        let line = lines[place].strip_prefix("    ")?.trim();
-        let (file, rest) = line.split_once(':').filter(|(file, _)| file.ends_with(".go"))?;
-        let (number, text) = rest.split_once(':')?;
-        let more = if text.is_empty() { of_testify(&lines[place + 1..]) } else { String::new() };
-        Some((is_log(file, number.parse().ok()?), short(&format!("{line} {more}"))))
-    };
-    // The trace of testify names a file too.
-    let messages: Vec<_> = (0..lines.len()).filter(|place| !lines[*place].contains('\t')).filter_map(message).collect();
-    // The first message of a call such as `t.Error` is certain. A test often ends after its error, so else the last message that is not
-    // from `t.Log` is the best guess.
-    let certain = messages.iter().find(|(is_log, _)| *is_log == Some(false));
-    if let Some((_, text)) = certain.or_else(|| messages.iter().rfind(|(is_log, _)| is_log.is_none())) {
-        return Some(text.clone());
+/// A message of a Go test, such as `a_test.go:12: wrong leader`.
+struct TestMessage {
+    text: String,
+    /// The answer of [`IsLog`] for its source line.
+    is_log: Option<bool>,
+}
+
+/// Parses the message that begins in the first of these lines.
+fn parse_test_message(lines: &[&str], is_log: IsLog<'_>) -> Option<TestMessage> {
+    let (line, later_lines) = lines.split_first()?;
+    // The trace in testify's table names a file too.
+    if line.contains('\t') {
+        return None;
     }
+
+    let line = line.strip_prefix(TEST_INDENT)?.trim();
+    let (file, rest) = line.split_once(':').filter(|(file, _)| file.ends_with(".go"))?;
+    let (line_number, text) = rest.split_once(':')?;
+    let details = if text.is_empty() { testify_message(later_lines) } else { String::new() };
+    Some(TestMessage { is_log: is_log(file, line_number.parse().ok()?), text: shorten(&format!("{line} {details}")) })
+}
+
+/// Returns the error among the lines of a test. Go prints errors and log lines alike, so this can be a guess.
+fn find_test_error(lines: &[&str], is_log: IsLog<'_>) -> Option<String> {
+    let messages: Vec<TestMessage> =
+        (0..lines.len()).filter_map(|index| parse_test_message(&lines[index..], is_log)).collect();
+
+    // The first message of a call such as `t.Error` is certain.
+    if let Some(error) = messages.iter().find(|message| message.is_log == Some(false)) {
+        return Some(error.text.clone());
+    }
+    // A test often ends after its error, so the last message from an unknown file is the best guess.
+    if let Some(guess) = messages.iter().rfind(|message| message.is_log.is_none()) {
+        return Some(guess.text.clone());
+    }
+
     // A test that only calls `t.Fail` may have printed its reason, or logged it.
-    let is_printed = |line: &&&str| !["    ", "--- ", "=== "].iter().any(|start| line.starts_with(start));
-    let printed = lines.iter().rev().filter(is_printed).find_map(|line| last_line(line));
-    printed.or_else(|| messages.last().map(|(_, text)| text.clone()))
+    let printed_lines = lines.iter().filter(|line| !starts_with_any(line, &[TEST_INDENT, "--- ", "=== "]));
+    let last_printed = printed_lines.rev().find_map(|line| last_line(line));
+    last_printed.or_else(|| messages.last().map(|message| message.text.clone()))
 }
 
 /// Returns the test in a line of a stack, such as `TestA` in `example.com/a.TestA.func1()`.
 #[must_use]
 pub fn test_in(line: &str) -> Option<&str> {
-    let name = &line[line.find(".Test")? + 1..];
-    let end = name.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(name.len());
-    (line.ends_with(')') && !line.starts_with("testing") && &name[..end] != "TestMain").then(|| &name[..end])
+    let from_name = &line[line.find(".Test")? + 1..];
+    let name = from_name.split(|letter: char| !letter.is_alphanumeric() && letter != '_').next()?;
+
+    // `TestMain` and Go's own `testing/synctest.Test` only look like tests.
+    let is_test = line.ends_with(')') && !line.starts_with("testing") && name != "TestMain";
+    if is_test { Some(name) } else { None }
 }
 
 #[cfg(test)]
