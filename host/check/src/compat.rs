@@ -4,10 +4,10 @@
 //!
 //! | file | contents |
 //! |---|---|
+//! | `programs` | `Failure`, `Judged`, and the methods of `Programs` that return them or a `Verdict` |
 //! | `verdict` | `Verdict`, and its conversions from and to a `Ruling` |
 //! | `violation` | `Violation`, which the checkers keep beside each `Breach` |
-//!
-//! The released methods of `Programs` read its private fields, so they are in `programs/compat.rs`.
 
+pub(crate) mod programs;
 pub(crate) mod verdict;
 pub(crate) mod violation;

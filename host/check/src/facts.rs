@@ -1,6 +1,12 @@
 //! Judges the [facts](raftbox_observe::facts) of the Raft nodes inside programs.
 //!
-//! The judge runs at the end. Only then are the machine of each ID, the groups, and the departure of each queued reply known.
+//! A *fact* is a line with `@raft` in which a node reports one step, such as a vote or an appended entry. A server
+//! prints it, or a *tap*, which raftbox adds to a Raft library. The checkers of a cluster and the runner of tests
+//! collect these lines in [`RaftFacts`]. Its judge applies the same rules of Raft as to raftbox's own nodes. The result
+//! for a rule is a *ruling*.
+//!
+//! The judge runs at the end. Only then are the machine of each ID, the groups, and the departure of each queued reply
+//! known.
 //!
 //! | file | contents |
 //! |---|---|
@@ -35,19 +41,43 @@ pub(crate) use leaders::QuietTime;
 use machines::Machines;
 use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::{EventRef, Observed, facts};
+use std::ops::Range;
 
 /// Each fact is readable. Otherwise the run has no result; this property never fails it.
 ///
 /// - Servers need: printed facts
 pub(crate) const NAME: &str = "raft-facts";
 
-/// A fact as text.
+/// The most bytes of an unreadable fact in a message.
+const QUOTE_BYTES_MAX: usize = 120;
+/// The machine on which all nodes of a test run.
+const TEST_MACHINE: NodeId = 1;
+
+/// A fact that is not parsed yet.
 #[derive(Clone, Debug)]
 struct FactLine {
     moment: EventRef,
     machine: NodeId,
+    /// Identifies the process on that machine: the number of boots so far.
     boot: usize,
+    /// The text after `@raft`.
     text: Box<str>,
+}
+
+/// A fact that is malformed, or comes before the `start` of its node.
+struct UnreadableFact<'a> {
+    line: &'a FactLine,
+    reason: String,
+}
+
+impl UnreadableFact<'_> {
+    fn ruling(&self) -> Ruling {
+        let FactLine { machine, text, .. } = self.line;
+        let quote = printable(&text[..text.floor_char_boundary(QUOTE_BYTES_MAX)]);
+        let reason = printable(&self.reason);
+        let message = format!("S{machine} prints an unreadable fact, because {reason}: @raft {quote}");
+        Ruling::new(NAME, Status::Unknown(message))
+    }
 }
 
 /// The servers of a cluster, by its file.
@@ -66,6 +96,7 @@ pub struct Servers {
 pub struct RaftFacts {
     /// `None` in a test, whose nodes all share one machine.
     servers: Option<Servers>,
+    /// The boots, syncs and packets, which no fact reports.
     machines: Machines,
     lines: Vec<FactLine>,
 }
@@ -76,79 +107,88 @@ pub struct JudgedFacts {
     /// The ruling on each rule that was on.
     pub rulings: Vec<Ruling>,
     /// The rules that were off, each with the thing that switches it on.
+    // RENAME: disabled_rules
     pub off: Vec<(&'static str, String)>,
     /// The length of the longest log from before the run. No rule has judged an index up to there.
     pub old_entries: u64,
-    /// The rulings on the leaders of the groups in quiet times.
-    pub(crate) leaders: Vec<Ruling>,
+    /// Whether each group had a leader in each quiet time.
+    pub(crate) leader_rulings: Vec<Ruling>,
 }
 
 impl RaftFacts {
     /// Creates the facts of a cluster, before its first event.
     #[must_use]
-    pub fn of_cluster(servers: Servers) -> Self {
+    pub fn for_cluster(servers: Servers) -> Self {
         Self { servers: Some(servers), ..Self::default() }
     }
 
     /// Processes the next event of a cluster.
     pub fn observe(&mut self, observed: &Observed<'_>) {
-        match facts::text(observed.event) {
-            Some((machine @ ..=SERVERS_MAX, text)) => {
-                let boot = self.machines.of(machine).boots();
-                self.lines.push(FactLine { moment: observed.moment(), machine, boot, text: text.into() });
-            }
-            _ => self.machines.observe(observed, !self.lines.is_empty()),
+        if let Some((machine @ ..=SERVERS_MAX, text)) = facts::text(observed.event) {
+            let boot = self.machines.history(machine).boot_count();
+            self.lines.push(FactLine { moment: observed.moment(), machine, boot, text: text.into() });
+        } else {
+            let has_facts = !self.lines.is_empty();
+            self.machines.observe(observed, has_facts);
         }
     }
 
     /// Adds the next fact of a test. Each of its processes counts as a boot.
+    // RENAME: add_test_fact
     pub fn add(&mut self, at: u64, process: u32, text: &str) {
-        // Facts get even event numbers, so that the departure of a reply fits between two of them.
+        // A test has no events. Its facts get the numbers 2, 4, 6 and so on, so that the departure of a reply fits
+        // between two of them.
         let moment = EventRef { event: 2 * self.lines.len() as u64 + 2, at };
-        self.lines.push(FactLine { moment, machine: 1, boot: process as usize, text: text.into() });
+        self.lines.push(FactLine { moment, machine: TEST_MACHINE, boot: process as usize, text: text.into() });
     }
 
     /// Judges the facts so far.
     #[must_use]
     pub fn judge(&self) -> JudgedFacts {
-        self.judge_with(&[])
+        self.judge_with_quiet_times(&[])
     }
 
-    /// Does the same, and demands leaders in some times.
-    pub(crate) fn judge_with(&self, quiet_times: &[QuietTime]) -> JudgedFacts {
-        let mut judged = JudgedFacts::default();
-        match groups::split(self) {
-            Ok(groups) => {
-                for group in &groups {
-                    rulings::add(&mut judged, self, group);
-                    if group.alone.is_none() {
-                        judged
-                            .leaders
-                            .extend(quiet_times.iter().filter_map(|quiet| leaders::judge(self, group, quiet)));
-                    }
+    /// Judges the facts so far, and demands a leader in each *quiet time*: one in which enough servers work and are
+    /// connected.
+    pub(crate) fn judge_with_quiet_times(&self, quiet_times: &[QuietTime]) -> JudgedFacts {
+        let groups = match groups::split(self) {
+            Ok(groups) => groups,
+            Err(unreadable) => return JudgedFacts { rulings: vec![unreadable.ruling()], ..JudgedFacts::default() },
+        };
+
+        let mut result = JudgedFacts::default();
+        for group in &groups {
+            rulings::judge_group(&mut result, self, group);
+            if group.is_judged_together() {
+                for quiet_time in quiet_times {
+                    result.leader_rulings.extend(leaders::judge(self, group, quiet_time));
                 }
             }
-            Err((FactLine { machine, text, .. }, why)) => {
-                let text = printable(&text[..text.floor_char_boundary(120)]);
-                let why = format!("S{machine} prints an unreadable fact, because {}: @raft {text}", printable(&why));
-                judged.rulings.push(Ruling::new(NAME, Status::Unknown(why)));
-            }
         }
-        judged
+        result
     }
 
-    /// Whether a machine may lose what it has saved: its syncs are not judged, or one of these events has damaged its disk.
-    fn may_forget(&self, machine: NodeId, events: std::ops::Range<EventNumber>) -> bool {
-        self.without_durability(machine).is_some() || self.machines.of(machine).is_damaged(events)
+    /// Whether the facts come from a cluster, and not from a test.
+    fn is_cluster(&self) -> bool {
+        self.servers.is_some()
     }
 
-    /// Returns `None` if the syncs of a machine are judged. Otherwise it names the thing that the user must add for that.
-    fn without_durability(&self, machine: NodeId) -> Option<String> {
-        match &self.servers {
-            None => Some("a cluster file: the nodes of a test have no disks of their own".into()),
-            Some(servers) if servers.unsynced.contains(&machine) => Some("`syncs = true`".into()),
-            Some(_) if self.machines.of(machine).writes_files => None,
-            Some(_) => Some("a store on disk: a server has written no file".into()),
+    /// Whether a machine may lose what it has saved: its syncs are not judged, or one of `events` has damaged its disk.
+    fn may_forget(&self, machine: NodeId, events: Range<EventNumber>) -> bool {
+        self.needed_to_judge_syncs(machine).is_some() || self.machines.history(machine).is_damaged(events)
+    }
+
+    /// Returns `None` if the syncs of a machine are judged. Otherwise it names what the user must add for that.
+    fn needed_to_judge_syncs(&self, machine: NodeId) -> Option<&'static str> {
+        let Some(servers) = &self.servers else {
+            return Some("a cluster file: the nodes of a test have no disks of their own");
+        };
+        if servers.unsynced.contains(&machine) {
+            Some("`syncs = true`")
+        } else if self.machines.history(machine).writes_files {
+            None
+        } else {
+            Some("a store on disk: a server has written no file")
         }
     }
 }

@@ -5,6 +5,9 @@
 //! histories from other tools. A history leaves out operations that certainly had no effect. An operation without an
 //! answer may take effect at any time after its request, or never.
 //!
+//! Only the order of requests and answers matters. So a *time* in a history is a position in its source, such as the
+//! number of an event or a line. A *process* is a client that has one operation at a time.
+//!
 //! | file | concept |
 //! |---|---|
 //! | `recorder` | the history of a run |
@@ -66,7 +69,7 @@ pub struct Operation {
     pub key: Vec<u8>,
     /// The request.
     pub call: Call,
-    /// The time of the request: a place in the recording (an event, a line). All places in a history differ.
+    /// The time of the request: a position in the recording (an event, a line). All times in a history differ.
     pub asked: u64,
     /// The time of the answer, and the answer; `None` if there is none.
     pub answered: Option<(u64, Answer)>,
@@ -108,29 +111,32 @@ pub enum Answer {
 #[doc(hidden)]
 pub const REGISTER: &[u8] = b"register";
 
-/// The longest value that messages show in full.
-const SHOWN: usize = 40;
+/// The most characters of a value that messages show in full.
+const VALUE_CHARS_MAX: usize = 40;
 
+/// Decodes a value as UTF-8, and escapes it as in a Rust literal.
 fn escaped(bytes: &[u8]) -> Vec<char> {
     String::from_utf8_lossy(bytes).chars().flat_map(char::escape_debug).collect()
 }
 
-/// A value as text. Long values are cut in the middle.
+/// Formats a value for a message, in quotation marks. Long values are cut in the middle.
 #[must_use]
 pub fn shown(bytes: &[u8]) -> String {
     let text = String::from_iter(escaped(bytes));
-    match text.chars().count() {
-        0..=SHOWN => format!("\"{text}\""),
-        count => {
-            let end: String = text.chars().skip(count - SHOWN / 2).collect();
-            let start: String = text.chars().take(SHOWN / 2 - 1).collect();
-            format!("\"{start}…{end}\"")
-        }
+    let char_count = text.chars().count();
+    if char_count <= VALUE_CHARS_MAX {
+        return format!("\"{text}\"");
     }
+
+    // The ellipsis takes one character of the first half.
+    let half = VALUE_CHARS_MAX / 2;
+    let start: String = text.chars().take(half - 1).collect();
+    let end: String = text.chars().skip(char_count - half).collect();
+    format!("\"{start}…{end}\"")
 }
 
-/// A value as text, or "nothing".
-fn held(value: Option<&[u8]>) -> String {
+/// Formats the value of a key that can be absent.
+fn value_or_nothing(value: Option<&[u8]>) -> String {
     value.map_or_else(|| "nothing".into(), shown)
 }
 
@@ -140,8 +146,8 @@ impl fmt::Display for Call {
             Self::Get => f.write_str("get"),
             Self::Put(value) => write!(f, "put {}", shown(value)),
             Self::Delete => f.write_str("delete"),
-            Self::CompareAndSet(expect, new) => {
-                write!(f, "compare-and-set {} to {}", held(expect.as_deref()), shown(new))
+            Self::CompareAndSet(expected, new) => {
+                write!(f, "compare-and-set {} to {}", value_or_nothing(expected.as_deref()), shown(new))
             }
             Self::Append(value) => write!(f, "append {}", shown(value)),
             Self::Increment(by) => write!(f, "increment by {by}"),
@@ -153,7 +159,7 @@ impl fmt::Display for Answer {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Done => f.write_str("done"),
-            Self::Value(value) => f.write_str(&held(value.as_deref())),
+            Self::Value(value) => f.write_str(&value_or_nothing(value.as_deref())),
             Self::Swapped(true) => f.write_str("swapped"),
             Self::Swapped(false) => f.write_str("not swapped"),
             Self::Length(length) => write!(f, "length {length}"),
@@ -163,27 +169,34 @@ impl fmt::Display for Answer {
 }
 
 impl fmt::Display for Operation {
-    /// `P3 get "r0" → "x"`.
+    /// Writes, for example, `get of "r0" → "x"`.
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (call, answer) = self.words();
         write!(f, "{call} of {} → {}", shown(&self.key), answer.as_deref().unwrap_or("no answer"))
     }
 }
 
-/// The keys of operations, sorted, each with the places of its operations.
+/// Groups operations by key. Returns the keys in sorted order, each with the indexes of its operations.
 #[must_use]
 pub fn by_key(operations: &[Operation]) -> Vec<(&[u8], Vec<usize>)> {
-    let (mut numbers, mut groups) = (HashTable::<usize>::new(), Vec::<(&[u8], Vec<usize>)>::new());
-    for (place, operation) in operations.iter().enumerate() {
+    let mut keys: Vec<&[u8]> = Vec::new();
+    let mut indexes_by_key: Vec<Vec<usize>> = Vec::new();
+    // Finds the position of a key in these two lists.
+    let mut key_numbers: HashTable<usize> = HashTable::new();
+
+    for (index, operation) in operations.iter().enumerate() {
         let key = operation.key.as_slice();
         let hash = xxh3_64(key);
-        if let Some(number) = numbers.find(hash, |number| groups[*number].0 == key) {
-            groups[*number].1.push(place);
+        if let Some(&number) = key_numbers.find(hash, |number| keys[*number] == key) {
+            indexes_by_key[number].push(index);
         } else {
-            numbers.insert_unique(hash, groups.len(), |number| xxh3_64(groups[*number].0));
-            groups.push((key, vec![place]));
+            key_numbers.insert_unique(hash, keys.len(), |number| xxh3_64(keys[*number]));
+            keys.push(key);
+            indexes_by_key.push(vec![index]);
         }
     }
+
+    let mut groups: Vec<_> = keys.into_iter().zip(indexes_by_key).collect();
     groups.shared_sort();
     groups
 }

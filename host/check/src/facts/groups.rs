@@ -1,209 +1,344 @@
 //! Sorts the facts into Raft groups, and numbers their nodes.
 //!
-//! A fact can name its group. Otherwise the cluster file does, unless a process has several nodes. Then the nodes that name each other are one
-//! group. If two nodes with the same ID can be different ones, raftbox does not guess: it judges each node of that group alone.
+//! A *fact* is a printed line that reports one step of a Raft node. [`split`] parses these lines for `RaftFacts`, and
+//! assigns each to a *life*: the time of a node from its fact `start` until it stops. Facts name a node by an ID, which
+//! is any word, but the judge needs numbers.
+//!
+//! A fact can name its group. Otherwise the cluster file does, unless a process has several nodes. Then the nodes that
+//! name each other are one group:
+//!
+//! ```text
+//! machine 1 starts a and x      a has the voters a,b      first group:  a is number 1, b is number 2
+//! machine 2 starts b and y      y votes for x             second group: x is number 1, y is number 2
+//! ```
+//!
+//! If two nodes with the same ID can be different ones (*twins*), raftbox does not guess: it judges each life of that
+//! group alone. It does the same after an *override*, in which a user replaces the state of a node.
 
 use super::step::{FactStep, Life, lives};
-use super::{FactLine, RaftFacts, past, replies, twins};
+use super::{FactLine, RaftFacts, UnreadableFact, past, replies, twins};
 use crate::quorum::Configuration;
 use raftbox_event::{EventNumber, NodeId, SERVERS_MAX, node_index};
 use raftbox_observe::EventRef;
 use raftbox_observe::facts::{Change, RaftFact, Start, ids};
 use std::collections::BTreeMap;
 
+/// The thing that raftbox needs to judge a group after an override.
+pub(super) const NO_OVERRIDE: &str = "a run in which no user replaces the state of a node";
+
+/// The distance between the numbers of the nodes on one machine.
+const NUMBER_STRIDE: NodeId = 10;
+/// A node that is only named by others counts as one on this machine, which is no server.
+const UNKNOWN_MACHINE: NodeId = 10;
+
 /// The steps of nodes that share a judge.
 pub(super) struct FactGroup<'a> {
+    /// Its name in the facts.
     pub(super) name: Option<&'a str>,
-    /// Its name in the evidence. Without a name of its own, one of several groups has that of a node.
+    /// Its name in the result. Without a name of its own, one of several groups has that of a node.
     pub(super) label: String,
     pub(super) steps: Vec<FactStep<'a>>,
     /// The number of each ID for the judge.
     pub(super) nodes: BTreeMap<&'a str, NodeId>,
-    /// Set if each node is judged alone. It says what raftbox needs to judge them together.
-    pub(super) alone: Option<&'static str>,
-    /// The events, in order, in which a user has replaced the state of a node. After that, the rules of Raft need not hold.
+    /// Set if each node is judged alone. It tells the user what is missing.
+    pub(super) needed_to_judge_together: Option<&'static str>,
+    /// The events of the overrides, in order. After the first one, the rules of Raft need not hold.
     pub(super) overrides: Vec<EventRef>,
 }
 
-/// The thing that raftbox needs to judge a group after an override.
-pub(super) const NO_OVERRIDE: &str = "a run in which no user replaces the state of a node";
-
 impl<'a> FactGroup<'a> {
+    fn new(facts: &RaftFacts, name: Option<&'a str>, mut steps: Vec<FactStep<'a>>) -> Self {
+        let is_named_by_cluster = name.is_some() && facts.is_cluster();
+        let has_twins = twins::exist(&steps, is_named_by_cluster);
+        let has_several_programs = facts.servers.as_ref().is_some_and(|servers| servers.are_mixed);
+        let needed_to_judge_together = if has_twins {
+            Some("an ID of its own to each node: raftbox cannot tell their groups apart")
+        } else if has_several_programs && replies::lack_a_node(&steps) {
+            Some("facts from each member")
+        } else {
+            None
+        };
+
+        // Each reply gets a second step, at the event in which it has left its node.
+        replies::add_departures(&mut steps, &facts.machines, has_twins);
+        Self {
+            name,
+            label: name.unwrap_or_default().into(),
+            nodes: assign_numbers(&steps, facts.is_cluster()),
+            needed_to_judge_together,
+            // A rescue is an override that no fact reports, but that the log of a restart shows.
+            overrides: past::rescues(&steps),
+            steps,
+        }
+    }
+
+    pub(super) fn is_judged_together(&self) -> bool {
+        self.needed_to_judge_together.is_none()
+    }
+
     /// Returns the number of an ID, or 0 if no member has it.
-    pub(super) fn number(&self, id: &str) -> NodeId {
+    pub(super) fn node_number(&self, id: &str) -> NodeId {
         self.nodes.get(id).copied().unwrap_or(0)
     }
 
-    /// Returns the configuration with these lists of IDs.
+    /// Returns the configuration with these lists of IDs. `outgoing` is empty unless the configuration is joint.
     pub(super) fn configuration(&self, voters: &str, outgoing: &str) -> Configuration {
-        let [voters, outgoing] = [voters, outgoing].map(|list| Vec::from_iter(ids(list).map(|id| self.number(id))));
+        let voters: Vec<NodeId> = ids(voters).map(|id| self.node_number(id)).collect();
+        let outgoing: Vec<NodeId> = ids(outgoing).map(|id| self.node_number(id)).collect();
         let mut configuration = Configuration::default();
         configuration.set(&voters, &outgoing, &[]);
         configuration
     }
 
-    /// Returns its steps before the first override.
-    pub(super) fn regular_steps(&self) -> &[FactStep<'a>] {
-        let end = self.steps.partition_point(|step| self.overrides.first().is_none_or(|first| step.moment < *first));
+    pub(super) fn steps_before_override(&self) -> &[FactStep<'a>] {
+        let Some(first_override) = self.overrides.first() else { return &self.steps };
+        let end = self.steps.partition_point(|step| step.moment < *first_override);
         &self.steps[..end]
     }
 
     /// Returns a group for each life that is judged alone. That includes each life that begins after an override.
-    pub(super) fn single_lives(&self, has_machines: bool) -> impl Iterator<Item = Self> {
-        let mut by_life: BTreeMap<EventRef, Vec<FactStep<'a>>> = BTreeMap::new();
+    pub(super) fn lives_judged_alone(&self, is_cluster: bool) -> impl Iterator<Item = Self> {
+        let mut steps_by_life: BTreeMap<EventRef, Vec<FactStep<'a>>> = BTreeMap::new();
         for step in &self.steps {
-            if self.alone.is_some() || self.overrides.first().is_some_and(|first| step.life.began >= *first) {
-                by_life.entry(step.life.began).or_default().push(*step);
+            let began_after_override = self.overrides.first().is_some_and(|first| step.life.began >= *first);
+            if !self.is_judged_together() || began_after_override {
+                steps_by_life.entry(step.life.began).or_default().push(*step);
             }
         }
-        by_life.into_iter().map(move |(began, steps)| Self {
+        steps_by_life.into_iter().map(move |(began, steps)| self.group_for_life(began, steps, is_cluster))
+    }
+
+    fn group_for_life(&self, began: EventRef, steps: Vec<FactStep<'a>>, is_cluster: bool) -> Self {
+        // A judge allocates state for each number. With one judge for each life, the numbers of a large group would
+        // take quadratic time.
+        let is_large = self.nodes.len() > SERVERS_MAX as usize;
+        let nodes = if is_large { assign_numbers(&steps, is_cluster) } else { self.nodes.clone() };
+        let next_override = self.overrides.iter().copied().find(|moment| *moment > began);
+        Self {
             name: self.name,
             label: self.label.clone(),
-            // A judge has room for each number. In a large group, that would take quadratic time.
-            nodes: if self.nodes.len() > SERVERS_MAX as usize {
-                numbers(&steps, has_machines)
-            } else {
-                self.nodes.clone()
-            },
+            nodes,
             steps,
-            alone: self.alone.or(Some(NO_OVERRIDE)),
-            overrides: Vec::from_iter(self.overrides.iter().copied().find(|moment| *moment > began)),
-        })
+            needed_to_judge_together: self.needed_to_judge_together.or(Some(NO_OVERRIDE)),
+            overrides: Vec::from_iter(next_override),
+        }
     }
 }
 
-/// The number of a group of servers in the cluster file, and the name of a group in their facts.
-type Space<'a> = (usize, Option<&'a str>);
+/// The group of a fact, as far as the cluster file and the fact declare it. It can still be several Raft groups.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct DeclaredGroup<'a> {
+    /// The number of the group of servers in the cluster file. It is 0 in a test.
+    server_group: usize,
+    name: Option<&'a str>,
+}
 
-/// The facts of one [`Space`], which can be several Raft groups.
+/// A fact `override`.
+struct ReportedOverride<'a> {
+    declared: DeclaredGroup<'a>,
+    node: &'a str,
+    moment: EventRef,
+}
+
+impl ReportedOverride<'_> {
+    /// Whether it concerns a Raft group on the servers of `server_group`. A missing name matches each name.
+    fn concerns(&self, server_group: usize, group: &FactGroup<'_>) -> bool {
+        let names_differ = group.name.zip(self.declared.name).is_some_and(|(a, b)| a != b);
+        server_group == self.declared.server_group && !names_differ && group.nodes.contains_key(self.node)
+    }
+}
+
+/// A fact whose life is still being read.
+struct ParsedFact<'a> {
+    moment: EventRef,
+    /// The index in [`DeclaredFacts::lives`].
+    life_index: usize,
+    change: Change<'a>,
+}
+
+/// The facts of one [`DeclaredGroup`].
 #[derive(Default)]
-struct SpaceFacts<'a> {
+struct DeclaredFacts<'a> {
     lives: Vec<Life<'a>>,
-    /// Each has the position of its life in `lives`.
-    facts: Vec<(EventRef, usize, Change<'a>)>,
+    facts: Vec<ParsedFact<'a>>,
     /// The IDs by their other names. Some libraries name a candidate by its address.
     aliases: BTreeMap<&'a str, &'a str>,
 }
 
-impl<'a> SpaceFacts<'a> {
-    fn add(&mut self, moment: EventRef, place: usize, mut change: Change<'a>) {
-        let life = &mut self.lives[place];
+impl<'a> DeclaredFacts<'a> {
+    /// Adds the life that begins with the fact `start` in this line, and returns its index.
+    fn begin_life(&mut self, line: &FactLine, id: &'a str, start: Start<'a>) -> usize {
+        let FactLine { moment, machine, boot, .. } = *line;
+        self.lives.push(Life { id, machine, boot, began: moment, start, last: EventNumber::FIRST, term: start.term });
+        self.lives.len() - 1
+    }
+
+    /// Adds a fact, and replaces an alias in it by the ID.
+    fn add(&mut self, moment: EventRef, life_index: usize, mut change: Change<'a>) {
+        let life = &mut self.lives[life_index];
         life.last = moment.number();
         match &mut change {
             Change::Role { term, alias, .. } => {
                 life.term = *term;
-                self.aliases.extend(alias.map(|alias| (alias, life.id)));
+                if let Some(alias) = *alias {
+                    self.aliases.insert(alias, life.id);
+                }
             }
             Change::Term { vote: Some(name), .. } | Change::Vote { candidate: name, .. } => {
-                *name = self.aliases.get(name).copied().unwrap_or(name);
+                if let Some(id) = self.aliases.get(name) {
+                    *name = id;
+                }
             }
             _ => {}
         }
-        self.facts.push((moment, place, change));
+        self.facts.push(ParsedFact { moment, life_index, change });
     }
 
-    /// Returns the steps of each group.
-    fn groups(&self, is_named: bool) -> Vec<Vec<FactStep<'a>>> {
-        let step = |&(moment, life, change): &(_, usize, _)| FactStep {
-            moment,
-            life: self.lives[life],
-            change,
+    fn steps(&self) -> impl Iterator<Item = FactStep<'a>> {
+        self.facts.iter().map(|fact| FactStep {
+            moment: fact.moment,
+            life: self.lives[fact.life_index],
+            change: fact.change,
             decided: None,
-        };
-        let mut processes = BTreeMap::new();
-        let shares = |life: &Life<'a>| *processes.entry((life.machine, life.boot)).or_insert(life.id) != life.id;
-        if is_named || !self.lives.iter().any(shares) {
-            return vec![self.facts.iter().map(step).collect()];
+        })
+    }
+
+    fn has_process_with_several_nodes(&self) -> bool {
+        let mut first_ids = BTreeMap::new();
+        self.lives.iter().any(|life| {
+            let first_id = *first_ids.entry((life.machine, life.boot)).or_insert(life.id);
+            first_id != life.id
+        })
+    }
+
+    /// Returns the steps of each Raft group.
+    fn steps_by_raft_group(&self, declared: DeclaredGroup<'_>) -> Vec<Vec<FactStep<'a>>> {
+        if declared.name.is_some() || !self.has_process_with_several_nodes() {
+            return vec![self.steps().collect()];
         }
-        // A union-find: each ID points to a lower one of its group, up to the first.
-        let mut parents = BTreeMap::new();
-        let first = |parents: &BTreeMap<&'a str, &'a str>, id| {
-            std::iter::successors(Some(id), |id| parents.get(id).copied()).last().unwrap_or(id)
-        };
-        for (_, life, change) in &self.facts {
-            for other in named(change) {
-                let [one, other] = [self.lives[*life].id, other].map(|id| first(&parents, id));
-                if one != other {
-                    parents.insert(one.max(other), one.min(other));
-                }
+
+        let mut id_sets = UnionFind::default();
+        for fact in &self.facts {
+            for peer in mentioned_ids(&fact.change) {
+                id_sets.union(self.lives[fact.life_index].id, peer);
             }
         }
+
         let mut groups: BTreeMap<&str, Vec<FactStep<'a>>> = BTreeMap::new();
-        for step in self.facts.iter().map(step) {
-            groups.entry(first(&parents, step.life.id)).or_default().push(step);
+        for step in self.steps() {
+            groups.entry(id_sets.find(step.life.id)).or_default().push(step);
         }
         groups.into_values().collect()
     }
 }
 
+/// Disjoint sets of IDs. The lowest ID stands for its set, and each other one points to a lower one.
+#[derive(Default)]
+struct UnionFind<'a> {
+    parents: BTreeMap<&'a str, &'a str>,
+}
+
+impl<'a> UnionFind<'a> {
+    fn find(&self, mut id: &'a str) -> &'a str {
+        while let Some(parent) = self.parents.get(id) {
+            id = parent;
+        }
+        id
+    }
+
+    fn union(&mut self, a: &'a str, b: &'a str) {
+        let root_a = self.find(a);
+        let root_b = self.find(b);
+        if root_a != root_b {
+            self.parents.insert(root_a.max(root_b), root_a.min(root_b));
+        }
+    }
+}
+
 /// Returns the members of its group that a fact names.
-fn named<'a>(change: &Change<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
+fn mentioned_ids<'a>(change: &Change<'a>) -> impl Iterator<Item = &'a str> + use<'a> {
+    // A fact has up to two lists of IDs, with commas between the IDs.
     let lists = match *change {
         Change::Members { voters, outgoing } => [voters, outgoing],
-        Change::Append { voters: Some(one), .. }
-        | Change::Start(Start { voters: Some(one), .. })
-        | Change::Vote { candidate: one, .. }
-        | Change::Heard { from: one, .. } => [one, ""],
+        Change::Append { voters: Some(list), .. }
+        | Change::Start(Start { voters: Some(list), .. })
+        | Change::Vote { candidate: list, .. }
+        | Change::Heard { from: list, .. } => [list, ""],
         _ => ["", ""],
     };
     lists.into_iter().flat_map(ids)
 }
 
-/// Numbers the nodes for the judge. For example, the nodes on machine 2 get 2, 12, 22 and so on. In a test, the nodes count from 1.
-fn numbers<'a>(steps: &[FactStep<'a>], has_machines: bool) -> BTreeMap<&'a str, NodeId> {
-    let started = lives(steps).map(|life| (life.id, has_machines.then_some(life.machine)));
-    let others = steps.iter().flat_map(|step| named(&step.change)).map(|id| (id, None));
-    let (mut nodes, mut counts) = (BTreeMap::new(), BTreeMap::<_, NodeId>::new());
-    for (id, machine) in started.chain(others) {
-        nodes.entry(id).or_insert_with(|| {
-            let count = counts.entry(machine).or_default();
-            *count += 1;
-            // A node that is only named by others counts as one on machine 10, which does not exist.
-            if has_machines { machine.unwrap_or(10) + 10 * (*count - 1) } else { *count }
-        });
-    }
-    nodes
-}
+/// Numbers the nodes for the judge. In a cluster, the nodes on machine 2 get 2, 12, 22 and so on. In a test, the nodes
+/// count from 1.
+fn assign_numbers<'a>(steps: &[FactStep<'a>], is_cluster: bool) -> BTreeMap<&'a str, NodeId> {
+    let started = lives(steps).map(|life| (life.id, life.machine));
+    let mentioned = steps.iter().flat_map(|step| mentioned_ids(&step.change)).map(|id| (id, UNKNOWN_MACHINE));
 
-/// Returns the groups of a run, or its first wrong line with the reason.
-pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, String)> {
-    let (mut spaces, mut running) = (BTreeMap::<Space<'_>, SpaceFacts<'_>>::new(), BTreeMap::new());
-    let mut overrides = Vec::new();
-    for line @ &FactLine { moment, machine, boot, .. } in &all.lines {
-        let fact = RaftFact::read(&line.text).map_err(|why| (line, why))?;
-        let servers = all.servers.as_ref().and_then(|servers| servers.groups.get(node_index(machine)));
-        let space = (servers.copied().unwrap_or(0), fact.group_name());
-        // The tool that replaces a state runs no node.
-        if let Change::Override { is_for_id: false } = fact.change {
-            overrides.push((space, fact.node, moment));
+    let mut numbers = BTreeMap::new();
+    let mut last_by_machine: BTreeMap<NodeId, NodeId> = BTreeMap::new();
+    let mut node_count = 0;
+    for (id, machine) in started.chain(mentioned) {
+        if numbers.contains_key(id) {
             continue;
         }
-        let facts = spaces.entry(space).or_default();
-        let key = (machine, boot, fact.group, fact.node);
-        if let Change::Start(start) = fact.change {
-            running.insert(key, facts.lives.len());
-            facts.lives.push(Life {
-                id: fact.node,
-                machine,
-                boot,
-                began: moment,
-                start,
-                last: EventNumber::FIRST,
-                term: start.term,
-            });
-        }
-        let life = running.get(&key).ok_or_else(|| (line, "the node has not printed `start` since its boot".into()))?;
-        facts.add(moment, *life, fact.change);
+        node_count += 1;
+        let number = if is_cluster {
+            *last_by_machine.entry(machine).and_modify(|last| *last += NUMBER_STRIDE).or_insert(machine)
+        } else {
+            node_count
+        };
+        numbers.insert(id, number);
     }
+    numbers
+}
+
+/// All facts of a run.
+#[derive(Default)]
+struct ParsedRun<'a> {
+    by_declared_group: BTreeMap<DeclaredGroup<'a>, DeclaredFacts<'a>>,
+    overrides: Vec<ReportedOverride<'a>>,
+}
+
+fn parse_lines(facts: &RaftFacts) -> Result<ParsedRun<'_>, UnreadableFact<'_>> {
+    let mut run = ParsedRun::default();
+    let mut current_lives = BTreeMap::new();
+    for line in &facts.lines {
+        let fact = RaftFact::read(&line.text).map_err(|reason| UnreadableFact { line, reason })?;
+        let server_group = facts.servers.as_ref().and_then(|servers| servers.groups.get(node_index(line.machine)));
+        let declared = DeclaredGroup { server_group: server_group.copied().unwrap_or(0), name: fact.group_name() };
+
+        // The tool that replaces a state runs no node, so this fact has no life. With `is_for_id`, the fact is
+        // something else: a running node reports that its ID is too large for its tap.
+        if let Change::Override { is_for_id: false } = fact.change {
+            run.overrides.push(ReportedOverride { declared, node: fact.node, moment: line.moment });
+            continue;
+        }
+
+        let declared_facts = run.by_declared_group.entry(declared).or_default();
+        let node_in_process = (line.machine, line.boot, fact.group, fact.node);
+        if let Change::Start(start) = fact.change {
+            current_lives.insert(node_in_process, declared_facts.begin_life(line, fact.node, start));
+        }
+        let Some(&life_index) = current_lives.get(&node_in_process) else {
+            return Err(UnreadableFact { line, reason: "the node has not printed `start` since its boot".into() });
+        };
+        declared_facts.add(line.moment, life_index, fact.change);
+    }
+    Ok(run)
+}
+
+/// Returns the Raft groups of a run, or its first unreadable fact.
+pub(super) fn split(facts: &RaftFacts) -> Result<Vec<FactGroup<'_>>, UnreadableFact<'_>> {
+    let run = parse_lines(facts)?;
 
     let mut groups = Vec::new();
-    for ((servers, name), facts) in spaces {
-        for steps in facts.groups(name.is_some()) {
-            let mut group = group_of(all, name, steps);
-            for &((their_servers, their_name), node, moment) in &overrides {
-                let names_differ = name.zip(their_name).is_some_and(|(one, other)| one != other);
-                if servers == their_servers && !names_differ && group.nodes.contains_key(node) {
-                    group.overrides.push(moment);
+    for (declared, declared_facts) in run.by_declared_group {
+        for steps in declared_facts.steps_by_raft_group(declared) {
+            let mut group = FactGroup::new(facts, declared.name, steps);
+            for reported in &run.overrides {
+                if reported.concerns(declared.server_group, &group) {
+                    group.overrides.push(reported.moment);
                 }
             }
             group.overrides.sort_unstable();
@@ -211,28 +346,12 @@ pub(super) fn split(all: &RaftFacts) -> Result<Vec<FactGroup<'_>>, (&FactLine, S
         }
     }
 
+    // The result must tell several groups apart.
     if groups.len() > 1 {
         for group in groups.iter_mut().filter(|group| group.name.is_none()) {
-            group.label = format!("of node {}", group.nodes.keys().next().unwrap_or(&""));
+            let lowest_id = group.nodes.keys().next().unwrap_or(&"");
+            group.label = format!("of node {lowest_id}");
         }
     }
     Ok(groups)
-}
-
-fn group_of<'a>(all: &RaftFacts, name: Option<&'a str>, mut steps: Vec<FactStep<'a>>) -> FactGroup<'a> {
-    let has_twins = twins::exist(&steps, name.is_some() && all.servers.is_some());
-    let alone = match &all.servers {
-        _ if has_twins => Some("an ID of its own to each node: raftbox cannot tell their groups apart"),
-        Some(servers) if servers.are_mixed && replies::lack_a_node(&steps) => Some("facts from each member"),
-        _ => None,
-    };
-    replies::add_departures(&mut steps, &all.machines, has_twins);
-    FactGroup {
-        name,
-        label: name.unwrap_or_default().into(),
-        nodes: numbers(&steps, all.servers.is_some()),
-        alone,
-        overrides: past::rescues(&steps),
-        steps,
-    }
 }

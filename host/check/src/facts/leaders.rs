@@ -6,7 +6,7 @@
 use super::RaftFacts;
 use super::groups::FactGroup;
 use super::step::FactStep;
-use crate::programs::LIVENESS;
+use crate::liveness::NAME as LIVENESS;
 use crate::quorum::Configuration;
 use crate::{Breach, BreachKind, Missing, Ruling, Status};
 use raftbox_abi::note::Role;
@@ -44,7 +44,7 @@ struct GroupState<'a> {
 }
 
 impl<'a> GroupState<'a> {
-    fn at_end_of(quiet: &QuietTime, all: &RaftFacts, group: &'a FactGroup<'a>) -> Self {
+    fn at_end_of(quiet: &QuietTime, facts: &RaftFacts, group: &'a FactGroup<'a>) -> Self {
         let mut nodes = BTreeMap::new();
         let mut last_election = None;
         for step in group.steps.iter().take_while(|step| step.moment <= quiet.end) {
@@ -70,7 +70,7 @@ impl<'a> GroupState<'a> {
         nodes.retain(|_, node| {
             let life = node.start.life;
             quiet.servers.has(life.machine)
-                && all.machines.of(life.machine).boots_until(quiet.end.number()) == life.boot
+                && facts.machines.history(life.machine).boots_until(quiet.end.number()) == life.boot
         });
         Self { nodes, last_election }
     }
@@ -93,7 +93,7 @@ impl<'a> GroupState<'a> {
 
     /// Whether the running nodes are a quorum for one of them.
     fn can_elect(&self, group: &FactGroup<'_>) -> bool {
-        let running = BTreeSet::from_iter(self.nodes.keys().map(|id| group.number(id)));
+        let running = BTreeSet::from_iter(self.nodes.keys().map(|id| group.node_number(id)));
         self.nodes.values().any(|node| {
             if node.members.is_known() {
                 node.members.is_quorum(|voter| running.contains(&voter))
@@ -106,8 +106,8 @@ impl<'a> GroupState<'a> {
 }
 
 /// Returns the ruling on a group. It has none if it can have stopped, or if its facts do not show its leaders.
-pub(super) fn judge(all: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -> Option<Ruling> {
-    let state = GroupState::at_end_of(quiet, all, group);
+pub(super) fn judge(facts: &RaftFacts, group: &FactGroup<'_>, quiet: &QuietTime) -> Option<Ruling> {
+    let state = GroupState::at_end_of(quiet, facts, group);
     let is_election_due = quiet.is_final || state.last_election.is_some();
 
     let status = if state.has_led_since(quiet.since) {

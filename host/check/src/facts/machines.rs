@@ -32,7 +32,7 @@ pub(super) struct MachineHistory {
 }
 
 impl MachineHistory {
-    pub(super) fn boots(&self) -> usize {
+    pub(super) fn boot_count(&self) -> usize {
         self.boots.len()
     }
 
@@ -43,7 +43,7 @@ impl MachineHistory {
 
     /// Returns the start of the newest sync that has ended up to an event. Only data from before that can be durable. Without a sync it
     /// returns the event after [`FROM_DISK`], so that data that came from the disk counts as durable.
-    pub(super) fn synced_from(&self, event: EventNumber) -> EventNumber {
+    pub(super) fn last_sync_start(&self, event: EventNumber) -> EventNumber {
         let ended = self.syncs.partition_point(|sync| sync.ended <= event);
         self.syncs[..ended].last().map_or(FROM_DISK.next(), |sync| sync.began.number())
     }
@@ -71,7 +71,7 @@ pub(super) struct Machines {
 }
 
 impl Machines {
-    pub(super) fn of(&self, server: NodeId) -> &MachineHistory {
+    pub(super) fn history(&self, server: NodeId) -> &MachineHistory {
         &self.all[node_index(server)]
     }
 

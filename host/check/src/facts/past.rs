@@ -19,7 +19,7 @@ pub(super) struct OldLogs {
 }
 
 impl OldLogs {
-    pub(super) fn of(steps: &[FactStep<'_>]) -> Self {
+    pub(super) fn find(steps: &[FactStep<'_>]) -> Self {
         let mut started = BTreeSet::new();
         let mut entries = BTreeSet::new();
         let mut end = (0, 0);

@@ -75,7 +75,7 @@ pub(super) fn add_departures(steps: &mut Vec<FactStep<'_>>, machines: &Machines,
         } else if let Some(reply) = heard(step).and_then(|reply| queued.remove(&reply)) {
             let just_before = |moment: EventRef| EventRef { event: moment.event - 1, ..moment };
             let is_other_machine = reply.life.machine != step.life.machine;
-            let left = match machines.of(reply.life.machine).newest_packet(step.moment.number()) {
+            let left = match machines.history(reply.life.machine).newest_packet(step.moment.number()) {
                 Some(sent) if is_other_machine && sent > reply.moment => sent,
                 _ => just_before(step.moment),
             };

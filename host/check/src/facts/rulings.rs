@@ -1,27 +1,33 @@
 //! Chooses the rules that the facts of a group can show, and names its nodes in their violations.
+//!
+//! The judge of Raft is made for *guests*, nodes that report their whole state as *notes*. A real server prints *facts*
+//! instead, and may omit whole kinds of them. Its *sight* is the set of kinds of notes that its facts stand for.
+//!
+//! `RaftFacts` calls [`judge_group`] for each Raft group. That runs the judge, and keeps only the results (*rulings*)
+//! that the facts support. Any other rule is listed as off, with the thing that would switch it on. A violation needs
+//! less support than a pass: a part of the run can prove it.
 
 use super::groups::{FactGroup, NO_OVERRIDE};
-use super::step::FactStep;
 use super::{JudgedFacts, RaftFacts, clues, source, twins};
 use crate::ruling::add_ruling;
 use crate::{Breach, Caveat, Ruling, Sight, Status, durable_state_monotonic, notes};
-use raftbox_event::{Endpoint, printable};
+use raftbox_event::{Endpoint, EventNumber, NodeId, SERVERS_MAX, printable};
 use raftbox_observe::facts::{Change, Start};
 use std::collections::BTreeSet;
 
 /// The rules that need the clients or the disks of guests.
-const OF_GUESTS: [&str; 6] =
+const GUEST_ONLY_RULES: [&str; 6] =
     ["read-safety", "lease-safety", "exactly-once", "guest-trap", "durable-is-synced", "read-is-confirmed"];
-/// The rules that facts can violate, but never confirm. Facts lack the state of the state machine, and some libraries omit the members in
-/// an entry.
-const IN_PART: [&str; 4] = ["state-machine-safety", "snapshot-safety", "members-follow-log", "notes"];
+/// The rules that facts can violate, but never confirm. Facts lack the state of the state machine, and some
+/// libraries omit the members in an entry.
+const UNCONFIRMABLE_RULES: [&str; 4] = ["state-machine-safety", "snapshot-safety", "members-follow-log", "notes"];
 /// The rules that need only the facts of one node.
-const OF_ONE_NODE: [&str; 4] = ["term-monotonic", "leader-append-only", "commit-monotonic", "saved-before-reply"];
+const SINGLE_NODE_RULES: [&str; 4] = ["term-monotonic", "leader-append-only", "commit-monotonic", "saved-before-reply"];
 /// The rules that need the syncs of a disk.
-const OF_DISKS: [&str; 3] = ["saved-before-reply", "commit-is-durable", "durable-state-monotonic"];
+const DURABILITY_RULES: [&str; 3] = ["saved-before-reply", "commit-is-durable", "durable-state-monotonic"];
 
 /// The facts that stand for each kind of note.
-const FACTS_OF_NOTES: [(Sight, &str); 6] = [
+const FACTS_FOR_NOTES: [(Sight, &str); 6] = [
     (Sight::ROLE, "the facts `leader`, `candidate` and `follower`"),
     (Sight::HARD_STATE, "the facts `term` and `vote`"),
     (Sight::CONFIG, "the fact `members`"),
@@ -30,133 +36,217 @@ const FACTS_OF_NOTES: [(Sight, &str); 6] = [
     (Sight::of(&[Sight::DURABLE, Sight::SENDS]), "the fact `ack`, and `heard` if replies are queued"),
 ];
 
-/// Returns the kinds of notes that the facts of a group stand for. A node promises a kind by printing one.
-fn sight(group: &FactGroup<'_>) -> Sight {
-    let has = |is_it: fn(&Change<'_>) -> bool| {
-        let is_tap = |change: &Change<'_>| matches!(change, Change::Start(start) if start.is_tap);
-        group.steps.iter().any(|step| is_it(&step.change) || is_tap(&step.change))
-    };
-    // A single node sends no replies, and a queued one leaves only if somebody hears it.
+/// Whether a group reports each fact of some kind. A node promises that by printing one. A tap, which raftbox adds to a
+/// library, promises all kinds.
+fn reports(group: &FactGroup<'_>, is_of_kind: fn(&Change<'_>) -> bool) -> bool {
+    group
+        .steps
+        .iter()
+        .any(|step| is_of_kind(&step.change) || matches!(step.change, Change::Start(start) if start.is_tap))
+}
+
+/// Returns the kinds of notes that the facts of a group stand for.
+fn infer_sight(group: &FactGroup<'_>) -> Sight {
+    // A queued reply is known to have left only if its receiver reports it.
+    let shows_arrivals = reports(group, |change| matches!(change, Change::Heard { index: Some(_), .. }));
+    let shows_departures = shows_arrivals || !group.steps.iter().any(|step| step.life.start.queues_replies);
+
+    // A single node sends no replies, so none is missing.
     let is_single = group.nodes.len() == 1;
-    let hears = has(|change| matches!(change, Change::Heard { index: Some(_), .. }));
-    let sends = hears || !group.steps.iter().any(|step| step.life.start.queues_replies);
-    let votes = is_single || sends && has(|change| matches!(change, Change::Vote { .. }));
-    let acknowledges = is_single || sends && has(|change| matches!(change, Change::Ack { .. }));
+    let shows_votes = is_single || (shows_departures && reports(group, |change| matches!(change, Change::Vote { .. })));
+    let shows_acks = is_single || (shows_departures && reports(group, |change| matches!(change, Change::Ack { .. })));
+    let shows_appends = reports(group, |change| matches!(change, Change::Append { .. }));
+
     let kinds = [
-        (Sight::ROLE, has(|change| matches!(change, Change::Role { .. }))),
-        (Sight::HARD_STATE, votes && has(|change| matches!(change, Change::Term { .. }))),
-        (Sight::CONFIG, has(|change| matches!(change, Change::Members { .. }))),
-        (Sight::of(&[Sight::APPEND, Sight::EXACT_LOGS]), has(|change| matches!(change, Change::Append { .. }))),
-        (Sight::COMMIT, has(|change| matches!(change, Change::Commit { .. }))),
-        (Sight::of(&[Sight::DURABLE, Sight::SENDS]), acknowledges),
-        (Sight::RECEIVES, hears),
+        (Sight::ROLE, reports(group, |change| matches!(change, Change::Role { .. }))),
+        (Sight::HARD_STATE, shows_votes && reports(group, |change| matches!(change, Change::Term { .. }))),
+        (Sight::CONFIG, reports(group, |change| matches!(change, Change::Members { .. }))),
+        (Sight::of(&[Sight::APPEND, Sight::EXACT_LOGS]), shows_appends),
+        (Sight::COMMIT, reports(group, |change| matches!(change, Change::Commit { .. }))),
+        (Sight::of(&[Sight::DURABLE, Sight::SENDS]), shows_acks),
+        (Sight::RECEIVES, shows_arrivals),
         (Sight::APPLY, true),
     ];
-    Sight::of(&Vec::from_iter(kinds.into_iter().filter_map(|(kind, is_there)| is_there.then_some(kind))))
+    let visible: Vec<Sight> = kinds.into_iter().filter(|(_, is_visible)| *is_visible).map(|(kind, _)| kind).collect();
+    Sight::of(&visible)
 }
 
-/// Adds the result of a group.
-pub(super) fn add(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'_>) {
-    if group.alone.is_none() {
-        add_judge(judged, all, group);
-    } else if let Some(breach) = twins::forgotten_term(all, group.regular_steps()) {
-        add_ruling(&mut judged.rulings, Ruling::new(durable_state_monotonic::NAME, breach.into()));
-    }
-    for life in group.single_lives(all.servers.is_some()) {
-        add_judge(judged, all, &life);
-    }
+/// Describes how much of a run the facts of a group show.
+struct FactCoverage<'a> {
+    group: &'a FactGroup<'a>,
+    sight: Sight,
+    /// Set if the syncs of some node are not judged.
+    needed_to_judge_syncs: Option<&'static str>,
+    /// Whether the tap of openraft has met an ID that does not fit into the terms that it reports.
+    has_large_ids: bool,
+    /// Whether any fact lists the members in an entry.
+    shows_members_in_log: bool,
 }
 
-/// Adds the result of nodes that share a judge.
-fn add_judge(judged: &mut JudgedFacts, all: &RaftFacts, group: &FactGroup<'_>) {
-    let sight = sight(group);
-    let judge = source::judge(all, group, sight);
-    if group.alone.is_none() {
-        judged.old_entries = judged.old_entries.max(judge.model.tree.base());
-    }
-    let mut starts = group.steps.iter().filter(|step| matches!(step.change, Change::Start(_)));
-    let without_disk = starts.find_map(|step| all.without_durability(step.life.machine));
-    let has_large_ids = group.steps.iter().any(|step| step.change == Change::Override { is_for_id: true });
-    let has_members = group.steps.iter().any(|step| {
-        matches!(step.change, Change::Append { voters: Some(_), .. } | Change::Start(Start { voters: Some(_), .. }))
-    });
-    for (needs, Ruling { property, status, examined }) in judge.rulings_with_needs() {
-        let ruling = |status| Ruling { property, status, examined }.in_group(&group.label);
-        if OF_GUESTS.contains(&property) || (property == "members-follow-log" && !has_members) {
-            continue;
+impl<'a> FactCoverage<'a> {
+    fn new(facts: &RaftFacts, group: &'a FactGroup<'a>) -> Self {
+        let mut starts = group.steps.iter().filter(|step| step.is_start());
+        let shows_members_in_log = group.steps.iter().any(|step| {
+            matches!(step.change, Change::Append { voters: Some(_), .. } | Change::Start(Start { voters: Some(_), .. }))
+        });
+        Self {
+            group,
+            sight: infer_sight(group),
+            needed_to_judge_syncs: starts.find_map(|step| facts.needed_to_judge_syncs(step.life.machine)),
+            has_large_ids: group.steps.iter().any(|step| step.change == Change::Override { is_for_id: true }),
+            shows_members_in_log,
         }
-        let lacking = FACTS_OF_NOTES.iter().find(|(kinds, _)| needs.overlaps(*kinds) && !sight.covers(*kinds));
-        let lacking = lacking.map(|(_, facts)| *facts);
+    }
+
+    /// Whether a rule is left out of the result altogether.
+    fn ignores(&self, property: &str) -> bool {
+        GUEST_ONLY_RULES.contains(&property) || (property == "members-follow-log" && !self.shows_members_in_log)
+    }
+
+    /// Names the first facts that the group lacks for a rule which `needs` these notes.
+    fn missing_facts(&self, needs: Sight) -> Option<&'static str> {
+        let (_, facts) =
+            FACTS_FOR_NOTES.iter().find(|(kinds, _)| needs.overlaps(*kinds) && !self.sight.covers(*kinds))?;
+        Some(facts)
+    }
+
+    /// Returns `Some` if even a violation of this rule proves nothing. The text says what would switch the rule on.
+    fn needed_to_fail(&self, property: &str, needs: Sight) -> Option<&'static str> {
         // Votes alone can break the rule on replies.
-        let needs_only_votes = property == "saved-before-reply" && sight.covers(Sight::HARD_STATE);
-        // If this is `Some`, the rule is off, and even a violation proves nothing. The text says what would switch it on.
-        let needed_to_fail = if has_large_ids {
+        let votes_suffice = property == "saved-before-reply" && self.sight.covers(Sight::HARD_STATE);
+        if self.has_large_ids {
             Some("IDs below 1000 for openraft, or its feature `single-term-leader`")
-        } else if lacking.is_some() && !needs_only_votes {
-            lacking
-        } else if !OF_ONE_NODE.contains(&property) {
-            group.alone
-        } else {
+        } else if !votes_suffice && let Some(facts) = self.missing_facts(needs) {
+            Some(facts)
+        } else if SINGLE_NODE_RULES.contains(&property) {
             None
-        };
-        // If this is `Some`, a violation counts, but a pass does not: the rule has seen only a part of the run.
-        let needed_to_hold = if lacking.is_some() {
-            lacking
-        } else if without_disk.is_some() && OF_DISKS.contains(&property) {
-            without_disk.as_deref()
-        } else if !group.overrides.is_empty() {
+        } else {
+            self.group.needed_to_judge_together
+        }
+    }
+
+    /// Returns `Some` if a pass does not count, because the rule has seen only a part of the run.
+    fn needed_to_pass(&self, property: &str, needs: Sight, status: &Status) -> Option<&'static str> {
+        if let Some(facts) = self.missing_facts(needs) {
+            Some(facts)
+        } else if self.needed_to_judge_syncs.is_some() && DURABILITY_RULES.contains(&property) {
+            self.needed_to_judge_syncs
+        } else if !self.group.overrides.is_empty() {
             Some(NO_OVERRIDE)
         } else if matches!(status, Status::Unobserved(_)) {
-            // For example, a single node can install a snapshot of entries that its judge has never seen.
-            group.alone
+            // For example, a node that is judged alone can install a snapshot of entries that its judge has never seen.
+            self.group.needed_to_judge_together
         } else {
             None
-        };
-        match (status, needed_to_fail.or(needed_to_hold)) {
-            (Status::Violated(breach), _) if needed_to_fail.is_none() => {
-                add_ruling(&mut judged.rulings, ruling(named(*breach, all, group).into()));
-            }
-            _ if IN_PART.contains(&property) => {}
-            (_, Some(_)) if judged.off.iter().any(|(known, _)| *known == property) => {}
-            (_, Some(needed)) => judged.off.push((property, needed.to_owned())),
-            (status, None) => add_ruling(&mut judged.rulings, ruling(status)),
         }
     }
 }
 
-/// The judge knows nodes by its own numbers. This gives a violation their machines instead, says which ID each number has, and adds the
-/// facts behind the violation.
-fn named(mut breach: Breach, all: &RaftFacts, group: &FactGroup<'_>) -> Breach {
-    let is_cluster = all.servers.is_some();
-    let id_of = |number| group.nodes.iter().find(|(_, own)| **own == number).map(|(id, _)| *id);
-    let event = breach.event;
-    let machine_of = |node: Endpoint| {
-        let id = id_of(node.program())?;
-        let last_step = group.steps.iter().rfind(|step| step.life.id == id && step.moment.number() <= event)?;
-        // The nodes of a test have no machines of their own.
-        is_cluster.then_some(last_step.life.machine)
-    };
-    let mut names = Vec::new();
-    for number in BTreeSet::from_iter(breach.machines().map(Endpoint::program)) {
-        let Some(id) = id_of(number).map(printable) else { continue };
-        match machine_of(Endpoint::Node(number)) {
-            Some(machine) if machine != number => names.push(format!("S{number} is the node {id} on S{machine}")),
-            None if number.to_string() != id && (number > 9 || !is_cluster) => {
-                names.push(format!("S{number} is the node {id}"));
+/// Judges a Raft group, and adds its rulings to `result`.
+pub(super) fn judge_group(result: &mut JudgedFacts, facts: &RaftFacts, group: &FactGroup<'_>) {
+    if group.is_judged_together() {
+        run_judge(result, facts, group);
+    } else if let Some(breach) = twins::forgotten_term(facts, group.steps_before_override()) {
+        // A *life* ends with a restart, so the judge of a single life cannot notice a term that is forgotten there.
+        add_ruling(&mut result.rulings, Ruling::new(durable_state_monotonic::NAME, breach.into()));
+    }
+
+    for life in group.lives_judged_alone(facts.is_cluster()) {
+        run_judge(result, facts, &life);
+    }
+}
+
+/// Runs one judge on the steps of `group`, and adds the rulings that count to `result`.
+fn run_judge(result: &mut JudgedFacts, facts: &RaftFacts, group: &FactGroup<'_>) {
+    let coverage = FactCoverage::new(facts, group);
+    let judge = source::replay(facts, group, coverage.sight);
+    if group.is_judged_together() {
+        let entries_before_run = judge.model.tree.base();
+        result.old_entries = result.old_entries.max(entries_before_run);
+    }
+
+    for (needs, Ruling { property, status, examined }) in judge.rulings_with_needs() {
+        if coverage.ignores(property) {
+            continue;
+        }
+        let needed_to_fail = coverage.needed_to_fail(property, needs);
+        let needed = needed_to_fail.or(coverage.needed_to_pass(property, needs, &status));
+
+        let status = match status {
+            Status::Violated(breach) if needed_to_fail.is_none() => translate_breach(*breach, facts, group).into(),
+            _ if UNCONFIRMABLE_RULES.contains(&property) => continue,
+            _ if let Some(needed) = needed => {
+                if result.off.iter().all(|(listed, _)| *listed != property) {
+                    result.off.push((property, needed.to_owned()));
+                }
+                continue;
             }
-            _ => {}
+            status => status,
+        };
+        add_ruling(&mut result.rulings, Ruling { property, status, examined }.in_group(&group.label));
+    }
+}
+
+/// Translates the judge's numbers of nodes back to IDs and machines, as of one event.
+struct NodeNames<'a> {
+    group: &'a FactGroup<'a>,
+    is_cluster: bool,
+    event: EventNumber,
+}
+
+impl NodeNames<'_> {
+    fn id(&self, number: NodeId) -> Option<&str> {
+        let (id, _) = self.group.nodes.iter().find(|(_, other)| **other == number)?;
+        Some(id)
+    }
+
+    /// The machine on which a node has last run. The nodes of a test have no machines of their own.
+    fn machine(&self, node: Endpoint) -> Option<NodeId> {
+        if !self.is_cluster {
+            return None;
+        }
+        let id = self.id(node.program())?;
+        let last_step =
+            self.group.steps.iter().rfind(|step| step.life.id == id && step.moment.number() <= self.event)?;
+        Some(last_step.life.machine)
+    }
+
+    /// Says which node has this number, unless that is obvious: the number is its machine, or its ID.
+    fn explain(&self, number: NodeId) -> Option<String> {
+        let id = printable(self.id(number)?);
+        let names_a_server = self.is_cluster && number <= SERVERS_MAX;
+        match self.machine(Endpoint::Node(number)) {
+            Some(machine) if machine != number => Some(format!("S{number} is the node {id} on S{machine}")),
+            None if number.to_string() != id && !names_a_server => Some(format!("S{number} is the node {id}")),
+            _ => None,
         }
     }
-    names.extend(group.name.map(|name| format!("the group is {}", printable(name))));
-    breach.clues = clues::find(&breach, all, group);
-    breach.culprit = breach.culprit.and_then(machine_of).map(Endpoint::Node);
-    let others = std::mem::take(&mut breach.others);
-    let mut breach = breach.with(others.into_iter().filter_map(machine_of));
-    if !names.is_empty() {
-        breach.caveats.push(Caveat::Names(names.join(", ")));
+}
+
+/// Turns a violation of the judge into one for the user, with machines, IDs, and the facts behind it.
+fn translate_breach(mut breach: Breach, facts: &RaftFacts, group: &FactGroup<'_>) -> Breach {
+    let names = NodeNames { group, is_cluster: facts.is_cluster(), event: breach.event };
+
+    // The sentence keeps the judge's numbers, so it needs a legend.
+    let numbers: BTreeSet<NodeId> = breach.machines().map(Endpoint::program).collect();
+    let mut legend: Vec<String> = numbers.into_iter().filter_map(|number| names.explain(number)).collect();
+    if let Some(name) = group.name {
+        legend.push(format!("the group is {}", printable(name)));
     }
-    let is_start = |step: &FactStep<'_>| step.moment.number() == event && matches!(step.change, Change::Start(_));
-    if breach.property == notes::NAME && group.steps.iter().any(is_start) {
+
+    // The other fields get events and machines of the run.
+    breach.clues = clues::find(&breach, facts, group);
+    breach.culprit = breach.culprit.and_then(|node| names.machine(node)).map(Endpoint::Node);
+    let others = std::mem::take(&mut breach.others);
+    let mut breach = breach.with(others.into_iter().filter_map(|node| names.machine(node)));
+    if !legend.is_empty() {
+        breach.caveats.push(Caveat::Names(legend.join(", ")));
+    }
+
+    // Point to harmless causes: a user has replaced the state before a start, or a server omits syncs on purpose.
+    if breach.property == notes::NAME
+        && group.steps.iter().any(|step| step.moment.number() == breach.event && step.is_start())
+    {
         breach.caveats.push(Caveat::Override);
     }
     if breach.property == "saved-before-reply" {

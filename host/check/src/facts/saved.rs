@@ -38,7 +38,7 @@ impl SavedTimes {
     }
 
     /// Removes the entries after an index.
-    pub(super) fn cut(&mut self, last: u64) {
+    pub(super) fn truncate_after(&mut self, last: u64) {
         let place = self.log.partition_point(|(_, index)| *index < last);
         self.log.truncate(place + 1);
         if let Some((_, index)) = self.log.get_mut(place) {
@@ -57,12 +57,12 @@ impl SavedTimes {
     }
 
     /// Returns the last index that can be durable.
-    pub(super) fn entries(&self, synced: EventNumber) -> u64 {
+    pub(super) fn last_saved_index(&self, synced: EventNumber) -> u64 {
         self.log[..self.log.partition_point(|(since, _)| *since < synced)].last().map_or(0, |(_, last)| *last)
     }
 
     /// Whether a term can be durable, with a vote if one is given. A later term replaces both.
-    pub(super) fn has_term(&self, synced: EventNumber, term: u64, vote: Option<NodeId>) -> bool {
+    pub(super) fn can_have_saved_term(&self, synced: EventNumber, term: u64, vote: Option<NodeId>) -> bool {
         let has_vote = |one: &TimedTerm| vote.is_none() || one.vote.is_none() || one.vote == vote;
         let fits = |one: &TimedTerm| one.term > term || (one.term == term && has_vote(one));
         self.terms.iter().rev().any(|one| one.since < synced && fits(one))

@@ -27,7 +27,18 @@ pub(super) struct FactStep<'a> {
     pub(super) decided: Option<EventNumber>,
 }
 
+impl FactStep<'_> {
+    /// Whether this step is the departure of a reply, and no printed fact.
+    pub(super) fn is_departure(&self) -> bool {
+        self.decided.is_some()
+    }
+
+    pub(super) fn is_start(&self) -> bool {
+        matches!(self.change, Change::Start(_))
+    }
+}
+
 /// Returns the lives that begin in some steps.
 pub(super) fn lives<'a>(steps: &[FactStep<'a>]) -> impl Iterator<Item = Life<'a>> {
-    steps.iter().filter(|step| matches!(step.change, Change::Start(_))).map(|step| step.life)
+    steps.iter().filter(|step| step.is_start()).map(|step| step.life)
 }

@@ -6,7 +6,7 @@ use raftbox_event::{Cause, DiskFault, Effect, Endpoint, Event, EventNumber, Mess
 /// Judges a script. A line has a machine, and then a fact of the node with that ID or a word: `boot`, `wipe`, `sync` for a write and a whole
 /// sync, or `packet` for one that arrives at S1. Lines end with `;`.
 fn judged(script: &str, unsynced: &[NodeId]) -> JudgedFacts {
-    let mut facts = RaftFacts::of_cluster(Servers { groups: vec![0; 3], unsynced: unsynced.into(), are_mixed: false });
+    let mut facts = RaftFacts::for_cluster(Servers { groups: vec![0; 3], unsynced: unsynced.into(), are_mixed: false });
     let mut index = 0;
     for (n, line) in (0..).zip(script.split(';').map(str::trim).filter(|line| !line.is_empty())) {
         let (node, rest) = line.split_once(' ').unwrap();

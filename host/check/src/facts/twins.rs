@@ -26,7 +26,7 @@ pub(super) fn exist(steps: &[FactStep<'_>], is_one_group: bool) -> bool {
 /// Finds a node that restarts with an entry, but without a term in which it has replied, or has committed as the leader.
 ///
 /// The entry shows that the node is no new one. Each earlier life that has appended that entry must have made such a promise.
-pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<Breach> {
+pub(super) fn forgotten_term(facts: &RaftFacts, steps: &[FactStep<'_>]) -> Option<Breach> {
     let mut appenders = BTreeMap::<_, Vec<_>>::new();
     // The term and the event of the last promise of each life.
     let mut last_promises = BTreeMap::new();
@@ -52,7 +52,7 @@ pub(super) fn forgotten_term(all: &RaftFacts, steps: &[FactStep<'_>]) -> Option<
 
                 if let Some(&(promised, event)) = lowest
                     && promised > start.term
-                    && !all.may_forget(machine, EventNumber::FIRST..moment.number())
+                    && !facts.may_forget(machine, EventNumber::FIRST..moment.number())
                 {
                     let what = format!("S{machine} recovered term {}, but it had acted in term {promised}", start.term);
                     let clues = [Clue::Fact(machine, moment.number()), Clue::Fact(machine, event)];

@@ -1,4 +1,9 @@
-//! Turns the operations of sets, lists, queues and locks into operations on registers. So one checker judges and explains them all.
+//! Turns the operations of sets, lists, queues and locks into operations on registers. So one checker judges and
+//! explains them all.
+//!
+//! The reader of histories calls [`rewrite`], which changes its *entries* in place. An entry is a request or a result,
+//! and its field `f` names the operation. A [`Pair`] has the indexes of the two entries of one operation. These indexes
+//! also serve as times. The kind of object behind a key is its *model*, and is inferred from the operations on it.
 //!
 //! | kind | becomes |
 //! |---|---|
@@ -6,8 +11,17 @@
 //! | lock | a register with its owner, which changes by compare-and-set |
 //! | set, queue, long list | a register for each element |
 //!
-//! Registers of single elements cannot express a whole set or queue. So `growing` and `queue` decide, and the registers show their result: a
-//! wrong answer becomes an impossible read of the element that it has wrong. Any other answer reads an element that it has right.
+//! Registers of single elements cannot express a whole set or queue. So `growing` and `queue` decide, and the registers
+//! only show their result. A wrong answer (a *flaw*) becomes an impossible read of the element that it has wrong. Any
+//! other answer reads an element that it has right.
+//!
+//! ```text
+//! a set, one operation at a time    the register     its operation
+//! add 1                             element 1        write "present"
+//! add 2                             element 2        write "present"
+//! read -> [1 2]                     element 2        read -> "present"
+//! read -> [2]                       element 1        read -> nothing, which the checker rejects
+//! ```
 
 mod growing;
 mod queue;
@@ -24,24 +38,27 @@ use std::collections::BTreeMap;
 
 /// The first value of a lock.
 pub(super) const FREE: &str = "free";
+/// The values of the register of an element.
 const PRESENT: &str = "present";
 const QUEUED: &str = "queued";
 const TAKEN: &str = "taken";
-/// The starts of the value of a held lock, and of the key of an element.
+/// The start of the value of a held lock.
 const HELD: &str = "held";
+/// The start of the key of an element.
 const ELEMENT: &str = "element ";
 
 /// The end of an operation without a result.
 const NEVER: usize = usize::MAX;
 
-/// The most elements of a list that becomes a text. A short text explains a violation better, but its cost is quadratic. Tests cover both forms.
-const TEXT_MAX: usize = if cfg!(test) { 2 } else { 100 };
+/// The most elements of a list that becomes a text. A short text explains a violation better, but its cost is
+/// quadratic. Tests cover both forms.
+const TEXT_ELEMENTS_MAX: usize = if cfg!(test) { 2 } else { 100 };
 
 /// The collections of a history.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Collections {
     pub(super) objects: Vec<Object>,
-    /// The model of each request, by its place from 0. Empty without collections.
+    /// The model of each request, by the index of its entry. Empty without collections.
     pub(super) models: Vec<Model>,
     /// The key of a queue that has too many possible orders.
     pub(super) undecided: Option<Vec<u8>>,
@@ -50,7 +67,8 @@ pub(super) struct Collections {
 /// The operations of a set, a list or a queue, with numbers for the elements.
 #[derive(Default)]
 struct Elements {
-    all: Vec<Element>,
+    by_number: Vec<Element>,
+    /// The number of each name.
     numbers: BTreeMap<String, usize>,
     /// In the order of their ends.
     outputs: Vec<Output>,
@@ -58,17 +76,27 @@ struct Elements {
 
 struct Element {
     name: String,
-    /// The start and the end of each operation that may have added it.
-    adds: Vec<(usize, usize)>,
+    /// The operations that may have added it.
+    adds: Vec<AdditionTimes>,
     /// The number of times that answers have it.
-    shown: usize,
+    times_returned: usize,
+}
+
+/// The times of an add, append or enqueue that has not failed.
+#[derive(Clone, Copy)]
+struct AdditionTimes {
+    requested: usize,
+    /// [`NEVER`] if its result is unknown.
+    acknowledged: usize,
 }
 
 /// A read, dequeue or drain that succeeded.
 struct Output {
     pair: Pair,
     ended: usize,
+    /// The numbers of the returned elements.
     elements: Vec<usize>,
+    /// Whether the collection must be empty at some point of it: it returns nothing, or it is a drain.
     finds_empty: bool,
 }
 
@@ -76,7 +104,7 @@ struct Output {
 struct Flaw {
     culprit: Pair,
     element: usize,
-    /// `None` if the answer lacks the element.
+    /// The value of that read, such as "present twice". It is `None` if the answer lacks the element.
     state: Option<String>,
     /// An earlier read that has the element.
     witness: Option<Pair>,
@@ -93,32 +121,64 @@ impl Element {
         self.adds.len() > 1
     }
 
-    fn acknowledged(&self) -> usize {
-        self.adds.iter().map(|(_, end)| *end).fold(NEVER, usize::min)
+    /// The time at which it was first acknowledged, or [`NEVER`].
+    fn first_acknowledged(&self) -> usize {
+        self.adds.iter().map(|add| add.acknowledged).min().unwrap_or(NEVER)
+    }
+
+    /// Whether an answer with it becomes a compare-and-set from "queued" to "taken", which can succeed only once.
+    fn is_taken_by_swap(&self, model: Model) -> bool {
+        model == Model::Queue && !self.is_repeated()
     }
 }
 
 impl Elements {
-    fn number(&mut self, form: &Form<'_>) -> usize {
-        *self.numbers.entry(name(form)).or_insert_with_key(|name| {
-            self.all.push(Element { name: name.clone(), adds: Vec::new(), shown: 0 });
-            self.all.len() - 1
+    /// Returns the number of an element, and adds the element if it is new.
+    fn intern(&mut self, form: &Form<'_>) -> usize {
+        *self.numbers.entry(element_name(form)).or_insert_with_key(|name| {
+            self.by_number.push(Element { name: name.clone(), adds: Vec::new(), times_returned: 0 });
+            self.by_number.len() - 1
         })
     }
 
-    /// Whether an answer has an element, or was requested after an element was acknowledged.
+    /// Whether the answers test anything: one has an element, or was requested after an element was acknowledged.
     fn are_observed(&self) -> bool {
-        let first = self.all.iter().map(Element::acknowledged).fold(NEVER, usize::min);
-        self.outputs.iter().any(|output| !output.elements.is_empty() || output.pair.asked > first)
+        let first_acknowledged = self.by_number.iter().map(Element::first_acknowledged).min().unwrap_or(NEVER);
+        self.outputs.iter().any(|output| !output.elements.is_empty() || output.pair.asked > first_acknowledged)
+    }
+
+    /// Returns the elements in the answer to a read, dequeue or drain.
+    fn returned_by<'e, 'a>(&self, answer: &'e Entry<'a>, model: Model) -> Result<&'e [Form<'a>], Mistake> {
+        let is_dequeue = answer.f == "dequeue";
+        let single_element = std::slice::from_ref(&answer.value);
+        match &answer.value {
+            Form::Nil => Ok(&[]),
+            // A known element can itself be a list, or the keyword `:empty`.
+            value if is_dequeue && self.numbers.contains_key(&element_name(value)) => Ok(single_element),
+            Form::Keyword("empty") if is_dequeue => Ok(&[]),
+            Form::List(elements) => Ok(elements),
+            Form::Set(elements) if model != Model::List => Ok(elements),
+            _ if is_dequeue => Ok(single_element),
+            other => {
+                let expected = format!("expected the elements of this {}, for example [1 2]", model.name());
+                Err(answer.mistake(format!("{expected}, but found {}", other.shown())))
+            }
+        }
     }
 }
 
-/// Returns the name of an element. Names with spaces between them can be split in only one way.
-fn name(form: &Form<'_>) -> String {
+/// Returns the name of an element. It is quoted if needed, so that names with spaces between them stay distinct.
+fn element_name(form: &Form<'_>) -> String {
     let text = text(form);
     if text.is_empty() || text.contains([' ', '"']) { quoted(&text) } else { text }
 }
 
+/// The value of the register of an element while that is in its collection.
+fn present_value<'a>(model: Model) -> Form<'a> {
+    Form::text(if model == Model::Queue { QUEUED } else { PRESENT })
+}
+
+/// Whether an entry is the answer to a read, with a list or a set as its value.
 fn shows_elements(entry: &Entry<'_>) -> bool {
     entry.kind == EntryType::Ok && entry.is_read() && matches!(entry.value, Form::List(_) | Form::Set(_))
 }
@@ -128,7 +188,7 @@ fn writes_list(entry: &Entry<'_>) -> bool {
 }
 
 /// Returns the names of the operations of a collection. The first one adds an element.
-fn operations(model: Model) -> &'static [&'static str] {
+fn operation_names(model: Model) -> &'static [&'static str] {
     match model {
         Model::Set => &["add", "read", "get"],
         Model::List => &["append", "read", "get"],
@@ -138,59 +198,88 @@ fn operations(model: Model) -> &'static [&'static str] {
     }
 }
 
-/// Rewrites the entries of collections. `has_lists`: whether transactions append.
-pub(super) fn rewrite(entries: &mut [Entry<'_>], pairs: &[Pair], has_lists: bool) -> Result<Collections, Mistake> {
-    // If registers hold lists, the answer to a read does not show that its key is a set.
-    let holds_lists = entries.iter().any(writes_list);
-    let (mut found, has_elements) = (Collections::default(), has_lists || entries.iter().any(shows_elements));
-    let has = |model| entries.iter().any(|entry| operations(model).contains(&&*entry.f));
-    if !has_elements && !has(Model::Queue) && !has(Model::Lock) {
-        return Ok(found);
+/// Evidence from the whole history, for a key whose own operations leave its model open.
+#[derive(Clone, Copy)]
+struct HistoryHints {
+    has_sets_or_lists: bool,
+    /// If this is set, a read that returns a list does not show that its key is a set.
+    registers_hold_lists: bool,
+}
+
+/// Rewrites the entries of collections. `has_list_transactions` says whether a transaction has appended to a list.
+pub(super) fn rewrite(
+    entries: &mut [Entry<'_>],
+    pairs: &[Pair],
+    has_list_transactions: bool,
+) -> Result<Collections, Mistake> {
+    let hints = HistoryHints {
+        has_sets_or_lists: has_list_transactions || entries.iter().any(shows_elements),
+        registers_hold_lists: entries.iter().any(writes_list),
+    };
+    let is_used = |model| entries.iter().any(|entry| operation_names(model).contains(&&*entry.f));
+    if !hints.has_sets_or_lists && !is_used(Model::Queue) && !is_used(Model::Lock) {
+        return Ok(Collections::default());
     }
-    found.models = vec![Model::Register; entries.len()];
-    let mut keys = Vec::from_iter(pairs.iter().map(|pair| (entries[pair.asked].key(), *pair)));
-    keys.shared_sort();
-    for group in keys.chunk_by(|one, next| one.0 == next.0) {
-        let ((key, first), pairs) = (&group[0], &Vec::from_iter(group.iter().map(|(_, pair)| *pair)));
-        let mut collection = Collection { key: entries[first.asked].key.as_ref().map(text), entries, pairs };
-        let Some(model) = collection.model(has_elements, holds_lists)? else { continue };
-        pairs.iter().for_each(|pair| found.models[pair.asked] = model);
+
+    let mut keyed_pairs: Vec<(Vec<u8>, Pair)> = pairs.iter().map(|pair| (entries[pair.asked].key(), *pair)).collect();
+    keyed_pairs.shared_sort();
+
+    let mut result = Collections { models: vec![Model::Register; entries.len()], ..Collections::default() };
+    for same_key in keyed_pairs.chunk_by(|(key, _), (next_key, _)| key == next_key) {
+        let (key, first_pair) = &same_key[0];
+        let pairs: Vec<Pair> = same_key.iter().map(|(_, pair)| *pair).collect();
+        let mut collection =
+            Collection { key: entries[first_pair.asked].key.as_ref().map(text), entries, pairs: &pairs };
+
+        let Some(model) = collection.infer_model(hints) else { continue };
+        collection.check_operations(model)?;
+        for pair in &pairs {
+            result.models[pair.asked] = model;
+        }
+
+        // An object is *observed* if its answers could have been wrong.
         let is_observed = if model == Model::Lock {
-            collection.lock()?;
-            pairs.len() > 1 && pairs.iter().any(|pair| collection.answer(*pair).is_some())
+            collection.rewrite_lock()?;
+            pairs.len() > 1 && pairs.iter().any(|pair| collection.ok_entry(*pair).is_some())
         } else {
-            let elements = collection.elements(model)?;
-            if collection.rewrite(model, &elements).is_err() {
-                found.undecided = Some(key.clone());
+            let elements = collection.collect_elements(model)?;
+            if let Err(queue::Undecided) = collection.rewrite_elements(model, &elements) {
+                result.undecided = Some(key.clone());
             }
             elements.are_observed()
         };
-        found.objects.push(Object { key: key.clone(), model, is_observed });
+        result.objects.push(Object { key: key.clone(), model, is_observed });
     }
-    Ok(found)
+    Ok(result)
 }
 
-/// The released `Operation` has no field for its kind of collection. So these methods infer that from the values that this module wrote.
+/// The released `Operation` has no field for its kind of collection. So these methods infer that from the values that
+/// this module wrote.
 #[doc(hidden)]
 impl Operation {
-    /// Returns the name that its client used, if it changes a set, a queue or a lock. Also returns the reason why no order can have it.
+    /// Returns the name that its client used, if it changes a set, a queue or a lock. The second text is the reason to
+    /// give if no order can have this operation. It is empty for an addition, which always fits.
     #[must_use]
     pub fn on_collection(&self) -> Option<(String, &'static str)> {
+        // Only a real register answers in this way.
+        if matches!(self.answered, Some((_, Answer::Swapped(false)))) {
+            return None;
+        }
         let (old, new) = match &self.call {
             Call::Put(new) => ("", str::from_utf8(new).ok()?),
             Call::CompareAndSet(Some(old), new) => (str::from_utf8(old).ok()?, str::from_utf8(new).ok()?),
             _ => return None,
         };
+
         let is_element = self.key.starts_with(ELEMENT.as_bytes());
-        let owner = |value: &str| value.strip_prefix(HELD).map(|owner| raftbox_event::printable(owner).into_owned());
+        // For "held by 3", this is " by 3".
+        let by_owner = |value: &str| value.strip_prefix(HELD).map(|rest| raftbox_event::printable(rest).into_owned());
         Some(match (old, new) {
-            // Only a register answers in this way.
-            _ if matches!(self.answered, Some((_, Answer::Swapped(false)))) => return None,
             ("", PRESENT) if is_element => ("add".into(), ""),
             ("", QUEUED) if is_element => ("enqueue".into(), ""),
             (QUEUED, TAKEN) if is_element => ("dequeue".into(), "that element was dequeued twice"),
-            (FREE, held) => (format!("acquire{}", owner(held)?), "the lock was not free"),
-            (held, FREE) => (format!("release{}", owner(held)?), "that owner did not hold the lock"),
+            (FREE, held) => (format!("acquire{}", by_owner(held)?), "the lock was not free"),
+            (held, FREE) => (format!("release{}", by_owner(held)?), "that owner did not hold the lock"),
             _ => return None,
         })
     }
@@ -227,169 +316,273 @@ pub(super) fn unwrap_transaction(entry: &mut Entry<'_>) -> Result<bool, Mistake>
             return Err(Mistake { line: entry.line, what: what.into() });
         }
     };
-    (entry.f, entry.key, entry.value) = (f.into(), Some(key.clone()), value.clone());
+
+    entry.f = f.into();
+    entry.key = Some(key.clone());
+    entry.value = value.clone();
     Ok(f == "append")
 }
 
 /// The operations on one key.
 struct Collection<'a, 'b> {
+    /// The entries of the whole history.
     entries: &'b mut [Entry<'a>],
     key: Option<String>,
     pairs: &'b [Pair],
 }
 
 impl<'a> Collection<'a, '_> {
-    /// Returns the model; `None` for a register. `has_elements`: whether the history has sets or lists.
-    fn model(&self, has_elements: bool, holds_lists: bool) -> Result<Option<Model>, Mistake> {
-        let requests = || self.pairs.iter().map(|pair| &self.entries[pair.asked]);
-        let answers = || self.pairs.iter().filter_map(|pair| Some((pair, self.answer(*pair)?)));
-        let has = |names: &[&str]| requests().any(|request| names.contains(&&*request.f));
-        let foreign = |model| requests().find(|request| !operations(model).contains(&&*request.f));
-        let growing = if has(&["append"]) { Model::List } else { Model::Set };
-        let is_silent = |(pair, answer): (&Pair, &Entry<'_>)| {
-            answer.value == Form::Nil || !answer.is_read() && answer.value == self.entries[pair.asked].value
-        };
-        let model = if has(operations(Model::Lock)) {
-            Model::Lock
-        } else if has(operations(Model::Queue)) {
-            Model::Queue
-        } else if has(&["write", "put", "cas"]) || (holds_lists && !has(&["add", "append"])) {
-            // A register can have a list as its value.
-            return Ok(None);
-        } else if answers().any(|(_, answer)| shows_elements(answer))
-            || (has_elements && foreign(growing).is_none() && answers().all(is_silent))
-        {
-            growing
-        } else {
-            return Ok(None);
-        };
-        let Some(request) = foreign(model) else { return Ok(Some(model)) };
-        let (kind, known) = (model.name(), operations(model).join(", "));
-        Err(request.mistake(format!("this {kind} has no operation :{}; supported are {known}", request.f)))
+    fn request(&self, pair: Pair) -> &Entry<'a> {
+        &self.entries[pair.asked]
     }
 
-    fn result(&self, pair: Pair) -> EntryType {
+    /// The type of an operation's result. An operation without one may have happened, like one with `Info`.
+    fn result_type(&self, pair: Pair) -> EntryType {
         pair.ended.map_or(EntryType::Info, |ended| self.entries[ended].kind)
     }
 
-    fn answer(&self, pair: Pair) -> Option<&Entry<'a>> {
-        Some(&self.entries[pair.ended?]).filter(|answer| answer.kind == EntryType::Ok)
+    /// The answer to an operation, if it has succeeded.
+    fn ok_entry(&self, pair: Pair) -> Option<&Entry<'a>> {
+        let result = &self.entries[pair.ended?];
+        if result.kind == EntryType::Ok { Some(result) } else { None }
     }
 
-    fn adds(&self, pair: Pair, model: Model) -> bool {
-        self.entries[pair.asked].f == operations(model)[0]
+    fn is_addition(&self, pair: Pair, model: Model) -> bool {
+        self.request(pair).f == operation_names(model)[0]
     }
 
-    fn elements(&self, model: Model) -> Result<Elements, Mistake> {
-        let mut found = Elements::default();
-        for &pair in self.pairs.iter().filter(|pair| self.adds(**pair, model)) {
-            let (request, answer) = (&self.entries[pair.asked], self.answer(pair));
+    fn uses_any(&self, names: &[&str]) -> bool {
+        self.pairs.iter().any(|pair| names.contains(&&*self.request(*pair).f))
+    }
+
+    /// Returns the model of the key, or `None` for a register.
+    fn infer_model(&self, hints: HistoryHints) -> Option<Model> {
+        for model in [Model::Lock, Model::Queue] {
+            if self.uses_any(operation_names(model)) {
+                return Some(model);
+            }
+        }
+
+        // A register can have a list as its value.
+        if self.uses_any(&["write", "put", "cas"]) || (hints.registers_hold_lists && !self.uses_any(&["add", "append"]))
+        {
+            return None;
+        }
+
+        // `add` can also increment a counter, and `append` extend a text. So the answers decide.
+        let model = if self.uses_any(&["append"]) { Model::List } else { Model::Set };
+        if self.pairs.iter().filter_map(|pair| self.ok_entry(*pair)).any(shows_elements) {
+            return Some(model);
+        }
+
+        // If they show nothing, the key is taken to be like the others.
+        let fits_other_keys = hints.has_sets_or_lists
+            && self.first_unsupported_request(model).is_none()
+            && self.pairs.iter().all(|pair| self.reveals_no_value(*pair));
+        if fits_other_keys { Some(model) } else { None }
+    }
+
+    /// Whether an operation has no answer, or one that is nil or only repeats the written value.
+    fn reveals_no_value(&self, pair: Pair) -> bool {
+        let Some(answer) = self.ok_entry(pair) else { return true };
+        answer.value == Form::Nil || (!answer.is_read() && answer.value == self.request(pair).value)
+    }
+
+    fn first_unsupported_request(&self, model: Model) -> Option<&Entry<'a>> {
+        let mut requests = self.pairs.iter().map(|pair| self.request(*pair));
+        requests.find(|request| !operation_names(model).contains(&&*request.f))
+    }
+
+    /// Checks that the model has each operation on this key.
+    fn check_operations(&self, model: Model) -> Result<(), Mistake> {
+        let Some(request) = self.first_unsupported_request(model) else { return Ok(()) };
+        let kind = model.name();
+        let supported = operation_names(model).join(", ");
+        Err(request.mistake(format!("this {kind} has no operation :{}; supported are {supported}", request.f)))
+    }
+
+    fn collect_elements(&self, model: Model) -> Result<Elements, Mistake> {
+        let mut collected = Elements::default();
+
+        // The additions come first, because the meaning of a dequeue's answer depends on the known elements.
+        for &pair in self.pairs.iter().filter(|pair| self.is_addition(**pair, model)) {
+            let request = self.request(pair);
             if request.value == Form::Nil {
                 return Err(request.mistake(format!("this :{} has no value", request.f)));
             }
-            answer.map_or(Ok(()), |answer| answer.confirms(request))?;
-            if self.result(pair) != EntryType::Fail {
-                let number = found.number(&request.value);
-                found.all[number].adds.push((pair.asked, answer.and(pair.ended).unwrap_or(NEVER)));
+            let mut addition = AdditionTimes { requested: pair.asked, acknowledged: NEVER };
+            if let Some((answer, ended)) = self.ok_entry(pair).zip(pair.ended) {
+                answer.check_acknowledges(request)?;
+                addition.acknowledged = ended;
+            }
+            if self.result_type(pair) != EntryType::Fail {
+                let number = collected.intern(&request.value);
+                collected.by_number[number].adds.push(addition);
             }
         }
-        for &pair in self.pairs.iter().filter(|pair| !self.adds(**pair, model)) {
-            let Some((answer, ended)) = self.answer(pair).zip(pair.ended) else { continue };
-            let forms = match (&answer.value, answer.f == "dequeue") {
-                (Form::Nil, _) => &[],
-                (one, true) if found.numbers.contains_key(&name(one)) => std::slice::from_ref(one),
-                (Form::Keyword("empty"), true) => &[],
-                (Form::List(all), _) => &all[..],
-                (Form::Set(all), _) if model != Model::List => all,
-                (one, true) => std::slice::from_ref(one),
-                (other, false) => {
-                    let what = format!("expected the elements of this {}, for example [1 2]", model.name());
-                    return Err(answer.mistake(format!("{what}, but found {}", other.shown())));
-                }
-            };
-            let elements = Vec::from_iter(forms.iter().map(|form| found.number(form)));
-            elements.iter().for_each(|element| found.all[*element].shown += 1);
-            found.outputs.push(Output { pair, ended, finds_empty: forms.is_empty() || answer.f == "drain", elements });
+
+        for &pair in self.pairs.iter().filter(|pair| !self.is_addition(**pair, model)) {
+            let Some((answer, ended)) = self.ok_entry(pair).zip(pair.ended) else { continue };
+            let forms = collected.returned_by(answer, model)?;
+            let elements: Vec<usize> = forms.iter().map(|form| collected.intern(form)).collect();
+            for element in &elements {
+                collected.by_number[*element].times_returned += 1;
+            }
+            let finds_empty = elements.is_empty() || answer.f == "drain";
+            collected.outputs.push(Output { pair, ended, elements, finds_empty });
         }
-        found.outputs.shared_sort_by_key(|output| output.ended);
-        Ok(found)
+        collected.outputs.shared_sort_by_key(|output| output.ended);
+        Ok(collected)
     }
 
-    /// Replaces an operation. With an element, it uses the register of that element.
-    fn replace(&mut self, pair: Pair, f: &'static str, element: Option<&str>, value: Form<'a>) {
-        let of = self.key.as_ref().map_or_else(String::new, |key| format!(" of {key}"));
-        let key = element.map(|element| format!("{ELEMENT}{element}{of}")).or_else(|| self.key.clone());
-        self.entries[pair.asked].key = key.map(Form::text);
-        for (place, value) in [pair.asked].into_iter().chain(pair.ended).zip([value.clone(), value]) {
-            let entry = &mut self.entries[place];
-            (entry.f, entry.value, entry.unequal) = (f.into(), value, false);
+    /// Replaces an operation by one on the register with the collection's own key.
+    fn replace(&mut self, pair: Pair, f: &'static str, value: Form<'a>) {
+        self.entries[pair.asked].key = self.key.clone().map(Form::text);
+        if let Some(ended) = pair.ended {
+            set_operation(&mut self.entries[ended], f, value.clone());
         }
+        set_operation(&mut self.entries[pair.asked], f, value);
     }
 
-    fn lock(&mut self) -> Result<(), Mistake> {
-        let has_owners = self.pairs.iter().any(|pair| self.entries[pair.asked].value != Form::Nil);
+    /// Replaces an operation by one on the register of an element.
+    fn replace_on_element(&mut self, pair: Pair, element: &str, f: &'static str, value: Form<'a>) {
+        self.replace(pair, f, value);
+        let register = match &self.key {
+            Some(key) => format!("{ELEMENT}{element} of {key}"),
+            None => format!("{ELEMENT}{element}"),
+        };
+        self.entries[pair.asked].key = Some(Form::text(register));
+    }
+
+    /// Turns `acquire` and `release` into compare-and-sets between "free" and "held", or "held by 3" with owners.
+    fn rewrite_lock(&mut self) -> Result<(), Mistake> {
+        let has_owners = self.pairs.iter().any(|pair| self.request(*pair).value != Form::Nil);
         for &pair in self.pairs {
-            let request = &self.entries[pair.asked];
+            let request = self.request(pair);
             if has_owners && request.value == Form::Nil {
-                return Err(
-                    request.mistake(format!("this :{} has no owner, but others of this lock have one", request.f))
-                );
+                let message = format!("this :{} has no owner, but others of this lock have one", request.f);
+                return Err(request.mistake(message));
             }
-            let answer = self.answer(pair).filter(|answer| !answer.has_unchecked_value(request));
-            answer.map_or(Ok(()), |answer| answer.confirms(request))?;
-            let owner = if has_owners { format!("{HELD} by {}", text(&request.value)) } else { HELD.into() };
-            let change = if request.f == "acquire" { [FREE, &owner] } else { [&owner, FREE] };
-            self.replace(pair, "cas", None, Form::List(change.map(Form::text).into()));
+            if let Some(answer) = self.ok_entry(pair)
+                && !answer.has_unchecked_value(request)
+            {
+                answer.check_acknowledges(request)?;
+            }
+
+            let held = if has_owners { format!("{HELD} by {}", text(&request.value)) } else { HELD.into() };
+            let old_and_new = if request.f == "acquire" { [FREE, &held] } else { [&held, FREE] };
+            self.replace(pair, "cas", Form::List(old_and_new.map(Form::text).into()));
         }
         Ok(())
     }
 
-    fn flaw(&self, model: Model, elements: &Elements) -> Result<Option<Flaw>, queue::Undecided> {
+    fn find_flaw(&self, model: Model, elements: &Elements) -> Result<Option<Flaw>, queue::Undecided> {
         if model != Model::Queue {
-            return Ok(growing::flaw(elements, model == Model::List));
+            let is_ordered = model == Model::List;
+            return Ok(growing::find_flaw(elements, is_ordered));
         }
-        let unknown =
-            self.pairs.iter().filter(|pair| !self.adds(**pair, model) && self.result(**pair) == EntryType::Info);
-        let most = |pair: &Pair| (pair.asked, if self.entries[pair.asked].f == "drain" { usize::MAX } else { 1 });
-        queue::flaw(elements, &Vec::from_iter(unknown.map(most)))
+
+        // A dequeue with an unknown result can have taken one element, and such a drain all of them.
+        let mut unknown_removals = Vec::new();
+        for &pair in self.pairs {
+            if !self.is_addition(pair, model) && self.result_type(pair) == EntryType::Info {
+                let most_taken = if self.request(pair).f == "drain" { usize::MAX } else { 1 };
+                unknown_removals.push((pair.asked, most_taken));
+            }
+        }
+        queue::find_flaw(elements, &unknown_removals)
     }
 
-    /// Rewrites a set, a list or a queue.
-    fn rewrite(&mut self, model: Model, elements: &Elements) -> Result<(), queue::Undecided> {
-        let Elements { all, outputs, .. } = elements;
-        let is_short = model == Model::List && all.len() <= TEXT_MAX;
-        let flaw = if is_short { Ok(None) } else { self.flaw(model, elements) };
-        // Only a search can order equal elements of a list.
-        let needs_search = model == Model::List && matches!(flaw, Ok(None)) && all.iter().any(Element::is_repeated);
-        let is_text = is_short || needs_search;
-        let there = || Form::text(if model == Model::Queue { QUEUED } else { PRESENT });
-        for &pair in self.pairs {
-            match self.adds(pair, model).then(|| name(&self.entries[pair.asked].value)) {
-                Some(name) if is_text => self.replace(pair, "append", None, Form::text(name + " ")),
-                Some(name) => self.replace(pair, "write", Some(&name), there()),
-                None => self.replace(pair, "read", None, Form::Nil),
-            }
+    /// Rewrites a set, a list or a queue. An undecided queue is rewritten too, without a flaw.
+    fn rewrite_elements(&mut self, model: Model, elements: &Elements) -> Result<(), queue::Undecided> {
+        let is_list = model == Model::List;
+        if is_list && elements.by_number.len() <= TEXT_ELEMENTS_MAX {
+            self.rewrite_as_text(elements);
+            return Ok(());
         }
-        let is_swapped = |element: usize| model == Model::Queue && !all[element].is_repeated();
-        for Output { pair, elements, .. } in outputs {
-            let Some(&last) = elements.last() else { continue };
-            if is_text {
-                let text: String = elements.iter().flat_map(|element| [&all[*element].name, " "]).collect();
-                self.replace(*pair, "read", None, Form::text(text));
-            } else if is_swapped(last) {
-                self.replace(*pair, "cas", Some(&all[last].name), Form::List(vec![there(), Form::text(TAKEN)]));
-            } else {
-                self.replace(*pair, "read", Some(&all[last].name), there());
-            }
+
+        // `growing` can miss a flaw among equal elements of a list. Only the checker's search can order those.
+        let flaw = self.find_flaw(model, elements);
+        if is_list && matches!(flaw, Ok(None)) && elements.by_number.iter().any(Element::is_repeated) {
+            self.rewrite_as_text(elements);
+            return Ok(());
         }
-        let Some(Flaw { culprit, element, state, witness }) = flaw? else { return Ok(()) };
-        // Two dequeues of one element already contradict each other, and the explanation names both.
-        let takers =
-            Vec::from_iter(outputs.iter().filter(|output| output.elements == [element]).map(|output| output.pair));
-        if !(is_swapped(element) && takers.len() > 1 && takers.contains(&culprit)) {
-            witness.iter().for_each(|witness| self.replace(*witness, "read", Some(&all[element].name), there()));
-            self.replace(culprit, "read", Some(&all[element].name), state.map_or(Form::Nil, Form::text));
+
+        self.rewrite_as_registers(model, elements);
+        if let Some(flaw) = flaw? {
+            self.show_flaw(model, elements, flaw);
         }
         Ok(())
     }
+
+    /// Rewrites a list as one text. For example, `[1 2]` becomes "1 2 ", and the empty list an absent key.
+    fn rewrite_as_text(&mut self, elements: &Elements) {
+        for &pair in self.pairs {
+            if self.is_addition(pair, Model::List) {
+                let name = element_name(&self.request(pair).value);
+                self.replace(pair, "append", Form::text(name + " "));
+            } else {
+                self.replace(pair, "read", Form::Nil);
+            }
+        }
+
+        for output in elements.outputs.iter().filter(|output| !output.elements.is_empty()) {
+            let text: String =
+                output.elements.iter().flat_map(|number| [&elements.by_number[*number].name, " "]).collect();
+            self.replace(output.pair, "read", Form::text(text));
+        }
+    }
+
+    /// Rewrites a collection as one register for each element.
+    fn rewrite_as_registers(&mut self, model: Model, elements: &Elements) {
+        for &pair in self.pairs {
+            if self.is_addition(pair, model) {
+                let name = element_name(&self.request(pair).value);
+                self.replace_on_element(pair, &name, "write", present_value(model));
+            } else {
+                // Nothing writes the collection's own key, so this read is always right.
+                self.replace(pair, "read", Form::Nil);
+            }
+        }
+
+        // An answer with elements concerns the last of them instead.
+        for output in &elements.outputs {
+            let Some(&number) = output.elements.last() else { continue };
+            let element = &elements.by_number[number];
+            if element.is_taken_by_swap(model) {
+                let old_and_new = Form::List(vec![Form::text(QUEUED), Form::text(TAKEN)]);
+                self.replace_on_element(output.pair, &element.name, "cas", old_and_new);
+            } else {
+                self.replace_on_element(output.pair, &element.name, "read", present_value(model));
+            }
+        }
+    }
+
+    /// Turns the wrong answer into a read that the checker will reject.
+    fn show_flaw(&mut self, model: Model, elements: &Elements, flaw: Flaw) {
+        let element = &elements.by_number[flaw.element];
+
+        // Two dequeues of one element already contradict each other, and the explanation names both.
+        let takers: Vec<Pair> = elements
+            .outputs
+            .iter()
+            .filter(|output| output.elements == [flaw.element])
+            .map(|output| output.pair)
+            .collect();
+        if element.is_taken_by_swap(model) && takers.len() > 1 && takers.contains(&flaw.culprit) {
+            return;
+        }
+
+        if let Some(witness) = flaw.witness {
+            self.replace_on_element(witness, &element.name, "read", present_value(model));
+        }
+        self.replace_on_element(flaw.culprit, &element.name, "read", flaw.state.map_or(Form::Nil, Form::text));
+    }
+}
+
+fn set_operation<'a>(entry: &mut Entry<'a>, f: &'static str, value: Form<'a>) {
+    entry.f = f.into();
+    entry.value = value;
+    // A failed operation on a collection says nothing about the value of its register.
+    entry.fail_means_mismatch = false;
 }

@@ -4,7 +4,7 @@
 //! `"…113;114;101;102;…"` beside `"…113;114;"`.
 
 use super::linearizability::Counterexample;
-use super::{Answer, History, SHOWN, escaped, shown};
+use super::{Answer, History, VALUE_CHARS_MAX, escaped, shown};
 
 /// The answers of a counterexample, as texts.
 #[derive(Clone, Debug)]
@@ -48,12 +48,12 @@ fn common_prefix(one: &[u8], other: &[u8]) -> usize {
 /// Returns a value as a text that has the character at `position`, and some before and after it.
 fn shown_around(value: &[u8], position: usize) -> String {
     let letters = escaped(value);
-    if letters.len() <= SHOWN || position < SHOWN / 4 {
+    if letters.len() <= VALUE_CHARS_MAX || position < VALUE_CHARS_MAX / 4 {
         return shown(value);
     }
 
-    let start = position.saturating_sub(SHOWN / 2);
-    let end = letters.len().min(start + SHOWN);
+    let start = position.saturating_sub(VALUE_CHARS_MAX / 2);
+    let end = letters.len().min(start + VALUE_CHARS_MAX);
     let before = if start > 0 { "…" } else { "" };
     let after = if end < letters.len() { "…" } else { "" };
     format!("\"{before}{}{after}\"", String::from_iter(&letters[start..end]))
@@ -73,7 +73,7 @@ mod tests {
                 let prefix = common_prefix(value.as_bytes(), other.as_bytes());
                 let texts = [&value, &other].map(|text| shown_around(text.as_bytes(), prefix));
                 assert_ne!(texts[0], texts[1]);
-                assert!(texts.iter().all(|text| text.chars().count() <= SHOWN + 4), "{texts:?}");
+                assert!(texts.iter().all(|text| text.chars().count() <= VALUE_CHARS_MAX + 4), "{texts:?}");
             }
         }
     }

@@ -184,7 +184,7 @@ fn read(found: entry::Entries<'_>, is_ours: bool, order: Order) -> Result<Record
     for entry in &mut entries {
         has_lists |= collections::unwrap_transaction(entry)?;
         // raftbox leaves out operations without effect, so a failed compare-and-set found another value.
-        entry.unequal |= is_ours;
+        entry.fail_means_mismatch |= is_ours;
     }
     let mut lines: Vec<u64> = entries.iter().map(|entry| entry.line).collect();
     let has_own_lines = || BTreeSet::from_iter(&lines).len() == lines.len() >> u8::from(are_pairs);

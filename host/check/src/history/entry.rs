@@ -1,4 +1,15 @@
-//! The entries of a history in text: the request of a process, or its result. `maps`, `log_lines` and `porcupine` read them.
+//! The entries of a history in text. An *entry* is the request of a process, or its result.
+//!
+//! The fields are those of Jepsen. These two entries are one operation:
+//!
+//! ```text
+//! {:process 0, :type :invoke, :f :read, :key "x", :value nil}
+//! {:process 0, :type :ok,     :f :read, :key "x", :value 3}
+//! ```
+//!
+//! The readers `maps`, `log_lines` and `porcupine` turn their formats into [`Entries`], and `pairing` joins those to
+//! operations. Keys and values stay [`Form`]s: parsed values of EDN or JSON. Tools spell the same thing in many ways,
+//! and this file has the rules that make the spellings equal.
 
 use super::REGISTER;
 use super::form::{Form, Mistake, text};
@@ -7,7 +18,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 /// The names of all operations.
-pub(super) const KNOWN: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
+pub(super) const OPERATION_NAMES: &str = "read, get, write, put, cas, append, delete, increment, add, decrement, enqueue, dequeue, drain, acquire, release, txn";
 
 /// One entry of a process.
 #[derive(Debug)]
@@ -21,21 +32,27 @@ pub(super) struct Entry<'a> {
     pub(super) key: Option<Form<'a>>,
     pub(super) value: Form<'a>,
     /// Whether a `:fail` means that a compare-and-set found another value, and not only that it had no effect.
-    pub(super) unequal: bool,
+    pub(super) fail_means_mismatch: bool,
+    /// The optional fields `time` and `index`, by which entries can be ordered.
     pub(super) time: Option<Time>,
     pub(super) index: Option<Time>,
 }
 
 impl Entry<'_> {
-    pub(super) fn mistake(&self, what: String) -> Mistake {
-        Mistake { line: self.line, what }
+    /// Returns an error at the line of this entry.
+    pub(super) fn mistake(&self, message: String) -> Mistake {
+        Mistake { line: self.line, what: message }
     }
 
+    /// Returns its key as bytes. All entries without a key share one register.
     pub(super) fn key(&self) -> Vec<u8> {
-        self.key.as_ref().map_or_else(|| REGISTER.to_vec(), |key| text(key).into_bytes())
+        match &self.key {
+            Some(key) => text(key).into_bytes(),
+            None => REGISTER.to_vec(),
+        }
     }
 
-    /// Returns the same name for operations that have two.
+    /// Returns the name of its operation. Synonyms, such as `get` and `read`, get the same name.
     pub(super) fn operation(&self) -> &str {
         match &*self.f {
             "get" => "read",
@@ -50,40 +67,55 @@ impl Entry<'_> {
     }
 
     /// Whether the value of this answer says no more than that its request succeeded.
-    fn is_plain(&self, request: &Self) -> bool {
-        let is_word = || matches!(text(&self.value).to_ascii_lowercase().trim_start_matches(':'), "" | "ok" | "true");
-        self.value == Form::Nil || is_same(&self.value, &request.value) || is_word()
+    fn is_plain_acknowledgement(&self, request: &Self) -> bool {
+        if self.value == Form::Nil || is_same_value(&self.value, &request.value) {
+            return true;
+        }
+        let word = text(&self.value).to_ascii_lowercase();
+        matches!(word.trim_start_matches(':'), "" | "ok" | "true")
     }
 
-    /// Refuses an answer whose value has no known meaning.
-    pub(super) fn confirms(&self, request: &Self) -> Result<(), Mistake> {
-        if self.is_plain(request) {
+    /// Checks that this answer only acknowledges its request. Any other value has no known meaning.
+    pub(super) fn check_acknowledges(&self, request: &Self) -> Result<(), Mistake> {
+        if self.is_plain_acknowledgement(request) {
             return Ok(());
         }
-        let (f, asked, found) = (&self.f, request.value.shown(), self.value.shown());
-        Err(self
-            .mistake(format!("expected the value of the request, {asked}, in this answer to :{f}, but found {found}")))
+
+        let operation = &self.f;
+        let expected = request.value.shown();
+        let found = self.value.shown();
+        let message =
+            format!("expected the value of the request, {expected}, in this answer to :{operation}, but found {found}");
+        Err(self.mistake(message))
     }
 
-    /// Whether this answer has a value that cannot change the effect of its request, such as a deleted value or a token.
+    /// Whether this answer has a value that cannot change the effect of its request. The check ignores such a value.
     pub(super) fn has_unchecked_value(&self, request: &Self) -> bool {
-        let is_extra = match &*self.f {
+        let may_return_extra = match &*self.f {
+            // It can return the deleted value.
             "delete" => true,
+            // A lock without owners can return a token. But `false` may mean that the operation has failed.
             "acquire" | "release" => request.value == Form::Nil && self.value != Form::Word("false"),
             _ => false,
         };
-        is_extra && self.kind == EntryType::Ok && !self.is_plain(request)
+        may_return_extra && self.kind == EntryType::Ok && !self.is_plain_acknowledgement(request)
     }
 }
 
 /// Counts the reads that return a number as a text, unless the requests have such texts too.
+///
+/// The check takes `"3"` and `3` for the same value. This count tells the user how often that has mattered.
 pub(super) fn count_quoted_numbers(entries: &[Entry<'_>]) -> usize {
-    let quoted = || entries.iter().filter(|entry| has_quoted_number(&entry.value));
-    if quoted().any(|entry| entry.kind == EntryType::Invoke) {
-        0
-    } else {
-        quoted().filter(|entry| entry.is_read()).count()
+    let mut read_count = 0;
+    for entry in entries.iter().filter(|entry| has_quoted_number(&entry.value)) {
+        if entry.kind == EntryType::Invoke {
+            return 0;
+        }
+        if entry.is_read() {
+            read_count += 1;
+        }
     }
+    read_count
 }
 
 fn has_quoted_number(form: &Form<'_>) -> bool {
@@ -94,12 +126,13 @@ fn has_quoted_number(form: &Form<'_>) -> bool {
     }
 }
 
-fn is_same(one: &Form<'_>, other: &Form<'_>) -> bool {
-    match (one, other) {
-        (Form::List(one), Form::List(other)) => {
-            one.len() == other.len() && one.iter().zip(other).all(|(one, other)| is_same(one, other))
+/// Compares two values by their text, and lists element by element.
+fn is_same_value(left: &Form<'_>, right: &Form<'_>) -> bool {
+    match (left, right) {
+        (Form::List(left), Form::List(right)) => {
+            left.len() == right.len() && left.iter().zip(right).all(|(left, right)| is_same_value(left, right))
         }
-        _ => one == other || text(one) == text(other),
+        _ => left == right || text(left) == text(right),
     }
 }
 
@@ -131,7 +164,9 @@ impl fmt::Display for Process<'_> {
 /// The kind of an entry.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum EntryType {
+    /// The request.
     Invoke,
+    /// The operation has succeeded.
     Ok,
     /// It did not happen.
     Fail,
@@ -140,7 +175,7 @@ pub(crate) enum EntryType {
 }
 
 impl EntryType {
-    pub(super) fn word(self) -> &'static str {
+    pub(super) fn keyword(self) -> &'static str {
         match self {
             Self::Invoke => ":invoke",
             Self::Ok => ":ok",
@@ -149,7 +184,8 @@ impl EntryType {
         }
     }
 
-    pub(crate) fn of(word: &str) -> Option<Self> {
+    /// Parses a type, with or without its colon.
+    pub(crate) fn parse(word: &str) -> Option<Self> {
         Some(match word.strip_prefix(':').unwrap_or(word) {
             "invoke" => Self::Invoke,
             "ok" => Self::Ok,
@@ -160,26 +196,34 @@ impl EntryType {
     }
 }
 
-/// A time in any unit: its whole part, and 18 decimals.
+/// A time in any unit. Only the order of times has a meaning.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Time(u128, u64);
+pub(super) struct Time {
+    whole: u128,
+    /// The first 18 decimals.
+    fraction: u64,
+}
 
 impl Time {
     /// The end of an operation that timed out: Go's `math.MaxInt64`.
-    pub(super) const NEVER: Self = Self((1 << 63) - 1, 0);
+    pub(super) const NEVER: Self = Self { whole: (1 << 63) - 1, fraction: 0 };
 
-    /// Reads a number from 0, or a time of UTC such as `2026-01-01T10:00:00.25Z`.
-    pub(super) fn of(form: &Form<'_>) -> Option<Self> {
-        let text = match form {
+    /// Parses a number from 0, or a time of UTC such as `2026-01-01T10:00:00.25Z`.
+    pub(super) fn parse(form: &Form<'_>) -> Option<Self> {
+        let decimal = match form {
             Form::Number(number) => number.to_string(),
             Form::Text(text) if text.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.') => text.to_string(),
+            // Without its separators, a date is a number with the right order: 20260101100000.25.
             Form::Text(text) => {
-                text.strip_suffix('Z').or(text.strip_suffix("+00:00"))?.replace(['-', ':', 'T', ' '], "")
+                let without_zone = text.strip_suffix('Z').or(text.strip_suffix("+00:00"))?;
+                without_zone.replace(['-', ':', 'T', ' '], "")
             }
             _ => return None,
         };
-        let (whole, part) = text.split_once('.').unwrap_or((&text, ""));
-        Some(Self(whole.parse().ok()?, format!("{part:0<18.18}").parse().ok()?))
+
+        // Pad or cut the fraction to 18 digits, so that .3 is greater than .25.
+        let (whole, fraction) = decimal.split_once('.').unwrap_or((&decimal, ""));
+        Some(Self { whole: whole.parse().ok()?, fraction: format!("{fraction:0<18.18}").parse().ok()? })
     }
 }
 
@@ -189,19 +233,20 @@ pub(super) struct Entries<'a> {
     pub(super) entries: Vec<Entry<'a>>,
     /// The number of ignored lines that look like entries, and the mistake in the first of them.
     pub(super) ignored: Option<(u64, Mistake)>,
-    /// Whether they come from operations of Porcupine, two from each.
+    /// Whether they come from the checker Porcupine, whose format has whole operations. Each gives two entries.
     pub(super) are_pairs: bool,
     /// Whether those operations have versions.
     pub(super) has_versions: bool,
-    /// The operations of Porcupine that are no entries yet, each after its line.
+    /// The operations of Porcupine that are no entries yet, each with its line number.
     pub(super) operations: Vec<(u64, Form<'a>)>,
-    /// The times in an unknown format, each after its line. Entries with an index need no time.
+    /// The times in an unknown format, each with its line number. Entries with an index need no time.
     pub(super) unreadable_times: Vec<(u64, String)>,
+    /// Counts the parts of the text that the check does not judge.
     pub(super) left_out: LeftOut,
 }
 
 /// Returns the process with a name, which can be a number in quotes.
-pub(super) fn named(name: Cow<'_, str>) -> Process<'_> {
+pub(super) fn parse_process(name: Cow<'_, str>) -> Process<'_> {
     name.trim().parse().map_or(Process::Name(name), Process::Number)
 }
 
@@ -211,12 +256,14 @@ pub(super) fn is_nemesis(name: &str) -> bool {
 }
 
 /// Reads a keyword, or a text in its place: some tools write `":ok"`, `"OK"` or `"ok "`.
-pub(super) fn word(form: Option<Form<'_>>) -> Option<Cow<'_, str>> {
+pub(super) fn parse_keyword(form: Option<Form<'_>>) -> Option<Cow<'_, str>> {
     let text = match form? {
         Form::Keyword(word) => Cow::Borrowed(word),
         Form::Text(text) => text,
         _ => return None,
     };
+
+    // Copy the text only if it must change.
     let plain = text.trim().trim_start_matches(':');
     if plain.len() < text.len() || plain.contains(|letter: char| letter.is_ascii_uppercase()) {
         return Some(plain.to_ascii_lowercase().into());

@@ -13,6 +13,7 @@ use std::fmt;
 
 /// The reason why a history without a contradiction shows nothing.
 #[derive(Clone, Debug, PartialEq, Eq)]
+// RENAME: InconclusiveReason
 pub enum Doubt {
     /// No operation has an answer.
     NoAnswer,
@@ -74,6 +75,7 @@ impl Doubt {
 /// The result of a check, with the doubt if there is one.
 pub struct Judgement<'a> {
     pub checked: Checked,
+    // RENAME: inconclusive_reason
     pub doubt: Option<Doubt>,
     /// The keys that had a value before the first operation, sorted, each with that value. Empty if the caller gave the
     /// first values.

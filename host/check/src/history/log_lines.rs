@@ -1,6 +1,6 @@
 //! Reads a history from the lines of Jepsen's log or of its `history.txt`, such as `INFO jepsen.util - 0  :invoke  :write  1`.
 
-use super::entry::{Entries, Entry, EntryType, KNOWN, Process, is_nemesis};
+use super::entry::{Entries, Entry, EntryType, OPERATION_NAMES, Process, is_nemesis};
 use super::form::{Form, Mistake, Reader, Syntax, is_space};
 
 /// Reads the entries of a log, and skips its other lines.
@@ -27,7 +27,7 @@ pub(super) fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
             (Ok(number), Some(f)) => {
                 let (value, unexplained) = result(kind, rest).map_err(|what| Mistake { line, what })?;
                 let (process, f) = (Process::Number(number), f.into());
-                let unequal = unexplained && is_old(before);
+                let fail_means_mismatch = unexplained && is_old(before);
                 found.entries.push(Entry {
                     line,
                     process,
@@ -35,13 +35,13 @@ pub(super) fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
                     f,
                     key: None,
                     value,
-                    unequal,
+                    fail_means_mismatch,
                     time: None,
                     index: None,
                 });
                 continue;
             }
-            (Ok(_), None) => format!("expected an operation after {}, for example :read", kind.word()),
+            (Ok(_), None) => format!("expected an operation after {}, for example :read", kind.keyword()),
             (Err(_), _) if is_nemesis(process) => {
                 found.left_out.nemesis += 1;
                 continue;
@@ -61,14 +61,14 @@ pub(super) fn lines(text: &str) -> Result<Entries<'_>, Mistake> {
 }
 
 fn is_operation(word: &str) -> bool {
-    KNOWN.split(", ").any(|known| known == word)
+    OPERATION_NAMES.split(", ").any(|known| known == word)
 }
 
 /// Returns the mistake in a line that has an operation, but lacks a process or a valid type before it.
 fn damaged(line: &str) -> Option<String> {
     let words = Vec::from_iter([""].into_iter().chain(line.split(is_space).filter(|word| !word.is_empty())));
     let is_damaged = |three: &&[&str]| {
-        let (has_process, has_type) = (three[0].parse::<u64>().is_ok(), EntryType::of(three[1]).is_some());
+        let (has_process, has_type) = (three[0].parse::<u64>().is_ok(), EntryType::parse(three[1]).is_some());
         match three[2].strip_prefix(':') {
             Some(f) => is_operation(f) && (has_type || has_process && three[1].starts_with(':') && three[1] != ":f"),
             None => is_operation(three[2]) && has_type && has_process,
@@ -95,7 +95,7 @@ fn entry_line(line: &str) -> Option<EntryLine<'_>> {
         }
         // A map that is printed over several lines has `:type :invoke` in one of them.
         let is_kind = word.starts_with(':') && !["", ":type"].contains(&process);
-        if is_kind && let Some(kind) = EntryType::of(word) {
+        if is_kind && let Some(kind) = EntryType::parse(word) {
             return Some(EntryLine { before, process, kind, rest: after });
         }
         before = &line[..line.len() - rest.trim_start_matches(is_space).len()];

@@ -5,7 +5,7 @@
 //! {"process": 0, "type": "invoke", "f": "write", "value": 1}
 //! ```
 
-use super::entry::{Entries, Entry, EntryType, Process, Time, is_nemesis, named, word};
+use super::entry::{Entries, Entry, EntryType, Process, Time, is_nemesis, parse_keyword, parse_process};
 use super::form::{Form, Mistake, Reader, Syntax};
 
 /// The syntax of a text that holds values; `None` if it is made of lines.
@@ -96,12 +96,12 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
         found.left_out.nemesis += 1;
         return Ok(());
     }
-    let kind = word(kind).ok_or("this entry has no type, for example invoke or ok")?;
-    let kind =
-        EntryType::of(&kind).ok_or_else(|| format!("expected the type invoke, ok, fail or info, but found {kind}"))?;
+    let kind = parse_keyword(kind).ok_or("this entry has no type, for example invoke or ok")?;
+    let kind = EntryType::parse(&kind)
+        .ok_or_else(|| format!("expected the type invoke, ok, fail or info, but found {kind}"))?;
     // Elle needs no `f`.
     let has_steps = matches!(&value, Some(Form::List(steps)) if matches!(steps[..], [Form::List(_), ..]));
-    let f = match word(f.or(op)) {
+    let f = match parse_keyword(f.or(op)) {
         Some(f) => f,
         None if has_steps => "txn".into(),
         None => return Err("this entry has no f, for example read or write".into()),
@@ -120,7 +120,7 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
         }
     }
     let written = time.filter(|time| *time != Form::Nil);
-    let [time, index] = [&written, &index].map(|form| Time::of(form.as_ref()?));
+    let [time, index] = [&written, &index].map(|form| Time::parse(form.as_ref()?));
     if let (Some(written), None, None) = (&written, time, index) {
         found.unreadable_times.push((line, written.shown()));
         found.left_out.fields.insert("time".into());
@@ -132,7 +132,7 @@ fn add_entry<'a>(found: &mut Entries<'a>, form: Form<'a>, line: u64) -> Result<(
         f,
         key,
         value: value.unwrap_or(Form::Nil),
-        unequal: false,
+        fail_means_mismatch: false,
         time,
         index,
     });
@@ -144,8 +144,8 @@ fn read_process(form: Option<Form<'_>>) -> Result<Process<'_>, String> {
         Some(Form::Number(number)) => Process::Number(
             number.parse().map_err(|_| format!("expected a process number from 0, but found {number}"))?,
         ),
-        Some(Form::Text(name)) => named(name),
-        Some(Form::Keyword(name) | Form::Word(name)) => named(name.into()),
+        Some(Form::Text(name)) => parse_process(name),
+        Some(Form::Keyword(name) | Form::Word(name)) => parse_process(name.into()),
         Some(other) if other != Form::Nil => {
             return Err(format!("expected the number or name of a process, but found {}", other.shown()));
         }

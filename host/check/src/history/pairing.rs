@@ -1,6 +1,6 @@
 //! Joins the entries of a history to operations: a request of a process with its result.
 
-use super::entry::{Entry, EntryType, KNOWN, Process};
+use super::entry::{Entry, EntryType, OPERATION_NAMES, Process};
 use super::form::{Form, Mistake, text};
 use super::scope::LeftOut;
 use super::{Answer, Call, History, Operation};
@@ -70,7 +70,7 @@ pub(super) fn history(entries: &[Entry<'_>], pairs: &[Pair]) -> Result<(History,
         history.empty_is_absent |= request.f == "get";
         let (list, answer) = match pair.ended.map(|ended| (entries[ended].kind, &entries[ended])) {
             Some((EntryType::Ok, end)) => (&mut history.operations, Some(answer(&call, request, end)?)),
-            Some((EntryType::Fail, end)) if end.unequal && request.f == "cas" => {
+            Some((EntryType::Fail, end)) if end.fail_means_mismatch && request.f == "cas" => {
                 (&mut history.operations, Some(Answer::Swapped(false)))
             }
             Some((EntryType::Fail, _)) => (&mut failed, None),
@@ -169,7 +169,7 @@ fn call(f: &str, value: &Form<'_>) -> Result<Call, String> {
         },
         "increment" | "add" => Call::Increment(amount(value)?),
         "decrement" => Call::Increment(amount(value)?.checked_neg().ok_or("this number is too small")?),
-        _ => return Err(format!("unknown operation :{f}; supported are {KNOWN}")),
+        _ => return Err(format!("unknown operation :{f}; supported are {OPERATION_NAMES}")),
     })
 }
 
@@ -178,10 +178,10 @@ fn answer(call: &Call, request: &Entry<'_>, end: &Entry<'_>) -> Result<Answer, M
         (Call::Get, value, _) => Answer::Value(held(value)),
         (Call::CompareAndSet(..), Form::Word("false"), _) => Answer::Swapped(false),
         (Call::CompareAndSet(_, new), value, _) if text(value).as_bytes() == new => Answer::Swapped(true),
-        (Call::CompareAndSet(..), ..) => end.confirms(request).map(|()| Answer::Swapped(true))?,
+        (Call::CompareAndSet(..), ..) => end.check_acknowledges(request).map(|()| Answer::Swapped(true))?,
         (Call::Append(_), Form::Number(_), Some(length @ 0..)) => Answer::Length(length.unsigned_abs()),
         (Call::Increment(_), _, Some(sum)) => Answer::Number(sum),
         _ if end.has_unchecked_value(request) => Answer::Done,
-        _ => end.confirms(request).map(|()| Answer::Done)?,
+        _ => end.check_acknowledges(request).map(|()| Answer::Done)?,
     })
 }

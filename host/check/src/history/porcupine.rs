@@ -5,7 +5,7 @@
 //! In MIT's course 6.5840, a put succeeds only if it names the version of its key. Each version has one value, so such a put becomes a
 //! compare-and-set from one version with its value to the next.
 
-use super::entry::{Entries, Entry, EntryType, Process, Time, named, word};
+use super::entry::{Entries, Entry, EntryType, Process, Time, parse_keyword, parse_process};
 use super::form::{Form, Mistake, text};
 use super::times::sort;
 use std::borrow::Cow;
@@ -86,7 +86,7 @@ fn fields<'a, 'b, const N: usize>(
 }
 
 fn name<'a>(op: Option<&Form<'a>>) -> Option<Cow<'a, str>> {
-    let Some(Form::Number(number)) = op else { return word(op.cloned()) };
+    let Some(Form::Number(number)) = op else { return parse_keyword(op.cloned()) };
     // The numbers of Porcupine's own model of a store.
     Some((*["get", "put", "append"].get(number.parse::<usize>().ok()?)?).into())
 }
@@ -122,7 +122,7 @@ impl<'a> Operation<'a> {
         let [value, found, error, unknown] = fields(output, "Output", ["Value", "Version", "Err", "Unknown"])?;
         let f = name(op)
             .ok_or("expected an Input with an Op such as \"get\", or with 0, 1 or 2 for get, put and append")?;
-        let [call, end] = [call, end].map(|time| Time::of(time?));
+        let [call, end] = [call, end].map(|time| Time::parse(time?));
         if call.is_none() || end < call {
             return Err("expected the numbers Call and Return, and Return is not less than Call".into());
         }
@@ -135,10 +135,10 @@ impl<'a> Operation<'a> {
             reply => reply,
         };
         let is_unset = is_empty && (reply == Reply::NoKey || matches!(&*f, "put" | "write" | "append" | "enqueue"));
-        let process = named(client.map_or_else(|| "0".into(), text).into());
+        let process = parse_process(client.map_or_else(|| "0".into(), text).into());
         let entry = |kind, value: Option<&Form<'a>>, time| {
             let (process, f, value) = (process.clone(), f.clone(), value.cloned().unwrap_or(Form::Nil));
-            Entry { line, process, kind, f, key: key.cloned(), value, unequal: false, time, index: None }
+            Entry { line, process, kind, f, key: key.cloned(), value, fail_means_mismatch: false, time, index: None }
         };
         let answer = match reply {
             // The time of an `info` means nothing, and its client may continue.

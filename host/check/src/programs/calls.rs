@@ -30,7 +30,7 @@ impl UnsupportedCalls {
     }
 
     /// Takes back a violation that raftbox itself can have caused. The rules on facts miss the sync at once, and all others after a crash.
-    pub(super) fn qualify(&self, ruling: &mut Ruling) {
+    pub(super) fn withdraw_if_caused_by_sync(&self, ruling: &mut Ruling) {
         if let Some((event, node)) = self.first_sync
             && let Some(breach) = ruling.breach().filter(|breach| breach.event > event)
             && (breach.is_of_facts() || self.first_loss.is_some_and(|crash| crash < breach.event))

@@ -1,7 +1,20 @@
-//! Follows the disk faults that excuse the failure of a program, or qualify a violation.
+//! Follows the disk faults that excuse the failure of a program, or add a caveat to a violation.
 //!
-//! A process *meets* a fault when a call returns an error, or when it reads damaged data. That excuses it until it has written and
-//! synced new data. A sync alone shows no recovery: a server that gives up often syncs while it closes its files, as etcd does.
+//! A correct server may give up when its disk fails. So the checkers of exits, assertions and replicas ask [`Disks`]
+//! for an *excuse*, which keeps a failure from counting. A *caveat* is weaker: the violation counts, and its message
+//! names the fault.
+//!
+//! A process *encounters* a fault when a call returns an error, or when it reads damaged data. That excuses it until it
+//! has written and synced new data. A sync alone shows no recovery: a server that gives up often syncs while it closes
+//! its files, as etcd does.
+//!
+//! ```text
+//! a write fails      excused
+//! sync 4 begins      excused
+//! a write succeeds   excused; sync 5 is the first that can save this data
+//! sync 4 succeeds    excused
+//! sync 5 succeeds    recovered: a failure counts again
+//! ```
 
 use crate::{Breach, Caveat, DiskTrouble};
 use raftbox_event::{
@@ -13,166 +26,184 @@ use std::collections::BTreeMap;
 
 /// The state of the data on a disk. It moves with the data in a swap, a backup and a restore.
 #[derive(Clone, Copy, Debug, Default)]
-struct Data {
-    /// The first machine that started on it.
+struct DiskContents {
+    /// The first machine that started on this data.
     owner: Option<NodeId>,
     is_damaged: bool,
 }
 
-/// The last fault that the current process has met.
+/// A fault that a process has encountered, and has not recovered from.
 #[derive(Clone, Copy, Debug)]
-struct Met {
+struct EncounteredFault {
     trouble: DiskTrouble,
-    /// The number of the first sync that can save data from after the fault. It is `None` until the process writes such data.
-    first_sync: Option<u64>,
+    /// The number of the first sync that can save data from after the fault. `None` until the process writes such data.
+    first_recovering_sync: Option<u64>,
 }
 
+/// The disk of one machine, and what its current process has noticed of it.
 #[derive(Clone, Debug, Default)]
 struct Disk {
-    data: Data,
-    backup: Option<Data>,
+    contents: DiskContents,
+    backup: Option<DiskContents>,
+    /// Whether it confirms syncs without saving their data.
     lies: bool,
-    /// Whether it has ever lost or changed data.
-    has_lost: bool,
+    /// Whether it has lost or changed data of the server that is installed on the machine.
+    has_lost_data: bool,
     /// Whether it has synced by the POSIX rule for names. A crash can then lose a file name that ext4 would keep.
-    is_posix: bool,
+    uses_posix_names: bool,
     /// The damage that the current process can read.
-    readable: Option<DiskTrouble>,
-    met: Option<Met>,
+    damage_at_boot: Option<DiskTrouble>,
+    /// The last fault that the current process has encountered, while that excuses it.
+    encountered: Option<EncounteredFault>,
     /// The number of the process's next sync.
     next_sync: u64,
 }
 
 impl Disk {
-    fn meet(&mut self, trouble: DiskTrouble) {
-        self.met = Some(Met { trouble, first_sync: None });
+    fn encounter(&mut self, trouble: DiskTrouble) {
+        self.encountered = Some(EncounteredFault { trouble, first_recovering_sync: None });
     }
 
-    fn write(&mut self) {
-        if let Some(met) = &mut self.met {
-            met.first_sync.get_or_insert(self.next_sync);
-        }
+    fn replace_contents(&mut self, contents: DiskContents) {
+        self.contents = contents;
+        self.has_lost_data = true;
     }
 
-    fn replace(&mut self, data: Data) {
-        (self.data, self.has_lost) = (data, true);
+    fn mark_damaged(&mut self) {
+        self.replace_contents(DiskContents { is_damaged: true, ..self.contents });
     }
 
-    fn damage(&mut self) {
-        self.replace(Data { is_damaged: true, ..self.data });
-    }
-
-    fn boot(&mut self, node: NodeId) {
-        let owner = *self.data.owner.get_or_insert(node);
-        self.readable = if owner != node {
+    fn on_boot(&mut self, node: NodeId) {
+        let owner = *self.contents.owner.get_or_insert(node);
+        self.damage_at_boot = if owner != node {
             Some(DiskTrouble::Foreign)
-        } else if self.data.is_damaged {
+        } else if self.contents.is_damaged {
             Some(DiskTrouble::Damaged)
         } else {
             None
         };
-        (self.met, self.next_sync) = (None, 0);
-        // A run from before 0.1.5 shows no reads, so its start counts as one. In later runs, `NothingRead` takes that back.
-        self.read_damage();
+
+        // The new process inherits no excuse.
+        self.encountered = None;
+        self.next_sync = 0;
+
+        // A run from before 0.1.5 shows no reads, so its start counts as one. In later runs, the event `NothingRead`
+        // takes that back.
+        self.on_read_of_damage();
     }
 
-    fn read_damage(&mut self) {
-        if let Some(trouble) = self.readable {
-            self.meet(trouble);
+    fn on_read_of_damage(&mut self) {
+        if let Some(trouble) = self.damage_at_boot {
+            self.encounter(trouble);
         }
     }
 
-    fn synced(&mut self, sync: u64, succeeds: bool) {
-        if !succeeds {
-            self.meet(DiskTrouble::FailedSync);
-        } else if let Some(Met { first_sync: Some(first), .. }) = self.met
+    fn on_write(&mut self) {
+        if let Some(fault) = &mut self.encountered {
+            fault.first_recovering_sync.get_or_insert(self.next_sync);
+        }
+    }
+
+    /// Processes the end of the sync with this number. A negative `status` is an error.
+    fn on_sync_end(&mut self, sync: u64, status: i32) {
+        let has_failed = status < 0;
+        if has_failed {
+            self.encounter(DiskTrouble::FailedSync);
+        } else if let Some(EncounteredFault { first_recovering_sync: Some(first), .. }) = self.encountered
             && sync >= first
         {
-            self.met = None;
+            self.encountered = None;
         }
+
         // The next process can find a hole in place of these writes.
-        if !succeeds || self.lies {
-            self.damage();
+        if has_failed || self.lies {
+            self.mark_damaged();
         }
     }
 }
 
+/// The disks of all machines.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Disks {
-    all: BTreeMap<NodeId, Disk>,
-    /// The event of the first crash of a machine whose disk has `is_posix`.
-    posix_crash: Option<EventNumber>,
+    by_machine: BTreeMap<NodeId, Disk>,
+    /// The first crash of a machine whose disk uses the POSIX rule for names.
+    first_posix_crash: Option<EventNumber>,
 }
 
 impl Disks {
     fn disk(&mut self, node: NodeId) -> &mut Disk {
-        self.all.entry(node).or_default()
+        self.by_machine.entry(node).or_default()
     }
 
-    /// Processes an event of a machine.
+    /// Processes an event of the machine `node`.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, node: NodeId) {
         let disk = self.disk(node);
         match observed.event {
-            Event::Cause(Cause::Boot { .. }) => disk.boot(node),
-            Event::Cause(Cause::Synced { sync, status, .. }) => disk.synced(*sync, *status >= 0),
+            Event::Cause(Cause::Boot { .. }) => disk.on_boot(node),
+            Event::Cause(Cause::Synced { sync, status, .. }) => disk.on_sync_end(*sync, *status),
+            // `Decide` injects a fault into a call. The process notices a failed write, but not a misdirected one.
             Event::Cause(Cause::Decide { decision: Decision::Failed { .. }, .. }) => {
-                disk.meet(DiskTrouble::FailedWrite);
+                disk.encounter(DiskTrouble::FailedWrite);
             }
-            Event::Cause(Cause::Decide { decision: Decision::Misdirected { .. }, .. }) => disk.damage(),
-            Event::Cause(Cause::Disk { fault, .. }) => self.fault(node, *fault),
-            _ if disk.is_posix && observed.is_crash() => {
-                self.posix_crash.get_or_insert(observed.number());
+            Event::Cause(Cause::Decide { decision: Decision::Misdirected { .. }, .. }) => disk.mark_damaged(),
+            Event::Cause(Cause::Disk { fault, .. }) => self.apply_fault(node, *fault),
+            _ if disk.uses_posix_names && observed.is_crash() => {
+                self.first_posix_crash.get_or_insert(observed.number());
             }
-            Event::Effect(Effect::Write { file, .. }) if *file != NAMES_FILE => disk.write(),
+            // `NAMES_FILE` stores the directories. A change there is no new data.
+            Event::Effect(Effect::Write { file, .. }) if *file != NAMES_FILE => disk.on_write(),
             Event::Effect(effect @ Effect::SyncFile { sync, .. }) => {
-                disk.is_posix |= effect.sync_scope().is_some_and(SyncScope::is_posix);
+                disk.uses_posix_names |= effect.sync_scope().is_some_and(SyncScope::is_posix);
                 disk.next_sync = sync.saturating_add(1);
             }
-            Event::Effect(effect) if let Some(note) = DiskEncounter::of(effect) => match note {
-                DiskEncounter::NothingRead => disk.met = None,
-                DiskEncounter::ReadsDamage => disk.read_damage(),
-                DiskEncounter::EarlierError => disk.meet(DiskTrouble::FailedSync),
+            Event::Effect(effect) if let Some(encounter) = DiskEncounter::of(effect) => match encounter {
+                DiskEncounter::NothingRead => disk.encountered = None,
+                DiskEncounter::ReadsDamage => disk.on_read_of_damage(),
+                DiskEncounter::EarlierError => disk.encounter(DiskTrouble::FailedSync),
             },
-            event if let Some((_, Operation::Installs { .. })) = Operation::of(event) => disk.has_lost = false,
+            // The operator puts a new server on the machine. The losses of the old one do not concern it.
+            event if let Some((_, Operation::Installs { .. })) = Operation::of(event) => disk.has_lost_data = false,
             _ => {}
         }
     }
 
-    fn fault(&mut self, node: NodeId, fault: DiskFault) {
+    fn apply_fault(&mut self, node: NodeId, fault: DiskFault) {
         let disk = self.disk(node);
         match fault {
-            DiskFault::Rot { .. } => disk.damage(),
+            DiskFault::Rot { .. } => disk.mark_damaged(),
             DiskFault::Lies { lies } => disk.lies = lies,
-            DiskFault::Wiped => disk.replace(Data::default()),
-            DiskFault::BackedUp => disk.backup = Some(disk.data),
+            DiskFault::Wiped => disk.replace_contents(DiskContents::default()),
+            DiskFault::BackedUp => disk.backup = Some(disk.contents),
             DiskFault::Restored { from } => {
                 if let Some(backup) = self.disk(from).backup {
-                    self.disk(node).replace(backup);
+                    self.disk(node).replace_contents(backup);
                 }
             }
-            DiskFault::Swapped { with } => {
-                let (own, other) = (disk.data, self.disk(with).data);
-                self.disk(node).replace(other);
-                self.disk(with).replace(own);
+            DiskFault::Swapped { with: partner } => {
+                let contents = disk.contents;
+                let partner_contents = self.disk(partner).contents;
+                self.disk(node).replace_contents(partner_contents);
+                self.disk(partner).replace_contents(contents);
             }
         }
     }
 
-    /// Returns the fault that excuses the process of a machine now.
-    pub(super) fn excuse(&self, node: NodeId) -> Option<DiskTrouble> {
-        Some(self.all.get(&node)?.met?.trouble)
+    /// Returns the fault that currently excuses the process of a machine.
+    pub(super) fn excusing_fault(&self, node: NodeId) -> Option<DiskTrouble> {
+        let fault = self.by_machine.get(&node)?.encountered?;
+        Some(fault.trouble)
     }
 
-    /// Adds a caveat to a violation that concerns a machine whose disk has lost data.
-    pub(super) fn name_loss(&self, breach: Breach) -> Breach {
-        let has_lost = |node: &NodeId| self.all.get(node).is_some_and(|disk| disk.has_lost);
-        let node = breach.machines().map(Endpoint::program).find(has_lost);
-        breach.caveat(node.map(Caveat::DamagedDisk))
+    /// Adds a caveat if the violation concerns a machine whose disk has lost data.
+    pub(super) fn with_data_loss_caveat(&self, breach: Breach) -> Breach {
+        let has_lost_data = |node: &NodeId| self.by_machine.get(node).is_some_and(|disk| disk.has_lost_data);
+        let damaged_machine = breach.machines().map(Endpoint::program).find(has_lost_data);
+        breach.caveat(damaged_machine.map(Caveat::DamagedDisk))
     }
 
-    /// Adds a caveat to a violation after a crash that can have lost names which ext4 keeps.
-    pub(super) fn qualify(&self, breach: Breach) -> Breach {
-        let is_after = self.posix_crash.is_some_and(|crash| crash < breach.event);
-        breach.caveat(is_after.then_some(Caveat::PosixNames))
+    /// Adds a caveat if the violation follows a crash that can have lost names which ext4 keeps.
+    pub(super) fn with_posix_caveat(&self, breach: Breach) -> Breach {
+        let follows_crash = self.first_posix_crash.is_some_and(|crash| crash < breach.event);
+        breach.caveat(follows_crash.then_some(Caveat::PosixNames))
     }
 }

@@ -1,7 +1,8 @@
 //! Tests that a pass of programs is earned: excuses are narrow, no line is dropped, and a held property was tested.
 
 use super::*;
-use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, NAMES_FILE, SyncScope};
+use crate::{Status, state_machine_safety, term_monotonic};
+use raftbox_event::{Decision, DiskEncounter, DiskFault, LINE_BYTES_MAX, NAMES_FILE, SERVERS_MAX, SyncScope};
 
 /// Returns the events of a step of a script. `begun` counts the syncs of its process. Any other text is a printed line.
 fn events<'a>(node: NodeId, step: &'a str, begun: &mut u64) -> Vec<Event<'a>> {

@@ -1,7 +1,14 @@
-//! Judges how programs end.
+//! Judges how programs end: the property `programs-end-well`.
 //!
-//! A program fails if it exits with another code than 0, or if the host has to stop it. So does a server that exits while clients still
-//! run. Only a deliberate end can have an excuse: a disk fault, a signal, or the key `restart`.
+//! A program fails if it exits with another code than 0, or if the host has to stop it. So does a server that exits
+//! while clients still run. `Programs` passes each event and each ordinary line to [`Exits`], which asks at each end:
+//!
+//! 1. Was the end expected, for example after a signal or after the server's removal? Then it is no failure.
+//! 2. Has it an *excuse*? Then the result lists it, but the run does not fail. Only a deliberate end can have one, for
+//!    example after a disk fault or a signal, or with the key `restart`. A *defect*, such as a nil pointer, has none.
+//! 3. Otherwise it is a violation (a `Breach`), whose message quotes the reason from the program's output.
+//!
+//! A *panic* here includes any other fatal error that a runtime or the host reports in that output.
 
 use super::disks::Disks;
 use super::members::Members;
@@ -22,15 +29,16 @@ use std::ops::Range;
 pub(super) const TERMINATED: u32 = 143;
 /// The exit code of a program that SIGKILL has ended.
 pub const KILLED: u32 = 137;
-/// A message quotes a program's last line if at most this time lies between that line and the exit. No verdict depends on it.
-const LAST_WORDS: Micros = 100_000;
-/// The most bytes that are kept of the report of a crash.
-const CRASH_BYTES_MAX: usize = 64 << 10;
+/// A message quotes the last line if the exit follows it within this time. No verdict depends on that.
+const LAST_LINE_AGE_MAX: Micros = 100_000;
+/// The most bytes that are kept of a server's report of a panic.
+const PANIC_BYTES_MAX: usize = 64 << 10;
 
 /// The way in which a program ends.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Ending {
     Code(u32),
+    /// WebAssembly or the host stops the program.
     Trap,
     /// A client still runs at the end of the run.
     Timeout,
@@ -46,64 +54,105 @@ impl fmt::Display for Ending {
     }
 }
 
-/// Returns the failure of a program, or of one of its tests.
-pub(super) fn failure(now: EventRef, node: NodeId, test: Option<&str>, message: &str, is_silent_trap: bool) -> Breach {
-    let (test, message) = (test.map(|test| printable(test).into_owned()), printable(message).into_owned());
-    let kind = BreachKind::Exit { test, message, is_silent_trap };
-    Breach::new(PROGRAMS, now, format!("{} {}", Endpoint::of_node(node), predicate(&kind))).by(node).kind(kind)
+/// Returns the failure of a whole program. `message` follows its name, as in "S1 never starts".
+pub(super) fn program_failure(now: EventRef, node: NodeId, message: &str) -> Breach {
+    let message = printable(message).into_owned();
+    exit_breach(now, node, BreachKind::Exit { test: None, message, is_silent_trap: false })
+}
+
+/// Returns the failure of one Go test of a program.
+fn test_failure(now: EventRef, node: NodeId, test: &str, message: &str) -> Breach {
+    let test = Some(printable(test).into_owned());
+    let message = printable(message).into_owned();
+    exit_breach(now, node, BreachKind::Exit { test, message, is_silent_trap: false })
+}
+
+/// Returns the failure of a program whose output gives no reason for its end.
+fn silent_failure(now: EventRef, node: NodeId, ending: Ending) -> Breach {
+    let is_silent_trap = ending == Ending::Trap;
+    exit_breach(now, node, BreachKind::Exit { test: None, message: ending.to_string(), is_silent_trap })
+}
+
+fn exit_breach(now: EventRef, node: NodeId, kind: BreachKind) -> Breach {
+    let sentence = format!("{} {}", Endpoint::of_node(node), describe_failure(&kind));
+    Breach::new(PROGRAMS, now, sentence).by(node).kind(kind)
 }
 
 /// Describes the failure of a program, to follow its name.
-pub(super) fn predicate(kind: &BreachKind) -> String {
-    let BreachKind::Exit { test, message, .. } = kind else { unreachable!("only `failure` makes these violations") };
-    test.as_ref().map_or_else(|| message.clone(), |test| format!("fails {test}: {message}"))
+pub(crate) fn describe_failure(kind: &BreachKind) -> String {
+    let BreachKind::Exit { test, message, .. } = kind else {
+        unreachable!("only `exit_breach` makes these violations")
+    };
+    match test {
+        Some(test) => format!("fails {test}: {message}"),
+        None => message.clone(),
+    }
 }
 
+/// The newest process of a machine.
 #[derive(Clone, Debug, Default)]
-struct Running {
+struct ProcessState {
     has_ended: bool,
-    /// The exit code that the last signal gives it.
-    signalled: Option<u32>,
-    /// The output that can explain its end: all of a client, which can be a test. Of a server the last line, or the report of a crash.
+    /// The exit code that stands for the last signal that it got.
+    signal_exit_code: Option<u32>,
+    /// The output that can explain its end. A client can be a test, so all its output is kept. A server has only its
+    /// last line here, or the report of its panic.
     output: String,
-    /// The time of its last line.
-    printed: Micros,
-    is_crashing: bool,
-    /// Whether the report of its crash names a defect.
-    has_defect: bool,
+    last_line_at: Micros,
+    /// Whether it has begun to print the report of a panic.
+    is_panicking: bool,
+    panic_names_defect: bool,
 }
 
-impl Running {
-    /// Whether the runtime has reported a defect: in a crash, or in the last line, if the program has recovered and logged it.
+impl ProcessState {
+    /// Whether a server has reported a defect: in a panic, or in its last line, if it has recovered and logged it.
     fn shows_defect(&self) -> bool {
-        self.has_defect || self.output.lines().next().is_some_and(reasons::mentions_defect)
+        self.panic_names_defect || self.output.lines().next().is_some_and(reasons::mentions_defect)
     }
 
     /// Returns the failure of the program, with the reason in its output. Each failed test is a failure of its own.
     fn failures(&self, now: EventRef, node: NodeId, ending: Ending) -> Vec<Breach> {
-        let mut tests = reasons::failed_tests(&self.output, &|_, _| None);
-        tests.retain(|(test, _)| test != "panic");
+        let without_sources: reasons::IsLog<'_> = &|_, _| None;
+        let mut tests = reasons::failed_tests(&self.output, without_sources);
+        tests.retain(|(test, _)| test != reasons::UNKNOWN_TEST);
         if !tests.is_empty() {
-            return tests.iter().map(|(test, message)| failure(now, node, Some(test), message, false)).collect();
+            return tests.iter().map(|(test, message)| test_failure(now, node, test, message)).collect();
         }
-        let message = match (reasons::crash(&self.output), reasons::last_line(&self.output)) {
-            (Some(reason), _) => format!("{ending}: {reason}"),
+
+        match self.explain_end(now, ending) {
+            Some(message) => vec![program_failure(now, node, &message)],
+            None => vec![silent_failure(now, node, ending)],
+        }
+    }
+
+    /// Describes the end with its reason, if the output has one.
+    fn explain_end(&self, now: EventRef, ending: Ending) -> Option<String> {
+        if let Some(reason) = reasons::crash(&self.output) {
+            return Some(format!("{ending}: {reason}"));
+        }
+
+        let line = reasons::last_line(&self.output)?;
+        if line.starts_with("Error: ") {
             // `main` of a Rust program has returned this.
-            (None, Some(error)) if error.starts_with("Error: ") => format!("{ending}: {error}"),
-            (None, Some(line)) if now.at - self.printed <= LAST_WORDS => format!("{ending}; its last line: {line}"),
-            _ => return vec![failure(now, node, None, &ending.to_string(), ending == Ending::Trap)],
-        };
-        vec![failure(now, node, None, &message, false)]
+            Some(format!("{ending}: {line}"))
+        } else if now.at - self.last_line_at <= LAST_LINE_AGE_MAX {
+            Some(format!("{ending}; its last line: {line}"))
+        } else {
+            None
+        }
     }
 }
 
+/// Follows the processes of all machines, and collects their failures.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Exits {
-    running: BTreeMap<NodeId, Running>,
+    /// By machine. The servers have the numbers up to `SERVERS_MAX`, and the clients the higher ones.
+    processes: BTreeMap<NodeId, ProcessState>,
+    /// Knows the programs that start late or restart, and the *setup*, which prepares the cluster for the clients.
     starts: Starts,
     /// The failures, in order.
     pub(super) failures: Vec<Breach>,
-    is_over: bool,
+    is_run_over: bool,
 }
 
 impl Exits {
@@ -111,7 +160,7 @@ impl Exits {
         Self { starts, ..Self::default() }
     }
 
-    /// Processes an event of a machine.
+    /// Processes an event of the machine `node`.
     pub(super) fn observe(
         &mut self,
         observed: &Observed<'_>,
@@ -122,52 +171,66 @@ impl Exits {
     ) {
         match observed.event {
             Event::Cause(cause) => match cause.input() {
-                Input::Signal { signal: Signal::Terminate, .. } => self.running(node).signalled = Some(TERMINATED),
-                Input::Signal { signal: Signal::Kill, .. } => self.running(node).signalled = Some(KILLED),
+                Input::Signal { signal: Signal::Terminate, .. } => {
+                    self.process_mut(node).signal_exit_code = Some(TERMINATED);
+                }
+                Input::Signal { signal: Signal::Kill, .. } => self.process_mut(node).signal_exit_code = Some(KILLED),
                 Input::Boot { .. } => {
-                    self.running.insert(node, Running::default());
-                    self.starts.boots(node);
+                    self.processes.insert(node, ProcessState::default());
+                    self.starts.record_boot(node);
                 }
                 _ => {}
             },
             Event::Effect(Effect::Exited { code, .. }) => {
-                self.starts.exits(node, observed.at);
-                self.ends(observed.moment(), node, Ending::Code(*code), disks, members, excuses);
+                self.starts.record_exit(node, observed.at);
+                self.judge_end(observed.moment(), node, Ending::Code(*code), disks, members, excuses);
             }
             Event::Effect(Effect::Trapped { .. }) => {
-                self.ends(observed.moment(), node, Ending::Trap, disks, members, excuses);
+                self.judge_end(observed.moment(), node, Ending::Trap, disks, members, excuses);
             }
             Event::Effect(_) => {}
         }
     }
 
-    fn running(&mut self, node: NodeId) -> &mut Running {
-        self.running.entry(node).or_default()
+    fn process_mut(&mut self, node: NodeId) -> &mut ProcessState {
+        self.processes.entry(node).or_default()
     }
 
     /// Keeps a line that can explain the end of its program.
-    pub(super) fn printed(&mut self, now: EventRef, node: NodeId, line: &str) {
+    pub(super) fn record_line(&mut self, now: EventRef, node: NodeId, line: &str) {
+        // Go's HTTP server survives a panic in a handler, so no exit would show this defect.
         if let Some(message) = reasons::recovered_defect(line) {
-            self.failures.push(failure(now, node, None, &format!("panics in a handler: {message}"), false));
+            self.failures.push(program_failure(now, node, &format!("panics in a handler: {message}")));
         }
-        let running = self.running(node);
-        if line.is_empty() && !running.is_crashing {
+
+        // An empty line matters only in a panic, where it ends a stack.
+        let process = self.process_mut(node);
+        if line.is_empty() && !process.is_panicking {
             return;
         }
-        let goes_on = matches!(HostLine::parse(line), Some(HostLine::Unsupported(_)));
-        let begins_crash = reasons::begins_crash(line) && !goes_on;
-        running.has_defect |= (running.is_crashing || begins_crash) && reasons::names_defect(line);
-        if is_server(node) && !running.is_crashing {
-            running.output.clear();
-        } else if is_server(node) && running.output.len() > CRASH_BYTES_MAX {
-            return;
+
+        // The host reports an unsupported call with the same prefix as a fatal error, but the program goes on.
+        let is_warning = matches!(HostLine::parse(line), Some(HostLine::Unsupported(_)));
+        let begins_panic = reasons::begins_crash(line) && !is_warning;
+        if (process.is_panicking || begins_panic) && reasons::names_defect(line) {
+            process.panic_names_defect = true;
         }
-        running.is_crashing |= begins_crash;
-        running.output.extend([line, "\n"]);
-        running.printed = now.at;
+
+        // Until a server panics, each of its lines replaces the one before.
+        if is_server(node) {
+            if !process.is_panicking {
+                process.output.clear();
+            } else if process.output.len() > PANIC_BYTES_MAX {
+                return;
+            }
+        }
+        process.is_panicking |= begins_panic;
+        process.output.extend([line, "\n"]);
+        process.last_line_at = now.at;
     }
 
-    fn ends(
+    /// Decides whether the end of a process is expected, excused or a failure.
+    fn judge_end(
         &mut self,
         now: EventRef,
         node: NodeId,
@@ -176,82 +239,120 @@ impl Exits {
         members: &Members,
         excuses: &mut Excuses,
     ) {
-        self.running(node).has_ended = true;
-        let is_orderly = ending != Ending::Trap && !self.running[&node].is_crashing;
-        if self.is_expected(node, ending) || is_orderly && members.roster.server(node).may_be_removed() {
+        self.process_mut(node).has_ended = true;
+        if self.is_expected(node, ending) {
             return;
         }
-        let (ground, failures) =
-            (self.ground(node, ending, disks, members), self.failures_of(now, node, ending, disks));
-        if !excuses.grant(PROGRAMS, node, now.number(), ground) {
+
+        // A server that is removed from the cluster may exit with any code.
+        let is_orderly = ending != Ending::Trap && !self.processes[&node].is_panicking;
+        if is_orderly && members.roster.server(node).may_be_removed() {
+            return;
+        }
+
+        let reason = self.excuse_reason(node, ending, disks, members);
+        let failures = self.failures_with_caveats(now, node, ending, disks);
+        let is_excused = excuses.grant(PROGRAMS, node, now.number(), reason);
+        if !is_excused {
             self.failures.extend(failures);
-        } else if ground == Some(Ground::Restart) {
+        } else if reason == Some(Ground::Restart) {
+            // These exits count after all if the server does not stay up.
             self.starts.add_exits(node, failures);
         }
     }
 
     /// Whether a program has obeyed a signal, or has ended without an error when nothing needs it.
     fn is_expected(&self, node: NodeId, ending: Ending) -> bool {
-        let is_needed = is_server(node) && (self.starts.restarts(node) || self.running_clients().next().is_some());
-        match self.running[&node].signalled {
-            // A client with a failed test has failed even with exit code 0, because `TestMain` can drop the result.
-            _ if is_client(node) && reasons::has_failed_test(&self.running[&node].output) => false,
-            Some(code) => [Ending::Code(0), Ending::Code(code)].contains(&ending),
-            None => ending == Ending::Code(0) && !is_needed,
+        let process = &self.processes[&node];
+
+        // A client with a failed test has failed even with exit code 0, because `TestMain` can drop the result.
+        if is_client(node) && reasons::has_failed_test(&process.output) {
+            return false;
         }
+        if let Some(code) = process.signal_exit_code {
+            return ending == Ending::Code(0) || ending == Ending::Code(code);
+        }
+
+        let is_needed = is_server(node) && (self.starts.restarts(node) || self.running_clients().next().is_some());
+        ending == Ending::Code(0) && !is_needed
     }
 
-    /// Returns the excuse for an unexpected end.
-    fn ground(&self, node: NodeId, ending: Ending, disks: &Disks, members: &Members) -> Option<Ground> {
-        let program = &self.running[&node];
+    /// Returns the excuse for an unexpected end, if there is one.
+    fn excuse_reason(&self, node: NodeId, ending: Ending, disks: &Disks, members: &Members) -> Option<Ground> {
+        let process = &self.processes[&node];
+        let exits_with_zero = ending == Ending::Code(0);
+
         // A panic can end in a trap. Any other trap is an endless loop or a forbidden instruction.
-        let is_stopped = ending == Ending::Trap && !program.is_crashing;
-        if is_client(node) || is_stopped || program.shows_defect() {
+        let is_stopped = ending == Ending::Trap && !process.is_panicking;
+        if is_client(node) || is_stopped || process.shows_defect() {
             return None;
         }
-        if let Some(trouble) = disks.excuse(node) {
+
+        // Only a disk fault excuses a panic.
+        if let Some(trouble) = disks.excusing_fault(node) {
             return Some(Ground::Exit(trouble));
         }
-        let succeeds = ending == Ending::Code(0);
-        // Only a disk fault excuses a panic.
-        if program.is_crashing && !succeeds {
+        if process.is_panicking && !exits_with_zero {
             return None;
         }
-        if program.signalled.is_some() {
+
+        if process.signal_exit_code.is_some() {
             return Some(Ground::Signal);
         }
-        // A member that exits with code 0 believes that it was removed. The operator has not removed it, so it has no excuse.
-        if succeeds && members.operating.changes_members && members.roster.server(node).is_member() {
-            return None;
+
+        // A member that exits with code 0 believes that it was removed. If only raftbox's operator changes the members,
+        // that is known to be wrong. Otherwise one of the user's programs can have removed it.
+        if exits_with_zero && members.operating.changes_members && members.roster.server(node).is_member() {
+            None
+        } else if self.starts.restarts(node) {
+            Some(Ground::Restart)
+        } else if exits_with_zero {
+            Some(Ground::Retirement)
+        } else {
+            None
         }
-        if self.starts.restarts(node) {
-            return Some(Ground::Restart);
-        }
-        succeeds.then_some(Ground::Retirement)
     }
 
-    fn failures_of(&self, now: EventRef, node: NodeId, ending: Ending, disks: &Disks) -> Vec<Breach> {
-        let all = self.running[&node].failures(now, node, ending).into_iter();
-        all.map(|breach| disks.qualify(breach.caveat(self.starts.is_setup(node).then_some(Caveat::InSetup)))).collect()
+    /// Returns the failures of a process, with remarks on circumstances that can explain them.
+    fn failures_with_caveats(&self, now: EventRef, node: NodeId, ending: Ending, disks: &Disks) -> Vec<Breach> {
+        let mut failures = Vec::new();
+        for failure in self.processes[&node].failures(now, node, ending) {
+            let setup_caveat = self.starts.is_setup(node).then_some(Caveat::InSetup);
+            failures.push(disks.with_posix_caveat(failure.caveat(setup_caveat)));
+        }
+        failures
     }
 
-    /// Ends the run. `has_roles` says whether any log has named a role.
-    pub(super) fn finish(&mut self, now: EventRef, calm: Option<&Range<Micros>>, disks: &Disks, has_roles: bool) {
-        self.is_over = true;
-        for node in Vec::from_iter(self.running_clients()) {
-            let client = self.running(node);
-            // The client has timed out, so its last line explains nothing. The time 0 keeps that line out of the message.
-            (client.has_ended, client.printed) = (true, 0);
-            self.failures.extend(self.failures_of(now, node, Ending::Timeout, disks));
+    /// Ends the run. `settle_window` is the time for recovery after the faults. `has_roles` says whether any log has
+    /// named a role.
+    pub(super) fn finish(
+        &mut self,
+        now: EventRef,
+        settle_window: Option<&Range<Micros>>,
+        disks: &Disks,
+        has_roles: bool,
+    ) {
+        self.is_run_over = true;
+
+        let late_clients: Vec<NodeId> = self.running_clients().collect();
+        for node in late_clients {
+            let client = self.process_mut(node);
+            client.has_ended = true;
+            // The last line does not explain a timeout. The time 0 keeps that line out of the message.
+            client.last_line_at = 0;
+            self.failures.extend(self.failures_with_caveats(now, node, Ending::Timeout, disks));
         }
-        self.failures.extend(self.starts.loops(calm, now.at));
+        self.failures.extend(self.starts.take_crash_loops(settle_window, now.at));
+
+        // Any other failure can be the reason why a program has never started.
         if self.failures.is_empty() {
-            self.failures.extend(self.starts.missed(now, has_roles));
+            self.failures.extend(self.starts.missed_start(now, has_roles));
         }
     }
 
     fn running_clients(&self) -> impl Iterator<Item = NodeId> {
-        self.running.range(SERVERS_MAX + 1..).filter(|(_, client)| !client.has_ended).map(|(node, _)| *node)
+        let clients = self.processes.range(SERVERS_MAX + 1..);
+        clients.filter(|(_, client)| !client.has_ended).map(|(node, _)| *node)
     }
 
     /// Whether the exit of this machine has ended the work of the clients.
@@ -260,30 +361,29 @@ impl Exits {
     }
 
     pub(super) fn is_running(&self, node: NodeId) -> bool {
-        self.running.get(&node).is_some_and(|program| !program.has_ended)
+        self.processes.get(&node).is_some_and(|process| !process.has_ended)
     }
 
+    /// Whether no server has ended that may be a member.
     pub(super) fn all_members_run(&self, roster: &Roster) -> bool {
-        self.running
-            .range(..=SERVERS_MAX)
-            .all(|(node, server)| !server.has_ended || !roster.server(*node).may_be_member())
+        let mut servers = self.processes.range(..=SERVERS_MAX);
+        !servers.any(|(node, server)| server.has_ended && roster.server(*node).may_be_member())
     }
 
     /// Whether the run is over, and no program has failed.
     pub(super) fn have_ended_well(&self) -> bool {
-        self.is_over && self.failures.is_empty()
+        self.is_run_over && self.failures.is_empty()
     }
 
     /// Returns a ruling for each different failure of each program, in order. Without a failure it returns one.
     pub(super) fn rulings(&self) -> Vec<Ruling> {
         if self.failures.is_empty() {
-            return vec![
-                Ruling::new(PROGRAMS, self.starts.doubt().map_or(Status::Held, Status::Unknown))
-                    .after_examining(self.running.len()),
-            ];
+            let status = self.starts.inconclusive_reason().map_or(Status::Held, Status::Unknown);
+            return vec![Ruling::new(PROGRAMS, status).after_examining(self.processes.len())];
         }
-        let mut known = BTreeSet::new();
-        let different = self.failures.iter().filter(|breach| known.insert(breach.to_string()));
-        different.map(|breach| Ruling::new(PROGRAMS, breach.clone().into())).collect()
+
+        let mut messages = BTreeSet::new();
+        let distinct_failures = self.failures.iter().filter(|breach| messages.insert(breach.to_string()));
+        distinct_failures.map(|breach| Ruling::new(PROGRAMS, breach.clone().into())).collect()
     }
 }

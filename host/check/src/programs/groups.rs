@@ -4,7 +4,7 @@
 //! has two leaders at all, the groups do not matter. Otherwise the run has no result.
 
 use super::disks::Disks;
-use super::replicas::of_group;
+use super::replicas::group_suffix;
 use crate::{Breach, Missing, RaftJudge, Ruling, Sight, Sighting, Status, Wording, election_safety, term_monotonic};
 use raftbox_event::{NodeId, SERVERS_MAX, node_index};
 use raftbox_observe::EventRef;
@@ -21,7 +21,7 @@ struct LoggedGroup {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Groups {
     /// The group of each server, by the cluster file.
-    pub(super) of_servers: Vec<usize>,
+    pub(super) server_groups: Vec<usize>,
     judges: BTreeMap<LoggedGroup, RaftJudge>,
     /// For each group of the cluster file, a judge that takes all its lines for one Raft group.
     merged: BTreeMap<Option<usize>, RaftJudge>,
@@ -42,13 +42,13 @@ fn examined(judge: &RaftJudge, rule: &str) -> usize {
 }
 
 impl Groups {
-    pub(super) fn new(of_servers: Vec<usize>) -> Self {
-        Self { of_servers, ..Self::default() }
+    pub(super) fn new(server_groups: Vec<usize>) -> Self {
+        Self { server_groups, ..Self::default() }
     }
 
     /// Returns the group of a server by the cluster file.
     pub(super) fn of(&self, node: NodeId) -> Option<usize> {
-        self.of_servers.get(node_index(node)).copied()
+        self.server_groups.get(node_index(node)).copied()
     }
 
     fn judge_of(&mut self, node: NodeId, name: &str) -> &mut RaftJudge {
@@ -63,7 +63,7 @@ impl Groups {
     }
 
     /// A server has a term in the group with this name.
-    pub(super) fn enters(&mut self, now: EventRef, node: NodeId, name: &str, term: u64) {
+    pub(super) fn record_term(&mut self, now: EventRef, node: NodeId, name: &str, term: u64) {
         self.has_compared_terms |= !self.terms.get_or_insert_default().insert((node, name.into()));
         self.judge_of(node, name).sighted(now, node, Sighting::Term(term));
     }
@@ -84,7 +84,10 @@ impl Groups {
     fn breach(&self, rule: &str, source: &str) -> Option<Breach> {
         let all = self.judges.iter().filter_map(|(group, judge)| Some((group, judge.breach_of(rule)?)));
         let (group, breach) = all.min_by_key(|(_, breach)| breach.event)?;
-        Some(Breach { sentence: format!("{}{}, {source}", breach.sentence, of_group(&group.name)), ..breach.clone() })
+        Some(Breach {
+            sentence: format!("{}{}, {source}", breach.sentence, group_suffix(&group.name)),
+            ..breach.clone()
+        })
     }
 
     /// Returns the ruling on a rule, with the evidence of each group.
@@ -97,7 +100,7 @@ impl Groups {
     pub(super) fn election_safety(&self, logs: &Logs, disks: &Disks) -> Option<Ruling> {
         let ruling = |status| Some(self.with_evidence(election_safety::NAME, status));
         if let Some(breach) = self.breach(election_safety::NAME, "as their logs say") {
-            return ruling(disks.qualify(breach).into());
+            return ruling(disks.with_posix_caveat(breach).into());
         }
         if self.merged.is_empty() {
             return None;

@@ -1,10 +1,17 @@
 //! Judges the history that programs print.
+//!
+//! Clients print each request and each result as an *entry*: one line of JSON with Jepsen's fields. `Programs` finds
+//! these lines with [`entry_in`], and collects them in a [`PrintedHistory`]. At the end of the run, that parses them
+//! like a file, and checks their linearizability.
+//!
+//! The parser and the checker know an entry only by its line number in that text, from 1. This file translates line
+//! numbers back to the events of the run, and to their times.
 
 use super::HISTORY;
 use super::disks::Disks;
 use crate::history::entry::EntryType;
 use crate::history::judgement::{Doubt, Judgement};
-use crate::history::linearizability::{Options, Verdict as Found};
+use crate::history::linearizability::{Counterexample, Options, Verdict};
 use crate::history::{Answer, Call, History, Operation, edn, shown, stale};
 use crate::linearizability::{answers, wrong_answer};
 use crate::{Breach, Contradiction, LINEARIZABILITY, Missing, Ruling, Status};
@@ -15,58 +22,70 @@ use raftbox_observe::log_line::LogLine;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-/// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`. Structured logs
-/// often have some of these keys.
+/// Whether a line is an entry of a history, such as `{"process": 0, "type": "invoke", "f": "read", "key": "x"}`.
+///
+/// It needs `process`, `type` and `f`, because structured logs often have some of these keys.
 #[must_use]
 pub fn is_entry(line: &str) -> bool {
     let line = line.trim();
-    let has = |key: &str| line.contains(key);
-    line.starts_with('{') && line.ends_with('}') && has("\"process\"") && has("\"type\"") && has("\"f\"")
+    let is_object = line.starts_with('{') && line.ends_with('}');
+    is_object && line.contains("\"process\"") && line.contains("\"type\"") && line.contains("\"f\"")
 }
 
 /// Returns the entry of a history in a line. It can have colours, or be the message of a structured line.
 #[must_use]
 pub fn entry_in(line: &str) -> Option<Cow<'_, str>> {
+    // Reject most lines quickly. Inside a message, a backslash precedes the closing quotation mark.
     if !line.contains("\"type") {
         return None;
     }
     if has_fields_of_entry(line) {
         return Some(line.into());
     }
-    let line = LogLine::new(line);
-    let mut texts = std::iter::once(line.text().into()).chain(line.fields().into_iter().map(|field| field.value));
-    texts.find(|text: &Cow<'_, str>| has_fields_of_entry(text)).map(|entry| entry.into_owned().into())
+
+    let log_line = LogLine::new(line);
+    let plain_text: Cow<'_, str> = log_line.text().into();
+    let field_values = log_line.fields().into_iter().map(|field| field.value);
+    let entry = std::iter::once(plain_text).chain(field_values).find(|text| has_fields_of_entry(text))?;
+    Some(entry.into_owned().into())
 }
 
-/// An entry can also say `client` and `op`. Those names are common in other logs, so it then needs a known type too.
+/// Like [`is_entry`], but also accepts `client` for `process`, and `op` for `f`.
 fn has_fields_of_entry(text: &str) -> bool {
-    let has_other_names = || is_entry(&text.replace("\"client\"", "\"process\"").replace("\"op\"", "\"f\""));
-    is_entry(text) || entry_type(text).is_some() && has_other_names()
+    if is_entry(text) {
+        return true;
+    }
+    // Those names are common in other logs, so the entry then needs a known type too.
+    entry_type(text).is_some() && is_entry(&text.replace("\"client\"", "\"process\"").replace("\"op\"", "\"f\""))
 }
 
 pub(super) fn entry_type(entry: &str) -> Option<EntryType> {
-    EntryType::of(&word(entry, "type")?.trim().to_ascii_lowercase())
+    let word = string_field(entry, "type")?;
+    EntryType::parse(&word.trim().to_ascii_lowercase())
 }
 
-/// Returns a field of an entry whose value is a word in quotation marks.
-pub(super) fn word<'a>(entry: &'a str, name: &str) -> Option<&'a str> {
-    entry.split_once(&format!("\"{name}\""))?.1.trim_start_matches([':', ' ']).strip_prefix('"')?.split('"').next()
+/// Returns the value of a field if it is in quotation marks. This is no JSON parser: it knows no escapes.
+pub(super) fn string_field<'a>(entry: &'a str, name: &str) -> Option<&'a str> {
+    let (_, after_name) = entry.split_once(&format!("\"{name}\""))?;
+    let after_quote = after_name.trim_start_matches([':', ' ']).strip_prefix('"')?;
+    after_quote.split('"').next()
 }
 
-/// A line of the history.
+/// A line of the history, with the event that printed it.
 #[derive(Clone, Debug)]
 struct PrintedEntry {
     moment: EventRef,
     line: String,
 }
 
+/// The entries of all programs, in the order in which they were printed.
 #[derive(Clone, Debug, Default)]
 pub(super) struct PrintedHistory {
     entries: Vec<PrintedEntry>,
     /// The first reason why the history cannot be judged.
-    mistake: Option<String>,
-    /// If reads may be stale: a time in the pause before the final ones.
-    pub(super) pause: Option<Micros>,
+    inconclusive_reason: Option<String>,
+    /// Set if reads may be stale. The client then pauses before its final reads, and this time lies in that pause.
+    pub(super) final_reads_after: Option<Micros>,
 }
 
 impl PrintedHistory {
@@ -74,9 +93,9 @@ impl PrintedHistory {
         self.entries.push(PrintedEntry { moment, line: line.trim().to_owned() });
     }
 
-    /// The client cannot use the servers, or an entry is unreadable. So the history shows nothing.
-    pub(super) fn give_up(&mut self, why: &str) {
-        self.mistake.get_or_insert_with(|| printable(why).into_owned());
+    /// Makes the result inconclusive, because the client cannot use the servers, or an entry is unreadable.
+    pub(super) fn give_up(&mut self, reason: &str) {
+        self.inconclusive_reason.get_or_insert_with(|| printable(reason).into_owned());
     }
 
     pub(super) fn len(&self) -> usize {
@@ -91,99 +110,152 @@ impl PrintedHistory {
         self.entries.iter().map(|entry| entry.moment.at).collect()
     }
 
-    /// Describes the first value that was read although its only write had failed, as a clause.
-    fn rejected_write(&self, history: &History, failed: &[Operation]) -> Option<String> {
-        fn written(operation: &Operation) -> Option<(&[u8], &[u8])> {
-            let (Call::Put(value) | Call::CompareAndSet(_, value)) = &operation.call else { return None };
-            Some((&operation.key, value))
-        }
-        let mut rejected: BTreeMap<_, _> = failed.iter().filter_map(|write| Some((written(write)?, write))).collect();
-        for possible in history.operations.iter().filter_map(written) {
-            rejected.remove(&possible);
-        }
-        let (value, write) = history.operations.iter().find_map(|read| match &read.answered {
-            Some((_, Answer::Value(Some(value)))) => Some((value, rejected.get(&(&read.key[..], &value[..]))?)),
-            _ => None,
-        })?;
-        let start = format!("{{\"process\": {},", write.process);
-        let answer =
-            self.entries.iter().skip(usize::try_from(write.asked).ok()?).find(|entry| entry.line.starts_with(&start));
-        let error = answer.and_then(|entry| entry.line.split_once("\"error\": ")?.1.strip_suffix('}'));
-        let with = error.map_or_else(String::new, |error| format!(" with {}", printable(error)));
-        Some(format!("; {} comes from a write that was rejected{with}", shown(value)))
-    }
-
-    /// The event of a line in the history, from 1.
-    fn event(&self, line: u64) -> Option<EventRef> {
-        let place = usize::try_from(line).ok()?.checked_sub(1)?;
-        self.entries.get(place).map(|entry| entry.moment)
-    }
-
-    /// Returns `None` if the programs have printed no history.
+    /// Judges the history. Returns `None` if the programs have printed none.
+    ///
+    /// `some_may_lag` matters only if reads may be stale. One current server then suffices for the final reads.
     pub(super) fn judge(&self, disks: &Disks, some_may_lag: bool) -> Option<JudgedHistory> {
-        let unread = |ruling| JudgedHistory { ruling, operations: Vec::new(), failed: Vec::new(), contradiction: None };
-        if let Some(why) = &self.mistake {
-            return Some(unread(Ruling::new(LINEARIZABILITY, Status::Unknown(why.clone()))));
+        if let Some(reason) = &self.inconclusive_reason {
+            let ruling = Ruling::new(LINEARIZABILITY, Status::Unknown(reason.clone()));
+            return Some(JudgedHistory::without_operations(ruling));
         }
-        let (first, last) = (self.entries.first()?, self.entries.last()?);
+
+        let first_entry = self.entries.first()?;
         let mut recorded = match edn::parse_printed(&self.text()) {
             Ok(recorded) => recorded,
             Err(mistake) => {
-                let moment = self.event(mistake.line).unwrap_or(first.moment);
+                let moment = self.event_of_line(mistake.line).unwrap_or(first_entry.moment);
                 let breach = Breach::new(HISTORY, moment, format!("{}: {}", seconds(moment.at), mistake.what));
-                return Some(unread(Ruling::new(HISTORY, breach.into())));
+                return Some(JudgedHistory::without_operations(Ruling::new(HISTORY, breach.into())));
             }
         };
-        let all = self.pause.map(|pause| {
-            let (all, pause) =
-                (&mut recorded.history.operations, self.entries.partition_point(|entry| entry.moment.at < pause));
-            let judged = stale::without_allowed_reads(all, pause as u64, some_may_lag);
-            std::mem::replace(all, judged)
-        });
-        let has_read = all.iter().flatten().any(|one| matches!(one.answered, Some((_, Answer::Value(Some(_))))));
-        let place = |place: u64| self.event(place).map_or_else(|| recorded.place(place), |moment| seconds(moment.at));
+
+        let unfiltered = self.remove_allowed_stale_reads(&mut recorded.history, some_may_lag);
+        let Judgement { checked, doubt: mut inconclusive_reason, .. } =
+            recorded.judge(None, Options::default(), &|| false);
+        // The checker has not seen the removed reads. If any read has returned a value, the history shows something.
+        if unfiltered.iter().flatten().any(|operation| value_read(operation).is_some()) {
+            inconclusive_reason.take_if(|reason| reason.shows_nothing());
+        }
+
         let history = &recorded.history;
-        let Judgement { checked, doubt, .. } = recorded.judge(None, Options::default(), &|| false);
-        let event = |place: u64| self.event(place).unwrap_or(last.moment);
         let mut contradiction = None;
-        let status = match (checked.report.verdict, doubt.filter(|doubt| !(has_read && doubt.shows_nothing()))) {
-            (Found::Not(found), _) => {
-                let culprit = history.operations.get(found.culprit).and_then(|one| one.answered.as_ref());
-                let moment = culprit.map_or(last.moment, |(place, _)| event(*place));
-                let mut breach = wrong_answer(history, &found, moment, place);
-                breach.sentence.extend(self.rejected_write(history, recorded.failed()));
-                contradiction =
-                    Some(Contradiction::new(history, &found, |place| self.event(place).unwrap_or_default().event));
-                disks.qualify(breach).into()
+        let status = match checked.report.verdict {
+            Verdict::Not(counterexample) => {
+                let breach = self.describe_violation(&recorded, &counterexample);
+                let event_number = |line| self.event_of_line(line).unwrap_or_default().event;
+                contradiction = Some(Contradiction::new(history, &counterexample, event_number));
+                disks.with_posix_caveat(breach).into()
             }
-            (Found::Unknown(_), _) => Status::Unknown("the history needs too much memory to check".into()),
-            // Random faults can leave a client with few answers, but a run without any shows nothing.
-            (Found::Linearizable, Some(Doubt::NoValue | Doubt::OnlyFirstValues | Doubt::NoEffect)) => {
-                Status::Unobserved(Missing::any("read of a written value"))
-            }
-            (Found::Linearizable, None) => Status::Held,
-            (Found::Linearizable, Some(doubt)) => Status::Unknown(doubt.to_string()),
+            Verdict::Unknown(_) => Status::Unknown("the history needs too much memory to check".into()),
+            Verdict::Linearizable => match inconclusive_reason {
+                None => Status::Held,
+                // Random faults can leave a client with few answers, but a run without any shows nothing.
+                Some(Doubt::NoValue | Doubt::OnlyFirstValues | Doubt::NoEffect) => {
+                    Status::Unobserved(Missing::any("read of a written value"))
+                }
+                Some(reason) => Status::Unknown(reason.to_string()),
+            },
         };
-        let with_events = |operations: &[Operation]| {
-            let mut operations = operations.to_vec();
-            for operation in &mut operations {
-                operation.asked = event(operation.asked).event;
-                operation.answered.iter_mut().for_each(|(place, _)| *place = event(*place).event);
-            }
-            operations
-        };
-        let (operations, failed) =
-            (with_events(all.as_ref().unwrap_or(&history.operations)), with_events(recorded.failed()));
+
         Some(JudgedHistory {
             ruling: Ruling::new(LINEARIZABILITY, status).after_examining(answers(history)),
-            operations,
-            failed,
+            operations: self.with_event_numbers(unfiltered.as_ref().unwrap_or(&history.operations)),
+            failed: self.with_event_numbers(recorded.failed()),
             contradiction,
         })
     }
+
+    /// If reads may be stale, this removes the allowed ones from the history, and returns its original operations.
+    fn remove_allowed_stale_reads(&self, history: &mut History, some_may_lag: bool) -> Option<Vec<Operation>> {
+        let pause_at = self.final_reads_after?;
+        let lines_before_pause = self.entries.partition_point(|entry| entry.moment.at < pause_at);
+        let remaining = stale::without_allowed_reads(&history.operations, lines_before_pause as u64, some_may_lag);
+        Some(std::mem::replace(&mut history.operations, remaining))
+    }
+
+    /// Returns the violation for an impossible answer, at the event that printed this answer.
+    fn describe_violation(&self, recorded: &edn::Recorded, counterexample: &Counterexample) -> Breach {
+        let history = &recorded.history;
+        let moment = match history.operations.get(counterexample.culprit) {
+            Some(Operation { answered: Some((line, _)), .. }) => self.event_of_line_or_last(*line),
+            _ => self.last_event(),
+        };
+        let format_time = |line: u64| match self.event_of_line(line) {
+            Some(moment) => seconds(moment.at),
+            None => recorded.place(line),
+        };
+
+        let mut breach = wrong_answer(history, counterexample, moment, format_time);
+        breach.sentence.extend(self.describe_rejected_write(history, recorded.failed()));
+        breach
+    }
+
+    /// Describes the first value that was read although only failed operations wrote it, as a clause.
+    fn describe_rejected_write(&self, history: &History, failed: &[Operation]) -> Option<String> {
+        let mut rejected_writes: BTreeMap<_, _> =
+            failed.iter().filter_map(|write| Some((key_and_written_value(write)?, write))).collect();
+        for possible_write in history.operations.iter().filter_map(key_and_written_value) {
+            rejected_writes.remove(&possible_write);
+        }
+
+        let (value, write) = history.operations.iter().find_map(|read| {
+            let value = value_read(read)?;
+            let write = rejected_writes.get(&(&read.key[..], value))?;
+            Some((value, write))
+        })?;
+
+        // The parsed operation lacks the server's error. The next entry of the same process can have it.
+        let process_prefix = format!("{{\"process\": {},", write.process);
+        let request_line = usize::try_from(write.asked).ok()?;
+        let answer = self.entries.iter().skip(request_line).find(|entry| entry.line.starts_with(&process_prefix));
+
+        let mut clause = format!("; {} comes from a write that was rejected", shown(value));
+        if let Some(answer) = answer
+            && let Some((_, rest)) = answer.line.split_once("\"error\": ")
+            && let Some(error) = rest.strip_suffix('}')
+        {
+            clause += &format!(" with {}", printable(error));
+        }
+        Some(clause)
+    }
+
+    /// Copies operations, and replaces their line numbers by event numbers.
+    fn with_event_numbers(&self, operations: &[Operation]) -> Vec<Operation> {
+        let mut operations = operations.to_vec();
+        for operation in &mut operations {
+            operation.asked = self.event_of_line_or_last(operation.asked).event;
+            if let Some((position, _)) = &mut operation.answered {
+                *position = self.event_of_line_or_last(*position).event;
+            }
+        }
+        operations
+    }
+
+    fn event_of_line(&self, line: u64) -> Option<EventRef> {
+        let index = usize::try_from(line).ok()?.checked_sub(1)?;
+        self.entries.get(index).map(|entry| entry.moment)
+    }
+
+    fn event_of_line_or_last(&self, line: u64) -> EventRef {
+        self.event_of_line(line).unwrap_or_else(|| self.last_event())
+    }
+
+    fn last_event(&self) -> EventRef {
+        self.entries.last().expect("a judged history has entries").moment
+    }
 }
 
-/// A printed history with its ruling. Its places are events.
+fn key_and_written_value(operation: &Operation) -> Option<(&[u8], &[u8])> {
+    let (Call::Put(value) | Call::CompareAndSet(_, value)) = &operation.call else { return None };
+    Some((&operation.key, value))
+}
+
+fn value_read(operation: &Operation) -> Option<&[u8]> {
+    let Some((_, Answer::Value(value))) = &operation.answered else { return None };
+    value.as_deref()
+}
+
+/// A printed history with its ruling. The times of its operations are event numbers.
 #[derive(Clone, Debug)]
 pub struct JudgedHistory {
     /// The property, and whether the history has it.
@@ -194,4 +266,11 @@ pub struct JudgedHistory {
     pub failed: Vec<Operation>,
     /// Why the history is not linearizable, if it is not.
     pub contradiction: Option<Contradiction>,
+}
+
+impl JudgedHistory {
+    /// The result for a history that was not parsed.
+    fn without_operations(ruling: Ruling) -> Self {
+        Self { ruling, operations: Vec::new(), failed: Vec::new(), contradiction: None }
+    }
 }

@@ -33,7 +33,7 @@ impl Leaders {
     pub(super) fn observe(
         &mut self,
         observed: &Observed<'_>,
-        calm: Option<&Range<Micros>>,
+        settle_window: Option<&Range<Micros>>,
         groups: &mut Groups,
     ) -> Option<Reported> {
         let reported = self.logs.observe(observed.event);
@@ -45,7 +45,7 @@ impl Leaders {
             }
             groups.leads(observed.moment(), node, server.term, &self.logs);
         }
-        if calm.is_some_and(|calm| observed.at > calm.start) {
+        if settle_window.is_some_and(|settle_window| observed.at > settle_window.start) {
             self.recovered.extend(self.logs.leaders().map(|node| (groups.of(node), true)));
             let led_groups =
                 self.led_groups.get_or_insert_with(|| self.logs.groups_with(Role::Leader).map(str::to_owned).collect());
@@ -66,7 +66,12 @@ impl Leaders {
     }
 
     /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.
-    pub(super) fn recovery(&self, now: EventRef, calm: &Range<Micros>, all_servers_run: bool) -> Option<Status> {
+    pub(super) fn recovery(
+        &self,
+        now: EventRef,
+        settle_window: &Range<Micros>,
+        all_servers_run: bool,
+    ) -> Option<Status> {
         if !self.has_roles {
             let why = "no line of a server matches `log.leader`";
             return self.logs.has_leader_rule().then(|| Status::Unknown(why.into()));
@@ -78,8 +83,8 @@ impl Leaders {
         if !all_servers_run {
             return Some(Status::Unobserved(Missing::any("leader after the faults")));
         }
-        (now.at >= calm.end).then(|| {
-            let time = seconds(now.at - calm.start);
+        (now.at >= settle_window.end).then(|| {
+            let time = seconds(now.at - settle_window.start);
             let group = match leaderless {
                 Some(name) => format!(" the group {}", printable(name)),
                 None if self.recovered.len() > 1 => " one of the groups".into(),

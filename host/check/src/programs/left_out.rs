@@ -27,7 +27,7 @@ impl Programs {
         {
             parts.push(UnjudgedPart { name: "recovery", count: 1, why });
         }
-        if let (Some(_), Some(node)) = (self.history.pause, self.lagging_server()) {
+        if let (Some(_), Some(node)) = (self.history.final_reads_after, self.server_that_may_lag()) {
             let why = format!("S{node} had a disk fault or was no member, so one current server sufficed");
             parts.push(UnjudgedPart { name: "stale servers at the end", count: 1, why });
         }
@@ -36,9 +36,9 @@ impl Programs {
             let why = "a server started with them, so the rules of Raft apply only to later ones".into();
             parts.push(UnjudgedPart { name: "old entries", count, why });
         }
-        if !self.calls.names.is_empty() {
-            let why = format!("raftbox does not support {}", names(&self.calls.names));
-            parts.push(UnjudgedPart { name: "system calls", count: self.calls.names.len() as u64, why });
+        if !self.unsupported_calls.names.is_empty() {
+            let why = format!("raftbox does not support {}", names(&self.unsupported_calls.names));
+            parts.push(UnjudgedPart { name: "system calls", count: self.unsupported_calls.names.len() as u64, why });
         }
         parts
     }

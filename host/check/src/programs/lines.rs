@@ -1,6 +1,6 @@
 //! Joins the pieces of long lines, and recognises lines that are meant for a checker but have another form.
 
-use super::history::word;
+use super::history::string_field;
 use raftbox_event::{LINE_BYTES_MAX, NodeId, printable};
 use raftbox_observe::log_line::LogLine;
 use std::borrow::Cow;
@@ -67,7 +67,7 @@ fn resembles_map_entry(line: &str) -> bool {
         return false;
     }
     let line = line.trim().to_ascii_lowercase().replace("\\\"", "\"");
-    match word(&line, "type") {
+    match string_field(&line, "type") {
         Some("invoke") => line.contains("\"process\"") || line.contains("\"f\""),
         // Structured logs have these types too.
         Some("ok" | "fail" | "info") => line.contains("\"process\"") && line.contains("\"f\""),

@@ -9,12 +9,12 @@ impl Programs {
     /// Returns the times in which each Raft group must have a leader: a long one before the end of the faults, and the one after it.
     pub(super) fn quiet_times(&self) -> Vec<QuietTime> {
         let mut times = Vec::from_iter(self.majority.as_ref().and_then(Majority::quiet_time));
-        if let Some(calm) = self.calm.as_ref().filter(|calm| self.last.at > calm.start) {
-            let is_long = self.last.at >= calm.end && self.exits.all_members_run(&self.members.roster);
+        if let Some(window) = self.settle_window.as_ref().filter(|window| self.last_event.at > window.start) {
+            let is_long = self.last_event.at >= window.end && self.exits.all_members_run(&self.members.roster);
             times.push(QuietTime {
-                since: calm.start,
-                end: self.last,
-                servers: self.running(),
+                since: window.start,
+                end: self.last_event,
+                servers: self.running_servers(),
                 is_long,
                 is_final: true,
             });
@@ -23,7 +23,7 @@ impl Programs {
     }
 
     /// Each part of the recovery must be shown, so the worst result counts.
-    pub(super) fn liveness_ruling(&self) -> Option<Ruling> {
+    pub(crate) fn liveness_ruling(&self) -> Option<Ruling> {
         let all_members_run = self.exits.all_members_run(&self.members.roster);
         let mut statuses = Vec::new();
 
@@ -31,15 +31,19 @@ impl Programs {
         if self.leaders.has_roles && self.clients.tries_all_servers {
             statuses.extend(self.majority.as_ref().and_then(Majority::breach).cloned().map(Status::from));
         }
-        statuses.extend(self.calm.as_ref().and_then(|calm| self.leaders.recovery(self.last, calm, all_members_run)));
+        statuses.extend(
+            self.settle_window
+                .as_ref()
+                .and_then(|window| self.leaders.recovery(self.last_event, window, all_members_run)),
+        );
 
         let mut examined = Vec::new();
-        for of_group in &self.judged_facts().leaders {
+        for of_group in &self.judged_facts().leader_rulings {
             statuses.push(of_group.status.clone());
             examined.extend(of_group.examined.iter().cloned());
         }
-        if let Some(calm) = self.calm.as_ref().filter(|_| !self.clients.has_built_in) {
-            statuses.extend(self.recovery.failure(self.last, calm, all_members_run));
+        if let Some(window) = self.settle_window.as_ref().filter(|_| !self.clients.has_built_in) {
+            statuses.extend(self.recovery.failure(self.last_event, window, all_members_run));
         }
 
         let status = statuses.into_iter().min_by_key(|status| match status {

@@ -1,4 +1,18 @@
-//! Demands progress during the faults: if nothing changes for a long time, and a majority is connected, an operation must succeed.
+//! Demands progress during the faults: if nothing changes for a long time, and a majority is connected, an operation
+//! must succeed.
+//!
+//! `Programs` passes each event of the fault window to [`Majority`]. A *change* is a fault or a repair of a server or a
+//! link, or a change of the members. Each change restarts the wait, and so does each `ok` in the clients' history. Any
+//! other entry of the history shows that a client still tries, and triggers the check. Nothing is demanded before the
+//! first success.
+//!
+//! ```text
+//! three servers, with a patience of 10 s
+//!  1 s   an operation succeeds
+//!  2 s   the link between S1 and S2 is cut   the wait begins again
+//! 12 s   an operation fails                  allowed: only 10 s have passed
+//! 13 s   an operation fails                  violation: S1 and S3 are a connected majority
+//! ```
 
 use super::history::entry_type;
 use super::{LIVENESS, is_entry};
@@ -13,31 +27,41 @@ use raftbox_observe::{EventRef, Observed};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// An operation that succeeds this long after a change of the members has brought that change to a majority.
-const SPREAD: Micros = 1_000_000;
+const MEMBERSHIP_SPREAD_TIME: Micros = 1_000_000;
 
+/// A list of the voters and learners that a majority can still believe in.
+#[derive(Clone, Debug, Default)]
+struct PossibleRoster {
+    roster: Roster,
+    /// `None` for the newest list.
+    replaced_at: Option<Micros>,
+}
+
+/// Follows which servers work and reach each other, and when the clients last succeeded.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Majority {
-    /// The time in which it must answer.
+    /// The time in which a connected majority must answer.
     patience: Micros,
-    /// The Raft group of each server.
-    group_of: Vec<usize>,
+    /// The Raft group of each server, from S1 on.
+    server_groups: Vec<usize>,
     /// Whether each server that has started works.
-    servers: BTreeMap<NodeId, bool>,
+    is_up: BTreeMap<NodeId, bool>,
     /// The servers that a fault of their disk may still hinder.
-    hindered: BTreeSet<NodeId>,
-    cuts: BTreeSet<(Endpoint, Endpoint)>,
-    /// The members that a majority can still believe in, each with the time at which they were replaced.
-    rosters: Vec<(Roster, Option<Micros>)>,
-    last_success: Option<Micros>,
-    /// The time of the last change, and the last event.
-    changed: Micros,
-    last: EventRef,
+    faulty_disks: BTreeSet<NodeId>,
+    /// The links that are down, each as its sender and its receiver.
+    cut_links: BTreeSet<(Endpoint, Endpoint)>,
+    /// Progress is demanded only of servers that are a majority by each of these.
+    rosters: Vec<PossibleRoster>,
+    last_success_at: Option<Micros>,
+    last_change_at: Micros,
+    last_event: EventRef,
+    /// The first violation.
     breach: Option<Breach>,
 }
 
 impl Majority {
-    pub(super) fn new(patience: Micros, group_of: Vec<usize>) -> Self {
-        Self { patience, group_of, rosters: vec![(Roster::default(), None)], ..Self::default() }
+    pub(super) fn new(patience: Micros, server_groups: Vec<usize>) -> Self {
+        Self { patience, server_groups, rosters: vec![PossibleRoster::default()], ..Self::default() }
     }
 
     pub(super) fn breach(&self) -> Option<&Breach> {
@@ -46,105 +70,158 @@ impl Majority {
 
     /// Returns the time since the last change, if a majority was connected for so long that it must have a leader.
     pub(super) fn quiet_time(&self) -> Option<QuietTime> {
-        if self.last.at - self.changed <= self.patience {
+        if self.last_event.at - self.last_change_at <= self.patience {
             return None;
         }
+        let majority = self.find_connected_majority()?;
 
-        let majority = self.connected()?;
         // A server that reaches only a part of this majority can lead too.
-        let is_cut_off = |node: NodeId| {
-            majority.iter().all(|other| self.cuts.contains(&(Endpoint::Node(node), Endpoint::Node(*other))))
+        let reaches_majority = |node: &NodeId| {
+            majority.iter().any(|other| !self.cut_links.contains(&(Endpoint::Node(*node), Endpoint::Node(*other))))
         };
-        let working = self.servers.iter().filter(|(_, works)| **works).map(|(node, _)| *node);
         Some(QuietTime {
-            since: self.changed,
-            end: self.last,
-            servers: working.filter(|node| !is_cut_off(*node)).collect(),
+            since: self.last_change_at,
+            end: self.last_event,
+            servers: self.servers_up().filter(reaches_majority).collect(),
             is_long: true,
             is_final: false,
         })
     }
 
+    /// Processes the next event. `roster` has the members after it.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, roster: &Roster) {
-        self.last = observed.moment();
+        self.last_event = observed.moment();
+        if let Event::Effect(Effect::Printed { line, .. }) = *observed.event {
+            self.check_progress(observed, &String::from_utf8_lossy(line));
+        } else if self.apply_change(observed, roster) {
+            self.last_change_at = observed.at;
+        }
+    }
+
+    /// Updates the links, servers and members. Returns whether the event is a change.
+    fn apply_change(&mut self, observed: &Observed<'_>, roster: &Roster) -> bool {
         let node = observed.event.node().unwrap_or_default();
         match *observed.event {
-            Event::Effect(Effect::Printed { line, .. }) => {
-                return self.printed(observed, &String::from_utf8_lossy(line));
+            Event::Cause(Cause::Link { from, to, up: true }) => {
+                self.cut_links.remove(&(from, to));
             }
-            Event::Cause(Cause::Link { from, to, up: true }) => drop(self.cuts.remove(&(from, to))),
-            Event::Cause(Cause::Link { from, to, up: false }) => drop(self.cuts.insert((from, to))),
-            _ if is_client(node) => return,
-            Event::Cause(Cause::Disk { fault: DiskFault::BackedUp, .. }) => return,
-            Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) => self.hindered.extend([node, with]),
-            Event::Cause(Cause::Boot { .. } | Cause::Resume { .. }) => drop(self.servers.insert(node, true)),
+            Event::Cause(Cause::Link { from, to, up: false }) => {
+                self.cut_links.insert((from, to));
+            }
+            _ if is_client(node) => return false,
+
+            Event::Cause(Cause::Boot { .. } | Cause::Resume { .. }) => {
+                self.is_up.insert(node, true);
+            }
+            // `Decide` injects a fault into a call of the server, such as a crash or a failed write.
             Event::Cause(
                 Cause::Crash { .. } | Cause::Pause { .. } | Cause::Terminate { .. } | Cause::Decide { .. },
             )
-            | Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => drop(self.servers.insert(node, false)),
-            Event::Cause(Cause::Disk { .. } | Cause::Synced { status: ..0, .. }) => drop(self.hindered.insert(node)),
+            | Event::Effect(Effect::Exited { .. } | Effect::Trapped { .. }) => {
+                self.is_up.insert(node, false);
+            }
+            // A fault of a clock only restarts the wait.
             Event::Cause(Cause::Clock { .. }) => {}
-            _ if let Some((_, operation)) = Operation::of(observed.event) => match operation {
-                Operation::Installs { .. } => drop(self.hindered.remove(&node)),
-                _ if operation.is_change() => {
-                    // A change at the start gives the first members, so no server believes in earlier ones.
-                    if observed.at == 0 {
-                        self.rosters.clear();
-                    }
-                    for (_, until) in &mut self.rosters {
-                        until.get_or_insert(observed.at);
-                    }
-                    self.rosters.push((*roster, None));
+
+            Event::Cause(Cause::Disk { fault: DiskFault::BackedUp, .. }) => return false,
+            Event::Cause(Cause::Disk { fault: DiskFault::Swapped { with }, .. }) => {
+                self.faulty_disks.extend([node, with]);
+            }
+            Event::Cause(Cause::Disk { .. } | Cause::Synced { status: ..0, .. }) => {
+                self.faulty_disks.insert(node);
+            }
+
+            // The operator installs a new server, or changes the members.
+            _ => match Operation::of(observed.event) {
+                Some((_, Operation::Installs { .. })) => {
+                    self.faulty_disks.remove(&node);
                 }
-                _ => return,
+                Some((_, operation)) if operation.is_change() => self.add_roster(observed.at, roster),
+                _ => return false,
             },
-            _ => return,
         }
-        self.changed = observed.at;
+        true
     }
 
-    fn printed(&mut self, observed: &Observed<'_>, line: &str) {
-        let at = observed.at;
-        let kind = if is_entry(line) { entry_type(line) } else { None };
-        match (kind, self.last_success.map(|success| success.max(self.changed))) {
-            (Some(EntryType::Ok), _) => {
-                self.last_success = Some(at);
-                self.rosters.retain(|(_, until)| until.is_none_or(|until| at < until + SPREAD));
-            }
-            (Some(_), Some(since)) if at - since > self.patience && self.breach.is_none() => {
-                let Some(majority) = self.connected() else { return };
-                let (time, all) = (seconds(at - since), names(majority.iter().copied().map(Endpoint::Node)));
-                let what = format!("no operation has succeeded for {time}, although {all} are a connected majority");
-                self.breach =
-                    Some(Breach::new(LIVENESS, observed.moment(), what).kind(BreachKind::Standstill).with(majority));
-            }
-            _ => {}
+    fn add_roster(&mut self, now: Micros, roster: &Roster) {
+        // A change at the start gives the first members, so no server believes in earlier ones.
+        if now == 0 {
+            self.rosters.clear();
         }
+        for earlier in &mut self.rosters {
+            earlier.replaced_at.get_or_insert(now);
+        }
+        self.rosters.push(PossibleRoster { roster: *roster, replaced_at: None });
+    }
+
+    /// Processes a printed line, if it is an entry of the history.
+    fn check_progress(&mut self, observed: &Observed<'_>, line: &str) {
+        if !is_entry(line) {
+            return;
+        }
+        let Some(kind) = entry_type(line) else { return };
+
+        let now = observed.at;
+        if kind == EntryType::Ok {
+            self.last_success_at = Some(now);
+            self.rosters.retain(|roster| roster.replaced_at.is_none_or(|at| now < at + MEMBERSHIP_SPREAD_TIME));
+            return;
+        }
+
+        let Some(last_success_at) = self.last_success_at else { return };
+        let waited = now - last_success_at.max(self.last_change_at);
+        if waited > self.patience
+            && self.breach.is_none()
+            && let Some(majority) = self.find_connected_majority()
+        {
+            let time = seconds(waited);
+            let servers = names(majority.iter().copied().map(Endpoint::Node));
+            let sentence =
+                format!("no operation has succeeded for {time}, although {servers} are a connected majority");
+            let breach = Breach::new(LIVENESS, observed.moment(), sentence);
+            self.breach = Some(breach.kind(BreachKind::Standstill).with(majority));
+        }
+    }
+
+    fn servers_up(&self) -> impl Iterator<Item = NodeId> {
+        self.is_up.iter().filter(|(_, is_up)| **is_up).map(|(node, _)| *node)
+    }
+
+    /// Returns a majority of healthy servers with all links between them and to the clients.
+    fn find_connected_majority(&self) -> Option<Vec<NodeId>> {
+        let healthy: Vec<NodeId> = self.servers_up().filter(|node| !self.faulty_disks.contains(node)).collect();
+
+        // There are at most nine servers, so try each subset. Each bit of `mask` selects one server.
+        for mask in 0..(1_u32 << healthy.len()) {
+            let selected = (0..healthy.len()).filter(|index| mask & (1 << index) != 0);
+            let subset: Vec<NodeId> = selected.map(|index| healthy[index]).collect();
+            if self.is_majority(&subset) && self.are_connected(&subset) {
+                return Some(subset);
+            }
+        }
+        None
+    }
+
+    /// Whether no link is cut among these servers and the clients.
+    fn are_connected(&self, servers: &[NodeId]) -> bool {
+        let is_needed = |end: &Endpoint| is_client(end.program()) || servers.contains(&end.program());
+        !self.cut_links.iter().any(|(from, to)| is_needed(from) && is_needed(to))
     }
 
     /// Whether these servers are a majority of each Raft group, since an operation can need any group.
-    fn is_majority(&self, some: &[NodeId]) -> bool {
-        self.group_of.iter().all(|group| {
-            let counts = |node: &NodeId| {
-                self.servers.contains_key(node) || self.rosters.iter().any(|(all, _)| all.server(*node).installs > 0)
-            };
-            let machines = (1..).zip(&self.group_of).filter(|(node, own)| *own == group && counts(node));
-            let (machines, some) = (machines.map(|(node, _)| node).collect(), NodeSet::from_iter(some.iter().copied()));
-            self.rosters.iter().all(|(roster, _)| roster.is_majority(machines, some))
+    fn is_majority(&self, servers: &[NodeId]) -> bool {
+        let servers: NodeSet = servers.iter().copied().collect();
+        self.server_groups.iter().all(|group| {
+            let machines = self.machines_in_use(*group);
+            self.rosters.iter().all(|possible| possible.roster.is_majority(machines, servers))
         })
     }
 
-    /// Returns a majority of working servers with all links between them and to the clients.
-    fn connected(&self) -> Option<Vec<NodeId>> {
-        let works = self.servers.iter().filter(|(node, works)| **works && !self.hindered.contains(node));
-        let works = Vec::from_iter(works.map(|(node, _)| *node));
-        let subset = |mask: u32| {
-            Vec::from_iter((0..).zip(&works).filter(|(bit, _)| mask >> bit & 1 == 1).map(|(_, node)| *node))
-        };
-        (0..1 << works.len()).map(subset).find(|all| {
-            let is_needed = |end: &Endpoint| is_client(end.program()) || all.contains(&end.program());
-            self.is_majority(all) && !self.cuts.iter().any(|(from, to)| is_needed(from) && is_needed(to))
-        })
+    /// The machines of a group on which a server has started, or the operator has installed one.
+    fn machines_in_use(&self, group: usize) -> NodeSet {
+        let is_installed = |node| self.rosters.iter().any(|possible| possible.roster.server(node).installs > 0);
+        let machines = (1..).zip(&self.server_groups).filter(|(_, other)| **other == group).map(|(node, _)| node);
+        machines.filter(|node| self.is_up.contains_key(node) || is_installed(*node)).collect()
     }
 }
 
@@ -176,7 +253,7 @@ mod tests {
     #[test]
     fn each_group_needs_its_own_majority() {
         let mut majority = Majority::new(10, vec![0, 0, 0, 1]);
-        majority.servers.extend((1..=4).map(|node| (node, true)));
+        majority.is_up.extend((1..=4).map(|node| (node, true)));
         assert!(majority.is_majority(&[1, 2, 4]) && !majority.is_majority(&[1, 2, 3]));
     }
 

@@ -28,10 +28,10 @@ impl OwnAssertions {
             };
             assertion.count(&mut self.counts);
             let Some(what) = assertion.violation() else { continue };
-            let ground = disks.excuse(node).map(Ground::Assertion);
+            let ground = disks.excusing_fault(node).map(Ground::Assertion);
             if !excuses.grant(OWN_PROPERTIES, node, now.number(), ground) && self.first.is_none() {
                 let breach = Breach::new(OWN_PROPERTIES, now, format!("{program} {what}")).by(node);
-                self.first = Some(disks.qualify(breach.quoting(&assertion.name).quoting(&assertion.details)));
+                self.first = Some(disks.with_posix_caveat(breach.quoting(&assertion.name).quoting(&assertion.details)));
             }
         }
     }

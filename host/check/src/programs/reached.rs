@@ -1,6 +1,10 @@
 //! Counts what the output of programs shows: the operations of clients, changes of leader, and installed snapshots.
+//!
+//! No property depends on these counts. They tell the user which situations the runs have *reached*: a pass says
+//! nothing about snapshots if no server has installed one. `Programs` supplies the events, with what the log rules have
+//! found in them. A *fact* is a line with `@raft`, in which a node reports one of its steps.
 
-use super::history::{entry_type, word};
+use super::history::{entry_type, string_field};
 use crate::history::entry::EntryType;
 use raftbox_abi::note::Role;
 use raftbox_event::{Event, Input, NodeId, Operation, printable};
@@ -9,76 +13,100 @@ use raftbox_observe::logs::progress::Report;
 use raftbox_observe::logs::{Logs, Meaning, Reported};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The most names. A broken history could have a new one in each line.
+/// The most names of requests. A broken history could have a new one in each line.
 const NAMES_MAX: usize = 32;
 
+/// The counts of one run.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Reached {
-    counts: BTreeMap<String, u64>,
-    /// The servers that lead, each with its group.
-    leaders: BTreeSet<(NodeId, String)>,
+    /// The number of successes of each kind of request that a client has tried.
+    successes: BTreeMap<String, u64>,
+    /// The servers that lead, each with the name of its Raft group.
+    current_leaders: BTreeSet<(NodeId, String)>,
     /// The groups that have had a leader.
     led_groups: BTreeSet<String>,
     /// Whether a fact has given the commit index of a server.
     pub(super) has_commit_facts: bool,
-    changes: u64,
+    /// The elections that were won, without the first of each group.
+    leader_changes: u64,
     /// Whether the client's default request to delete has succeeded, if the client has tried it.
     pub(super) can_delete: Option<bool>,
-    /// The installed snapshots by the logs, and by the facts. A server can report one in both ways.
-    snapshots: u64,
-    install_facts: u64,
+    snapshots_in_logs: u64,
+    snapshots_in_facts: u64,
 }
 
 impl Reached {
-    /// Makes a name known, and counts it once or not at all.
-    pub(super) fn add(&mut self, name: &str, count: bool) {
-        if self.counts.len() < NAMES_MAX || self.counts.contains_key(name) {
-            *self.counts.entry(printable(name).into_owned()).or_default() += u64::from(count);
+    /// Counts a request if it has succeeded. Its name is listed in any case, so that a count of 0 shows.
+    pub(super) fn count_request(&mut self, name: &str, has_succeeded: bool) {
+        if self.successes.len() < NAMES_MAX || self.successes.contains_key(name) {
+            *self.successes.entry(printable(name).into_owned()).or_default() += u64::from(has_succeeded);
         }
     }
 
-    /// Processes the next event, with its meaning in the log.
+    /// Counts an entry of the history under the name of its operation, such as "read operations".
+    pub(super) fn count_history_entry(&mut self, entry: &str) {
+        if let Some(operation) = string_field(entry, "f").or_else(|| string_field(entry, "op")) {
+            let has_succeeded = entry_type(entry) == Some(EntryType::Ok);
+            self.count_request(&format!("{operation} operations"), has_succeeded);
+        }
+    }
+
+    /// Processes the next event, with what it says about the role and the progress of a server.
     pub(super) fn observe(
         &mut self,
         event: &Event<'_>,
-        reported: Option<&Reported>,
-        report: Option<&Report>,
+        role_report: Option<&Reported>,
+        progress_report: Option<&Report>,
         logs: &Logs,
     ) {
-        self.snapshots += u64::from(report == Some(&Report::Snapshot));
-        self.install_facts += u64::from(
-            RaftFact::of(event).is_some_and(|(_, fact)| matches!(fact.change, facts::Change::Install { .. })),
-        );
-        if let Some(Reported { node, server, meaning, .. }) = reported {
-            self.has_commit_facts |= *meaning == Meaning::Commit && facts::text(event).is_some();
-            // With one group, a name in the log can be that of the server.
-            let group = if logs.has_several_groups() { logs.group(*node) } else { "" };
-            if server.role != Some(Role::Leader) {
-                self.leaders.remove(&(*node, group.into()));
-            } else if self.leaders.insert((*node, group.into())) {
-                self.changes += u64::from(!self.led_groups.insert(group.into()));
-            }
+        if progress_report == Some(&Report::Snapshot) {
+            self.snapshots_in_logs += 1;
         }
+        if RaftFact::of(event).is_some_and(|(_, fact)| matches!(fact.change, facts::Change::Install { .. })) {
+            self.snapshots_in_facts += 1;
+        }
+
+        if let Some(Reported { node, server, meaning, .. }) = role_report {
+            self.has_commit_facts |= *meaning == Meaning::Commit && facts::text(event).is_some();
+            // With one group, a name in the log can be that of the server, so it is ignored.
+            let group = if logs.has_several_groups() { logs.group(*node) } else { "" };
+            self.record_role(*node, group, server.role);
+        }
+
+        // A server that restarts or is replaced stops leading without a line about that.
         if let Some(Input::Boot { node, .. } | Input::Operate { node, operation: Operation::Installs { .. } }) =
             event.input()
         {
-            self.leaders.retain(|(server, _)| *server != node);
+            self.current_leaders.retain(|(server, _)| *server != node);
         }
     }
 
-    /// Counts an entry of the history.
-    pub(super) fn operation(&mut self, entry: &str) {
-        if let Some(f) = word(entry, "f").or_else(|| word(entry, "op")) {
-            self.add(&format!("{f} operations"), entry_type(entry) == Some(EntryType::Ok));
+    fn record_role(&mut self, node: NodeId, group: &str, role: Option<Role>) {
+        if role != Some(Role::Leader) {
+            self.current_leaders.remove(&(node, group.into()));
+            return;
+        }
+
+        let is_newly_elected = self.current_leaders.insert((node, group.into()));
+        if is_newly_elected {
+            let is_first_leader = self.led_groups.insert(group.into());
+            if !is_first_leader {
+                self.leader_changes += 1;
+            }
         }
     }
 
-    /// Returns the counts. Only Raft servers can have leaders and snapshots.
+    /// Returns the counts. A count of 0 for leaders or snapshots is listed only if the servers are known to be Raft.
     pub(super) fn counts(&self, is_raft: bool) -> BTreeMap<String, u64> {
-        let raft =
-            [("changes of leader", self.changes), ("snapshots installed", self.snapshots.max(self.install_facts))];
-        let raft =
-            raft.into_iter().filter(|(_, count)| is_raft || *count > 0).map(|(name, count)| (name.to_owned(), count));
-        self.counts.clone().into_iter().chain(raft).collect()
+        // A server can report one snapshot in both ways, so the sum would be too high.
+        let snapshots = self.snapshots_in_logs.max(self.snapshots_in_facts);
+
+        let mut counts = self.successes.clone();
+        for (name, count) in [("changes of leader", self.leader_changes), ("snapshots installed", snapshots)] {
+            if is_raft || count > 0 {
+                counts.insert(name.to_owned(), count);
+            }
+        }
+        counts
     }
 }

@@ -67,10 +67,15 @@ impl Recovery {
     }
 
     /// Returns the result if the clients have tried in vain after the faults.
-    pub(super) fn failure(&self, now: EventRef, calm: &Range<Micros>, all_members_run: bool) -> Option<Status> {
+    pub(super) fn failure(
+        &self,
+        now: EventRef,
+        settle_window: &Range<Micros>,
+        all_members_run: bool,
+    ) -> Option<Status> {
         // Without any success, the history itself has no result. A late reply to an old request shows no recovery.
         let last_success = self.attempts.iter().rfind(|attempt| attempt.has_succeeded)?.invoked_at;
-        if last_success >= calm.start {
+        if last_success >= settle_window.start {
             return None;
         }
 
@@ -78,19 +83,20 @@ impl Recovery {
             let in_vain = attempts.iter().filter(|attempt| !attempt.has_succeeded);
             in_vain.map(|attempt| attempt.ended_at.unwrap_or(now.at)).max()
         };
-        let first_new = self.attempts.partition_point(|attempt| attempt.invoked_at < calm.start);
+        let first_new = self.attempts.partition_point(|attempt| attempt.invoked_at < settle_window.start);
         let (old_attempts, new_attempts) = self.attempts.split_at(first_new);
         // A client that stops at `for` can still have a request under way, which a fault has hit. That counts only if it hangs to the end.
-        let tried_until = last_end(new_attempts).or_else(|| last_end(old_attempts).filter(|end| *end >= calm.end))?;
+        let tried_until =
+            last_end(new_attempts).or_else(|| last_end(old_attempts).filter(|end| *end >= settle_window.end))?;
 
-        let tried = seconds(tried_until - calm.start);
+        let tried = seconds(tried_until - settle_window.start);
         let what = format!(
             "no operation has succeeded in the {tried} after the faults; the last success began by {}",
             seconds(last_success)
         );
         Some(if !all_members_run {
             Status::Unobserved(Missing::any("successful operation after the faults"))
-        } else if !new_attempts.is_empty() && tried_until >= calm.end {
+        } else if !new_attempts.is_empty() && tried_until >= settle_window.end {
             Breach::new(LIVENESS, now, what).kind(BreachKind::Standstill).into()
         } else {
             Status::Unknown(format!("{what}. Let the client try until one succeeds, or until `settle` is nearly over"))

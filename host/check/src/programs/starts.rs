@@ -1,6 +1,6 @@
 //! Judges the starts of programs: each late one must start, and a server that is restarted after an exit must stay up.
 
-use super::exits::{failure, predicate};
+use super::exits::{describe_failure, program_failure};
 use crate::{Breach, Caveat};
 use raftbox_event::units::seconds;
 use raftbox_event::{Micros, NodeId};
@@ -37,7 +37,7 @@ impl Starts {
         Self { late, exits: restarted.into_iter().map(|node| (node, Vec::new())).collect(), setup, setup_ended: None }
     }
 
-    pub(super) fn boots(&mut self, node: NodeId) {
+    pub(super) fn record_boot(&mut self, node: NodeId) {
         self.late.remove(&node);
     }
 
@@ -45,7 +45,7 @@ impl Starts {
         self.setup.is_some_and(|(setup, _)| setup == node)
     }
 
-    pub(super) fn exits(&mut self, node: NodeId, at: Micros) {
+    pub(super) fn record_exit(&mut self, node: NodeId, at: Micros) {
         if self.is_setup(node) {
             self.setup_ended = Some(at);
         }
@@ -62,7 +62,7 @@ impl Starts {
     }
 
     /// Returns the reason why the run has tested nothing, if the setup took the whole fault window.
-    pub(super) fn doubt(&self) -> Option<String> {
+    pub(super) fn inconclusive_reason(&self) -> Option<String> {
         let ((_, window), ended) = self.setup.zip(self.setup_ended)?;
         (ended >= window).then(|| {
             format!("[setup] ended at {}, after the fault window of {}; raise `for`", seconds(ended), seconds(window))
@@ -70,31 +70,29 @@ impl Starts {
     }
 
     /// Ends the run at its last event. Returns the servers that do not stay up.
-    pub(super) fn loops(&mut self, calm: Option<&Range<Micros>>, end: Micros) -> Vec<Breach> {
+    pub(super) fn take_crash_loops(&mut self, settle_window: Option<&Range<Micros>>, end: Micros) -> Vec<Breach> {
         let looping = |(node, exits): (NodeId, Vec<Breach>)| {
             let last = exits.last()?;
-            let is_looping = if let Some(calm) = calm {
-                last.at > calm.start.midpoint(calm.end)
+            let is_looping = if let Some(settle_window) = settle_window {
+                last.at > settle_window.start.midpoint(settle_window.end)
             } else {
                 // The faults never end, so only a server that never stays up is wrong.
                 let times: Vec<Micros> = [0].into_iter().chain(exits.iter().map(|exit| exit.at)).chain([end]).collect();
                 exits.len() >= 3 && times.windows(2).all(|pair| pair[1] - pair[0] < STABLE.min(end / 2))
             };
-            let message = format!("does not stay up: it {}", predicate(&last.kind));
-            is_looping.then(|| Breach {
-                caveats: last.caveats.clone(),
-                ..failure(last.moment(), node, None, &message, false)
-            })
+            let message = format!("does not stay up: it {}", describe_failure(&last.kind));
+            is_looping
+                .then(|| Breach { caveats: last.caveats.clone(), ..program_failure(last.moment(), node, &message) })
         };
         std::mem::take(&mut self.exits).into_iter().filter_map(looping).collect()
     }
 
     /// Returns the first machine that has never started. The others may wait for it.
-    pub(super) fn missed(&self, now: EventRef, has_roles: bool) -> Option<Breach> {
+    pub(super) fn missed_start(&self, now: EventRef, has_roles: bool) -> Option<Breach> {
         let servers_first = |node: NodeId| (raftbox_event::is_client(node), !self.is_setup(node));
         let (node, (start, names_leader)) = self.late.iter().min_by_key(|(node, _)| servers_first(**node))?;
         let hint = if *names_leader && !has_roles { ", and no log names roles; add a `log.leader` rule" } else { "" };
         let message = format!("never starts: the run ends before \"{start}\"{hint}");
-        Some(failure(now, *node, None, &message, false).caveat(self.is_setup(*node).then_some(Caveat::InSetup)))
+        Some(program_failure(now, *node, &message).caveat(self.is_setup(*node).then_some(Caveat::InSetup)))
     }
 }

@@ -3,7 +3,7 @@
 use super::exits::{KILLED, TERMINATED};
 use super::*;
 use crate::{BreachKind, Verdict};
-use raftbox_event::{Cause, Endpoint};
+use raftbox_event::{Cause, Endpoint, SERVERS_MAX};
 
 /// The verdicts on a client that prints a line each second, and then exits with this code.
 fn judged(lines: &[&str], code: u32) -> Programs {

@@ -7,9 +7,9 @@ use super::{Elements, Flaw, NEVER, Output};
 use raftbox_event::sorted::{Map, SharedSort as _};
 
 /// Returns the first read that no order explains.
-pub(super) fn flaw(elements: &Elements, is_ordered: bool) -> Option<Flaw> {
+pub(super) fn find_flaw(elements: &Elements, is_ordered: bool) -> Option<Flaw> {
     // The place after which each element must be there, and the read that has shown it by then.
-    let mut known = Vec::from_iter(elements.all.iter().map(|element| (element.acknowledged(), None)));
+    let mut known = Vec::from_iter(elements.by_number.iter().map(|element| (element.first_acknowledged(), None)));
     for read in &elements.outputs {
         for element in &read.elements {
             if read.ended < known[*element].0 {
@@ -22,14 +22,14 @@ pub(super) fn flaw(elements: &Elements, is_ordered: bool) -> Option<Flaw> {
     let (mut last_read, mut by_size) = (vec![NEVER; known.len()], Map::<usize, &Output>::default());
     for read in &elements.outputs {
         let flaw = |element, state: &str, other: usize| {
-            Some(Flaw::impossible(read.pair, element, format!("{state} {}", elements.all[other].name)))
+            Some(Flaw::impossible(read.pair, element, format!("{state} {}", elements.by_number[other].name)))
         };
         // The element whose request is the latest, after the place of that request.
         let mut newest = (0, 0);
         for &element in &read.elements {
-            let asked = elements.all[element].adds.first().map_or(NEVER, |(asked, _)| *asked);
+            let asked = elements.by_number[element].adds.first().map_or(NEVER, |add| add.requested);
             let is_again = std::mem::replace(&mut last_read[element], read.ended) == read.ended;
-            if is_again && !(is_ordered && elements.all[element].is_repeated()) {
+            if is_again && !(is_ordered && elements.by_number[element].is_repeated()) {
                 return Some(Flaw::impossible(read.pair, element, "present twice"));
             } else if asked > read.ended {
                 return Some(Flaw::impossible(read.pair, element, super::PRESENT));

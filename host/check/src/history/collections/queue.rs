@@ -4,7 +4,7 @@
 //! Only one choice remains: the moment at which the queue is empty for a dequeue that finds nothing. If the queue holds no element that is
 //! enqueued twice, the first possible moment is as good as any. Otherwise the pass continues with both states.
 
-use super::{Elements, Flaw, NEVER, Output};
+use super::{AdditionTimes, Elements, Flaw, NEVER, Output};
 use raftbox_event::sorted::SharedSort as _;
 use std::collections::BTreeMap;
 
@@ -71,9 +71,9 @@ impl State {
     fn stuck(&self, elements: &Elements) -> Option<usize> {
         let mut lost = 0;
         self.queued.0.iter().find_map(|(&(element, _), count)| {
-            let (left, about) = (count.saturating_sub(self.dequeues.count(element)), &elements.all[element]);
+            let (left, about) = (count.saturating_sub(self.dequeues.count(element)), &elements.by_number[element]);
             lost += left;
-            (lost > self.spare || left > about.adds.len().saturating_sub(about.shown)).then_some(element)
+            (lost > self.spare || left > about.adds.len().saturating_sub(about.times_returned)).then_some(element)
         })
     }
 
@@ -83,7 +83,7 @@ impl State {
             return None;
         }
         let before =
-            self.queued.0.keys().any(|(element, _)| elements.all[*element].is_repeated()).then(|| self.clone());
+            self.queued.0.keys().any(|(element, _)| elements.by_number[*element].is_repeated()).then(|| self.clone());
         for (&(element, _), &count) in &std::mem::take(&mut self.queued).0 {
             self.spare -= (0..count).filter(|_| !self.dequeues.take(element, NEVER)).count();
         }
@@ -110,7 +110,7 @@ impl State {
             Event::Dequeued(output) if self.empty_by == Some(output.ended) => {
                 let element = self.stuck(elements).or_else(|| self.queued.0.keys().next().map(|(element, _)| *element));
                 let element = element.expect("an empty queue has no deadline");
-                let is_older = elements.all[element].acknowledged() < output.pair.asked;
+                let is_older = elements.by_number[element].first_acknowledged() < output.pair.asked;
                 let state = (!is_older).then(|| "gone, but the queue was never empty".into());
                 return Some(Flaw { culprit: output.pair, element, state, witness: None });
             }
@@ -131,11 +131,11 @@ impl State {
 
 /// Returns an answer that no order explains. `unknown` has the start of each dequeue or drain without a result, and the most elements that
 /// it can take.
-pub(super) fn flaw(elements: &Elements, unknown: &[(usize, usize)]) -> Result<Option<Flaw>, Undecided> {
+pub(super) fn find_flaw(elements: &Elements, unknown: &[(usize, usize)]) -> Result<Option<Flaw>, Undecided> {
     let mut events = Vec::from_iter(unknown.iter().map(|(asked, count)| (*asked, Event::Unknown(*count))));
-    for (number, element) in elements.all.iter().enumerate() {
-        for &(asked, end) in &element.adds {
-            events.extend([(asked, Event::Enqueue(number, end)), (end, Event::Enqueued(number, end))]);
+    for (number, element) in elements.by_number.iter().enumerate() {
+        for &AdditionTimes { requested, acknowledged: end } in &element.adds {
+            events.extend([(requested, Event::Enqueue(number, end)), (end, Event::Enqueued(number, end))]);
         }
     }
     for output in &elements.outputs {

@@ -141,7 +141,7 @@ impl Cases {
         let names: &[_] = match model {
             Queue => &["enqueue", "enqueue", "enqueue", "dequeue", "dequeue", "dequeue", "drain"],
             VersionedRegister => &["put", "get"],
-            _ => &super::operations(model)[..2],
+            _ => &super::operation_names(model)[..2],
         };
         let (keys, values) =
             ([1, 1, 2][self.below(3)], if model == Lock { 2 } else { [1, 2, 4, 1_000_000][self.below(4)] });
@@ -245,8 +245,9 @@ fn each_forbidden_damage_is_found_after_a_correct_history() {
             let elements = Vec::from_iter(state.iter().map(usize::to_string)).join(" ");
             let free = if model == Lock && !state.is_empty() { "release @ = @; " } else { "" };
             for (end, expected) in [(right, true), (wrong, false)] {
-                let end =
-                    format!("{free}{start}; {end}").replace('@', &elements).replace('+', super::operations(model)[0]);
+                let end = format!("{free}{start}; {end}")
+                    .replace('@', &elements)
+                    .replace('+', super::operation_names(model)[0]);
                 let text = entries(&ops) + &reader_tests::edn(&end).replace(":value", ":key 0, :value");
                 assert_eq!(verdict(&text), Ok(expected), "{text}");
             }

@@ -1,8 +1,7 @@
 //! The results of programs in the form of earlier releases.
 
-use super::exits::predicate;
-use super::{JudgedHistory, Programs};
 use crate::history::Operation;
+use crate::programs::{JudgedHistory, Programs, describe_failure};
 use crate::{Breach, Contradiction, Ruling, Verdict};
 use raftbox_event::{Endpoint, Micros};
 
@@ -31,7 +30,7 @@ pub struct Judged {
 }
 
 fn failure(breach: &Breach) -> Failure {
-    let what = breach.with_caveats(&predicate(&breach.kind));
+    let what = breach.with_caveats(&describe_failure(&breach.kind));
     Failure {
         program: breach.culprit.expect("a failure has its program"),
         event: (breach.event.get(), breach.at),
@@ -43,7 +42,7 @@ impl Programs {
     /// The programs that failed, in order.
     #[must_use]
     pub fn failures(&self) -> &[Failure] {
-        self.released.get_or_init(|| self.exits.failures.iter().map(failure).collect())
+        self.compat_failures.get_or_init(|| self.exit_failures().iter().map(failure).collect())
     }
 
     /// The verdict for each property.
@@ -61,7 +60,7 @@ impl Programs {
     /// Whether each term had one leader, if the logs of Raft servers name any.
     #[must_use]
     pub fn elections(&self) -> Option<(&'static str, Verdict)> {
-        self.groups.election_safety(&self.leaders.logs, &self.disks).as_ref().map(Ruling::verdict)
+        self.election_safety_ruling().as_ref().map(Ruling::verdict)
     }
 
     /// Whether a server has led after the faults, if logs name roles and the run lasted long enough to tell.
@@ -73,7 +72,7 @@ impl Programs {
     /// Whether every program has ended well.
     #[must_use]
     pub fn end(&self) -> (&'static str, Verdict) {
-        self.exits.rulings()[0].verdict()
+        self.exit_rulings()[0].verdict()
     }
 
     /// The printed history with its verdict, if there is one.

@@ -1,0 +1,223 @@
+//! Collects the results of the checkers of programs: one *ruling* for each property that was on.
+//!
+//! Most checkers decide alone. This file handles the cases in which one result depends on another, so that one bug is
+//! not reported twice. It also lists the properties that were off, with the keys that would switch them on.
+
+use super::{ELECTION_SAFETY, JudgedHistory, LIVENESS, LOG_RULES, MEMBER_CATCHES_UP, Programs};
+use crate::excuse::{Excuses, Ground};
+use crate::facts::JudgedFacts;
+use crate::{Breach, Excuse, Missing, Ruling, Status, add_ruling, state_machine_safety, term_monotonic};
+use raftbox_event::{Endpoint, NodeId, SERVERS_MAX};
+use raftbox_observe::members::NodeSet;
+
+/// The properties of a Raft cluster that its file must switch on, each with the keys for that.
+const OPTIONAL_PROPERTIES: [(&str, &str); 6] = [
+    (ELECTION_SAFETY, "`log.leader` with {term}"),
+    (term_monotonic::NAME, "`log.term`"),
+    (state_machine_safety::NAME, "`log.applied` with {hash}"),
+    (MEMBER_CATCHES_UP, "a client and `log.applied`"),
+    (LIVENESS, "a client and `log.leader`"),
+    (crate::LINEARIZABILITY, "a client"),
+];
+
+/// The most important rules that only facts can show.
+const RULES_NEEDING_FACTS: [&str; 3] = ["election-restriction", "saved-before-reply", "commit-rule"];
+
+impl Programs {
+    /// Judges the printed history, if there is one. This search can take long.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn judge_history(&self) -> Option<JudgedHistory> {
+        // A replica with a wrong state has its own violation. Its old answers are no second one.
+        let has_diverged = self.replicas.ruling(&self.disks).is_some_and(|ruling| ruling.is_violated());
+        let some_may_lag = has_diverged || self.server_that_may_lag().is_some();
+        self.history.judge(&self.disks, some_may_lag)
+    }
+
+    /// The ruling on each property, with that on the `history` last. Each different failure of a program has its own.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn rulings(&self, history: Option<&JudgedHistory>) -> Vec<Ruling> {
+        let mut rulings = self.exit_rulings();
+        rulings.extend(self.election_safety_ruling());
+        rulings.extend(self.liveness_ruling());
+        rulings.extend(self.assertions.ruling());
+        // A wrong answer also spoils the checks of the client.
+        if !history.is_some_and(|history| history.ruling.is_violated()) {
+            rulings.extend(self.client_checks.rulings());
+        }
+        rulings.extend(self.replicas.ruling(&self.disks));
+        rulings.extend(self.groups.term_monotonic());
+
+        // Facts and logs can judge the same property. `add_ruling` merges such rulings.
+        for mut ruling in self.judged_facts().rulings.iter().cloned() {
+            if let Status::Violated(breach) = ruling.status {
+                let breach = self.disks.with_data_loss_caveat(*breach);
+                ruling.status = self.disks.with_posix_caveat(breach).into();
+            }
+            add_ruling(&mut rulings, ruling);
+        }
+
+        rulings.extend(self.catch_up_ruling(&mut self.excuses.clone()));
+        if let Some(settle_window) = &self.settle_window {
+            let running_at_end = if self.exits.have_ended_well() { Some(self.running_servers()) } else { None };
+            rulings.extend(self.members.rulings(self.last_event, settle_window, running_at_end));
+        }
+        rulings.extend(self.log_rules_ruling());
+        rulings.extend(history.map(|history| history.ruling.clone()));
+
+        for ruling in &mut rulings {
+            self.unsupported_calls.withdraw_if_caused_by_sync(ruling);
+        }
+        rulings
+    }
+
+    /// The failures of programs, in order.
+    pub(crate) fn exit_failures(&self) -> &[Breach] {
+        &self.exits.failures
+    }
+
+    /// The rulings on how the programs have ended. There is at least one.
+    pub(crate) fn exit_rulings(&self) -> Vec<Ruling> {
+        self.exits.rulings()
+    }
+
+    /// The ruling on Election Safety by the logs, if they name leaders with their terms.
+    pub(crate) fn election_safety_ruling(&self) -> Option<Ruling> {
+        self.groups.election_safety(&self.leaders.logs, &self.disks)
+    }
+
+    /// Returns a ruling only if a log rule has met an unreadable value, or has matched no line.
+    pub(crate) fn log_rules_ruling(&self) -> Option<Ruling> {
+        if let Some(error) = &self.log_rule_error {
+            return Some(Ruling::new(LOG_RULES, Status::Unknown(error.clone())));
+        }
+
+        let keys: Vec<String> = self.unmatched_log_rules().map(|key| format!("`log.{key}`")).collect();
+        if keys.is_empty() {
+            return None;
+        }
+        let missing = Missing::Any(format!("line that matches {}", keys.join(" or ")));
+        Some(Ruling::new(LOG_RULES, Status::Unobserved(missing)))
+    }
+
+    pub(super) fn judged_facts(&self) -> &JudgedFacts {
+        self.judged_facts.get_or_init(|| self.facts.judge_with_quiet_times(&self.quiet_times()))
+    }
+
+    /// The properties that a cluster of several servers lacks among its `rulings`, each with what switches it on.
+    // RENAME: disabled_properties
+    pub(crate) fn off(&self, rulings: &[Ruling]) -> Vec<(&'static str, String)> {
+        let has_several_servers = self.groups.server_groups.len() > 1;
+        let is_off = |property: &str| has_several_servers && rulings.iter().all(|ruling| ruling.property != property);
+        let facts = self.judged_facts();
+
+        let mut disabled = Vec::new();
+        for (property, keys) in OPTIONAL_PROPERTIES {
+            let is_listed_by_facts = facts.off.iter().any(|(listed, _)| *listed == property);
+            if is_off(property) && !is_listed_by_facts {
+                disabled.push((property, self.still_needed_for(property, keys)));
+            }
+        }
+
+        let is_raft_without_facts = self.leaders.has_roles && facts.rulings.is_empty() && facts.off.is_empty();
+        for rule in RULES_NEEDING_FACTS {
+            if is_raft_without_facts && is_off(rule) {
+                disabled.push((rule, "facts, as in docs/taps.md".into()));
+            }
+        }
+
+        disabled.extend(facts.off.iter().cloned());
+        disabled
+    }
+
+    /// Adapts the `keys` that switch a property on to what this cluster already has.
+    fn still_needed_for(&self, property: &str, keys: &str) -> String {
+        match property {
+            ELECTION_SAFETY if self.leaders.logs.has_several_groups() => format!("{keys} and {{group}}"),
+            LIVENESS if self.leaders.has_roles && self.settle_window.is_some() => {
+                "a client that goes on after the faults".into()
+            }
+            LIVENESS if self.leaders.has_roles => "a client".into(),
+            _ => keys.to_owned(),
+        }
+    }
+
+    /// The failures so far that do not count.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn excuses(&self) -> Vec<Excuse> {
+        // No event shows a lag, so its excuse is granted only while the ruling is made.
+        let mut excuses = self.excuses.clone();
+        self.catch_up_ruling(&mut excuses);
+        excuses.granted
+    }
+
+    pub(super) fn running_servers(&self) -> NodeSet {
+        NodeSet::first(SERVERS_MAX).filter(|node| self.exits.is_running(node))
+    }
+
+    /// The running servers that need not catch up, because their membership is unknown or has changed too late.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unjudged_members(&self) -> NodeSet {
+        let Some(settle_window) = &self.settle_window else { return NodeSet::default() };
+        self.running_servers().filter(|node| {
+            self.members.roster.server(node).may_be_member() && !self.members.must_catch_up(node, settle_window)
+        })
+    }
+
+    /// Judges the members that must catch up. If a disk fault excuses one, the others are judged without it.
+    fn catch_up_ruling(&self, excuses: &mut Excuses) -> Option<Ruling> {
+        let settle_window = self.settle_window.as_ref()?;
+        let is_over = self.exits.have_ended_well();
+        let mut judged: Vec<NodeId> =
+            self.running_servers().iter().filter(|node| self.members.must_catch_up(*node, settle_window)).collect();
+
+        loop {
+            let status = self.replicas.catch_up_status(self.last_event, settle_window, is_over, &judged)?;
+            let Status::Violated(breach) = status else {
+                return Some(Ruling::new(MEMBER_CATCHES_UP, status).after_examining(judged.len()));
+            };
+            match self.excuse_lag(&breach, excuses) {
+                Some(excused) => judged.retain(|node| *node != excused),
+                None => return Some(Ruling::new(MEMBER_CATCHES_UP, Status::Violated(breach))),
+            }
+        }
+    }
+
+    /// Excuses the first server of a violation whose disk explains its lag, and returns that server.
+    fn excuse_lag(&self, breach: &Breach, excuses: &mut Excuses) -> Option<NodeId> {
+        let suspects = match breach.culprit {
+            Some(culprit) => vec![culprit],
+            // Of two different states, each can be the old one.
+            None => breach.others.clone(),
+        };
+        for node in suspects.into_iter().map(Endpoint::program) {
+            let reason = self.disks.excusing_fault(node).map(Ground::Lag);
+            if excuses.grant(MEMBER_CATCHES_UP, node, breach.event, reason) {
+                return Some(node);
+            }
+        }
+        None
+    }
+
+    /// Returns a running server that need not be current after the faults: it has an excuse, or may be no member.
+    pub(super) fn server_that_may_lag(&self) -> Option<NodeId> {
+        let settle_window = self.settle_window.as_ref()?;
+        let has_excuse = |node| !self.excuses.are_off && self.disks.excusing_fault(node).is_some();
+        self.running_servers()
+            .iter()
+            .find(|node| has_excuse(*node) || !self.members.must_catch_up(*node, settle_window))
+    }
+
+    /// The standstill that would violate liveness if the logs showed that the servers are Raft.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn unjudged_standstill(&self) -> Option<&Breach> {
+        if self.leaders.has_roles || !self.clients.tries_all_servers {
+            return None;
+        }
+        self.majority.as_ref()?.breach()
+    }
+}
