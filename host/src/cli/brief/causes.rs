@@ -17,18 +17,45 @@ pub(super) const TRIAL_LINES: usize = 3;
 
 /// Returns the heading of a cause in a search, with the command that repeats its example.
 pub(super) fn heading_in_search(cause: &Cause, message: &str, printer: &Printer<'_>) -> Screen {
-    let seeds = if cause.seeds == 1 { format!("seed {}", cause.seed) } else { counted(cause.seeds) };
-    let mut screen = heading(cause, &format!("{seeds}: {message}"), printer.environment);
+    let mut screen = heading(cause, &format!("{}: {message}", failing_seeds(cause)), printer.environment);
+    add_command(&mut screen, cause, printer);
+    screen
+}
+
+/// Returns one paragraph with two lines for each cause: its seeds and property, and the command that repeats it.
+pub(super) fn short_list(causes: &[&Cause], printer: &Printer<'_>) -> Screen {
+    let mut screen = Screen::new(printer.environment.width);
+    if !causes.is_empty() {
+        screen.add("\n".into());
+    }
+    for cause in causes {
+        let (mark, style) = mark_and_style(cause);
+        screen.add(screen.marked(mark, style, &format!("{}: {}", failing_seeds(cause), cause.first.property)));
+        add_command(&mut screen, cause, printer);
+    }
+    screen
+}
+
+/// Names the only seed of a cause, or counts its seeds.
+fn failing_seeds(cause: &Cause) -> String {
+    if cause.seeds == 1 { format!("seed {}", cause.seed) } else { counted(cause.seeds) }
+}
+
+fn add_command(screen: &mut Screen, cause: &Cause, printer: &Printer<'_>) {
     if let Some(command) = printer.about.command(cause.seed) {
         screen.add(format!("  {FAINT}{command}{FAINT:#}\n"));
     }
-    screen
+}
+
+/// A failure without an event is a property that could not be judged, so it gets a question mark.
+fn mark_and_style(cause: &Cause) -> (char, Style) {
+    if cause.first.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) }
 }
 
 /// Returns the message of a cause, with the properties that failed after it.
 pub(super) fn heading(cause: &Cause, message: &str, environment: &Environment) -> Screen {
     let mut screen = Screen::new(environment.width);
-    let (mark, style) = if cause.first.event.is_some() { ('✗', BAD) } else { ('?', DOUBT) };
+    let (mark, style) = mark_and_style(cause);
     screen.add("\n".into());
     screen.add(screen.marked(mark, style, message));
 

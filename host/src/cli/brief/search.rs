@@ -80,6 +80,8 @@ fn room_for_cause(printer: &Printer<'_>, summary: &Summary) -> usize {
 }
 
 /// Prints all causes of a search of walks. The one of this seed comes first, with its shrunk steps. Returns these.
+///
+/// One bug often breaks several properties, so each further cause gets only two lines.
 pub(in crate::cli) fn explain_walk(
     printer: &Printer<'_>,
     built: &Built,
@@ -89,7 +91,10 @@ pub(in crate::cli) fn explain_walk(
     out: &mut dyn Write,
 ) -> Result<Option<Reduced>, Error> {
     let Some(reduced) = Reduced::of_walk(built, (seed, property), inquirer)? else {
-        print_causes(printer, &summary.by_cause(), out)?;
+        if let Some((first, others)) = summary.by_cause().split_first() {
+            print_causes(printer, &[first], out)?;
+            causes::short_list(others, printer).print(out)?;
+        }
         return Ok(None);
     };
 
@@ -102,7 +107,7 @@ pub(in crate::cli) fn explain_walk(
         let height = room_for_cause(printer, summary).saturating_sub(heading.height());
         walk::print(&reduced, built, height, printer.environment, out)?;
     }
-    print_causes(printer, &others, out)?;
+    causes::short_list(&others, printer).print(out)?;
     Ok(Some(reduced))
 }
 
