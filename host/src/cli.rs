@@ -104,10 +104,10 @@ use words::Words;
 
 /// The exit codes of the command.
 mod code {
-    pub(super) const WELL: u8 = 0;
-    pub(super) const VIOLATED: u8 = 1;
-    pub(super) const INPUT: u8 = 2;
-    pub(super) const ABORTED: u8 = 3;
+    pub(super) const SUCCESS: u8 = 0;
+    pub(super) const FAILURE: u8 = 1;
+    pub(super) const INVALID_INPUT: u8 = 2;
+    pub(super) const NO_RESULT: u8 = 3;
 }
 
 const STYLES: Styles = Styles::styled()
@@ -237,7 +237,7 @@ struct Run {
     #[arg(alias = "seeds")]
     seed: Option<Seeds>,
     #[command(flatten)]
-    what: What,
+    what: RunOptions,
 
     /// Run a shared link of guests: its text, or an address that ends with it
     #[arg(long, value_name = "LINK", conflicts_with_all = ["scenario", "seed", "nodes", "profile", "duration", "set", "without", "arena", "old"], help_heading = "Run options")]
@@ -247,7 +247,7 @@ struct Run {
     current: bool,
 
     #[command(flatten)]
-    paths: run::Paths,
+    paths: run::OutputPaths,
     /// With --out, save only the causes; a replay computes the effects again
     #[arg(long, requires = "out", help_heading = "Files to write")]
     causes_only: bool,
@@ -263,7 +263,7 @@ struct Run {
     #[command(flatten)]
     questions: account::Questions,
     #[command(flatten)]
-    show: Show,
+    show: OutputOptions,
 }
 
 /// The value of `--seed` in `run`.
@@ -286,7 +286,7 @@ struct Sharing {
 
 /// The options that determine a run, in addition to the scenario and the seed.
 #[derive(Args, Clone, Debug, Default)]
-struct What {
+struct RunOptions {
     /// Number of nodes, 1 to 9 [default: from the scenario]
     #[arg(long, value_name = "N", value_parser = whole, allow_negative_numbers = true, help_heading = "Run options")]
     nodes: Option<u32>,
@@ -294,10 +294,10 @@ struct What {
     #[arg(long, value_name = "NAME", help_heading = "Run options")]
     profile: Option<String>,
     /// Virtual time in which faults happen and clients send requests: 500ms, 20s, 5m
-    #[arg(long = "for", value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Run options")]
+    #[arg(long = "for", value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Run options")]
     duration: Option<Span>,
     /// Setting such as election_min=300ms, for each node whose version does not set it; or the value of {NAME} in a cluster file; can be repeated
-    #[arg(long, value_name = "NAME=VALUE", value_parser = setting, help_heading = "Run options")]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = parse_setting, help_heading = "Run options")]
     set: Vec<(String, String)>,
     /// Random faults that do not happen, such as replace,rot; the others stay the same
     #[arg(long, value_name = "KINDS", value_delimiter = ',', help_heading = "Run options")]
@@ -310,11 +310,11 @@ struct What {
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Run options")]
     old: Option<PathBuf>,
     /// Memory of each node, 1MiB to 256MiB [default: from the scenario, or 4MiB]
-    #[arg(long, value_name = "SIZE", value_parser = quantity::<Size>, help_heading = "Run options")]
+    #[arg(long, value_name = "SIZE", value_parser = parse_quantity::<Size>, help_heading = "Run options")]
     arena: Option<Size>,
 }
 
-impl What {
+impl RunOptions {
     fn changes(&self) -> Changes {
         let Self { nodes, profile, duration, set, without, guest, old, arena } = self.clone();
         Changes { nodes, profile, duration, set, without, guest, old, arena, ..Changes::default() }
@@ -322,7 +322,7 @@ impl What {
 }
 
 #[derive(Args, Debug)]
-struct Show {
+struct OutputOptions {
     /// Print every event and log line, one per line, instead of the timeline and the account
     #[arg(long, conflicts_with = "quiet", help_heading = "Output")]
     events: bool,
@@ -337,7 +337,7 @@ struct Show {
     filter: Filter,
 }
 
-impl Show {
+impl OutputOptions {
     /// Whether the command prints the short form of a run.
     fn is_brief(&self) -> bool {
         self.format.is_text() && !self.verbose && !self.lists_events()
@@ -401,7 +401,7 @@ struct Replay {
     #[command(flatten)]
     bug_report: bug_report::BugReport,
     #[command(flatten)]
-    show: Show,
+    show: OutputOptions,
 }
 
 #[derive(Args, Debug)]
@@ -423,7 +423,7 @@ struct Lint {
     #[arg(value_name = "GUEST", value_hint = ValueHint::FilePath)]
     guest: PathBuf,
     /// Memory of each node, like `arena` in a scenario and `raftbox run --arena`
-    #[arg(long, value_name = "SIZE", value_parser = quantity::<Size>, default_value_t = Scenario::default().arena)]
+    #[arg(long, value_name = "SIZE", value_parser = parse_quantity::<Size>, default_value_t = Scenario::default().arena)]
     arena: Size,
 }
 
@@ -450,7 +450,7 @@ struct Scenarios {
 
 fn seeds(text: &str) -> Result<Seeds, String> {
     if text.contains("..") {
-        return number_range(text).map(|_| Seeds::Many);
+        return parse_range(text).map(|_| Seeds::Many);
     }
     text.parse().map(Seeds::One).map_err(|_| format!("expected a whole number from 0 to {}", u64::MAX))
 }
@@ -460,7 +460,7 @@ fn port(text: &str) -> Result<u16, String> {
 }
 
 /// Parses a range of numbers, or one number.
-fn number_range(text: &str) -> Result<Range<u64>, String> {
+fn parse_range(text: &str) -> Result<Range<u64>, String> {
     let number = |text: &str| text.trim().parse::<u64>().ok();
     let range = match text.split_once("..") {
         None => number(text).and_then(|one| Some(one..one.checked_add(1)?)),
@@ -478,25 +478,25 @@ fn whole(text: &str) -> Result<u32, String> {
 }
 
 /// Parses a time or a size.
-fn quantity<T: FromStr<Err = String>>(text: &str) -> Result<T, String> {
+fn parse_quantity<T: FromStr<Err = String>>(text: &str) -> Result<T, String> {
     text.parse().map_err(|wrong| format!("it {wrong}"))
 }
 
-fn setting(text: &str) -> Result<(String, String), String> {
+fn parse_setting(text: &str) -> Result<(String, String), String> {
     let pair = text.split_once('=').map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned()));
     pair.ok_or_else(|| "expected NAME=VALUE, for example election_min=300ms".into())
 }
 
 /// Returns the writer for notes and warnings. It discards them if the output is JSON, where every line must be an object.
-fn notes(is_text: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
+fn output_if(is_text: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
     if is_text { Box::new(out) } else { Box::new(io::sink()) }
 }
 
 /// Prints an error, and returns its exit code.
 fn report(error: &Error, err: &mut dyn Write) -> u8 {
     let (text, code) = match error {
-        Error::Input(_) | Error::Build(_) => (error.to_string(), code::INPUT),
-        _ => (error.to_string(), code::ABORTED),
+        Error::Input(_) | Error::Build(_) => (error.to_string(), code::INVALID_INPUT),
+        _ => (error.to_string(), code::NO_RESULT),
     };
     for message in text.split(|c| c == '\n' && matches!(error, Error::File(_))) {
         drop(writeln!(err, "{0}error{0:#}: {message}", paint::ERROR));

@@ -26,7 +26,7 @@ pub(super) struct Questions {
 
 /// The account of a seed.
 #[derive(Clone, Debug, Serialize)]
-pub(super) struct Explained {
+pub(super) struct SeedAccount {
     /// The seed.
     pub(super) seed: u64,
     /// The event of the failure.
@@ -39,7 +39,7 @@ pub(super) struct Explained {
 }
 
 /// Builds the accounts of failures, by running their plans again.
-pub(super) struct Inquirer<'a> {
+pub(super) struct Explainer<'a> {
     pub(super) nodes: &'a Nodes,
     pub(super) threads: usize,
     pub(super) environment: &'a Environment,
@@ -84,7 +84,7 @@ pub(super) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions
     cases
 }
 
-impl Inquirer<'_> {
+impl Explainer<'_> {
     /// Prints and returns an account for each cause of a plan's failures.
     pub(super) fn explain(
         &mut self,
@@ -92,7 +92,7 @@ impl Inquirer<'_> {
         failures: &[Failure],
         questions: &Questions,
         out: &mut dyn Write,
-    ) -> Result<Vec<Explained>, Error> {
+    ) -> Result<Vec<SeedAccount>, Error> {
         self.explain_cases(&cases_of_run(header, failures, questions), out)
     }
 
@@ -102,7 +102,7 @@ impl Inquirer<'_> {
         header: Header,
         breach: &Breach,
         failures: &[Failure],
-    ) -> Result<Option<Explained>, Error> {
+    ) -> Result<Option<SeedAccount>, Error> {
         Ok(self.explain_cases(&[Case { header, breach, failures, wants_likelihood: false }], &mut io::sink())?.pop())
     }
 
@@ -113,7 +113,7 @@ impl Inquirer<'_> {
         summary: &Summary,
         questions: &Questions,
         out: &mut dyn Write,
-    ) -> Result<Vec<Explained>, Error> {
+    ) -> Result<Vec<SeedAccount>, Error> {
         if interrupts::received().is_some() {
             return Ok(Vec::new());
         }
@@ -121,22 +121,22 @@ impl Inquirer<'_> {
     }
 
     /// Returns the account of a case, without its trials. Returns `None` after an interrupt.
-    pub(super) fn account(&self, case: &Case<'_>) -> Result<Option<Explained>, Error> {
+    pub(super) fn account(&self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
         let Case { header, breach, failures, .. } = case;
         let _shown = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
         let account = self.nodes.account(header, breach, failures, self.environment)?;
-        Ok(account.map(|account| Explained::new(header, account)))
+        Ok(account.map(|account| SeedAccount::new(header, account)))
     }
 
     /// An account needs one or two runs, and its trials need many. So the user gets all accounts before the first trial.
-    fn explain_cases(&mut self, cases: &[Case<'_>], out: &mut dyn Write) -> Result<Vec<Explained>, Error> {
+    fn explain_cases(&mut self, cases: &[Case<'_>], out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
         out.flush()?;
         let mut all = Vec::new();
         for case in cases {
-            let Some(explained) = self.account(case)? else { break };
-            writeln!(out, "\n{BOLD}{}{BOLD:#}", title(explained.seed))?;
-            print_rows(explained.account.rows_of_run(), self.environment, out)?;
-            all.push(explained);
+            let Some(seed_account) = self.account(case)? else { break };
+            writeln!(out, "\n{BOLD}{}{BOLD:#}", title(seed_account.seed))?;
+            print_rows(seed_account.account.rows_of_run(), self.environment, out)?;
+            all.push(seed_account);
             if interrupts::received().is_some() {
                 break;
             }
@@ -147,12 +147,12 @@ impl Inquirer<'_> {
         if has_several {
             writeln!(out, "\n{BOLD}Trials{BOLD:#}")?;
         }
-        for (explained, case) in all.iter_mut().zip(cases) {
-            self.run_trials(explained, case)?;
-            let mut rows = explained.account.rows_of_trials();
+        for (seed_account, case) in all.iter_mut().zip(cases) {
+            self.run_trials(seed_account, case)?;
+            let mut rows = seed_account.account.rows_of_trials();
             if has_several {
                 for (_, _, text) in &mut rows {
-                    text.insert_str(0, &format!("seed {}, {}: ", explained.seed, case.breach.property));
+                    text.insert_str(0, &format!("seed {}, {}: ", seed_account.seed, case.breach.property));
                 }
             }
             print_rows(rows, self.environment, out)?;
@@ -161,25 +161,25 @@ impl Inquirer<'_> {
     }
 
     /// Runs changed plans, to find the faults that a failure needs, and the events between which it became certain.
-    pub(super) fn run_trials(&mut self, explained: &mut Explained, case: &Case<'_>) -> Result<(), Error> {
+    pub(super) fn run_trials(&mut self, seed_account: &mut SeedAccount, case: &Case<'_>) -> Result<(), Error> {
         let Case { header, breach, .. } = case;
-        let ends = interrupts::ends_search();
+        let ends = interrupts::stop_flag();
         let shown = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
-        let faults = self.nodes.try_suspects(header, &explained.account, self.threads, ends)?;
-        explained.account.needed = self.nodes.try_usual_choices(header, faults, ends)?;
+        let faults = self.nodes.try_suspects(header, &seed_account.account, self.threads, ends)?;
+        seed_account.account.needed = self.nodes.try_usual_choices(header, faults, ends)?;
         drop(shown);
 
         if case.wants_likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);
-            let progress = &mut |runs| waiting.tell(|| format!("measuring the likelihood: {runs} runs"));
-            explained.likelihood = self.nodes.likelihood(header, breach, self.threads, progress, ends)?;
-            explained.account.certain = explained.likelihood.as_ref().map(Likelihood::words);
+            let progress = &mut |runs| waiting.update(|| format!("measuring the likelihood: {runs} runs"));
+            seed_account.likelihood = self.nodes.likelihood(header, breach, self.threads, progress, ends)?;
+            seed_account.account.certain = seed_account.likelihood.as_ref().map(Likelihood::words);
         }
         Ok(())
     }
 }
 
-impl Explained {
+impl SeedAccount {
     pub(super) fn new(header: &Header, account: FailureAccount) -> Self {
         Self { seed: header.plan.seed, event: account.breach.event, account, likelihood: None }
     }
@@ -190,7 +190,7 @@ impl Explained {
     }
 
     /// Prints it after an empty line.
-    pub(super) fn tell(&self, title: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
+    pub(super) fn print(&self, title: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
         print_rows(self.account.rows(), environment, out)
     }

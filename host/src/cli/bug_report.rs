@@ -1,6 +1,6 @@
 //! Writes accounts for other people: as Markdown with pictures, and into the summary of a job of GitHub Actions.
 
-use super::account::Explained;
+use super::account::SeedAccount;
 use super::{Error, files};
 use crate::cluster::Built;
 use clap::ValueHint;
@@ -114,13 +114,13 @@ impl BugReport {
     /// Returns accounts with the parts that only the files have: the command of their seed, and the user's code.
     pub(super) fn complete(
         &self,
-        accounts: &[Explained],
+        accounts: &[SeedAccount],
         built: &Built,
         command: &dyn Fn(u64) -> Option<String>,
-    ) -> Vec<Explained> {
+    ) -> Vec<SeedAccount> {
         let sources = if self.no_source { Vec::new() } else { built.sources() };
         let mut all = accounts.to_vec();
-        for Explained { seed, account, .. } in &mut all {
+        for SeedAccount { seed, account, .. } in &mut all {
             account.command = command(*seed);
             account.add_excerpts(&|file| read_source(&sources, file));
         }

@@ -1,6 +1,6 @@
 //! `cache`: shows and empties the cache. Every command keeps it below its limit.
 
-use super::paint::{FAINT, grouped};
+use super::paint::{FAINT, format_thousands};
 use super::{EXIT_CODES, Environment, Error, code, wrong};
 use raftbox_event::units::Size;
 use raftbox_sim::cache::{Entry, Kind, entries, trim};
@@ -51,7 +51,7 @@ pub(super) fn keep_small(environment: &Environment) -> Option<String> {
 }
 
 fn mebibytes(bytes: u64) -> String {
-    format!("{:>7} MiB", grouped(bytes.div_ceil(1 << 20)))
+    format!("{:>7} MiB", format_thousands(bytes.div_ceil(1 << 20)))
 }
 
 /// Shows or empties the cache.
@@ -71,7 +71,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
                 mebibytes(left).trim_start()
             )?;
         }
-        return Ok(code::WELL);
+        return Ok(code::SUCCESS);
     }
     writeln!(out, "{}", cache.display())?;
     let entries = entries(cache);
@@ -87,5 +87,5 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     }
     writeln!(out, "{FAINT}{:<21}{FAINT:#} {} of at most {limit}", "total", mebibytes(size(&mut entries.iter())))?;
     writeln!(out, "`raftbox cache --clear` empties it.")?;
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }

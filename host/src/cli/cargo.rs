@@ -3,7 +3,7 @@
 use super::deferred::DeferredErrors;
 use super::programs::{Options, Session};
 use super::schedules::Shrink;
-use super::{EXIT_CODES, Environment, Error, code, notes, tool_flags};
+use super::{EXIT_CODES, Environment, Error, code, output_if, tool_flags};
 use crate::environment::spaced;
 use crate::test::build::cargo_tests;
 use std::io::Write;
@@ -59,14 +59,14 @@ pub(super) fn run(
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
     let Some((Test { mut options, no_run, shrink, .. }, words)) = tool_flags::parse(&args.words, out)? else {
-        return Ok(code::WELL);
+        return Ok(code::SUCCESS);
     };
     options.execution.reports.verbose |= args.verbose;
     let (mut session, is_text) = (Session::new("cargo test", &options, &shrink, environment, err)?, options.is_text());
-    let built = cargo_tests(Path::new("."), &words, environment, &mut notes(is_text, out));
+    let built = cargo_tests(Path::new("."), &words, environment, &mut output_if(is_text, out));
     let command = ["cargo test".into(), spaced(&words)];
     let binaries = match built {
-        Ok(_) if no_run && options.execution.pack.is_none() => return Ok(code::WELL),
+        Ok(_) if no_run && options.execution.pack.is_none() => return Ok(code::SUCCESS),
         Err(Error::Build(messages)) => {
             session.fail_build("cargo test", &command, messages, out)?;
             Vec::new()

@@ -5,7 +5,7 @@ mod json;
 mod scope;
 
 use super::paint::{self, BAD, DOUBT, FAINT, GOOD};
-use super::{Environment, Error, Format, code, files, notes, quantity, wrong};
+use super::{Environment, Error, Format, code, files, output_if, parse_quantity, wrong};
 use clap::ValueHint;
 use raftbox_check::history::judgement::Judgement;
 use raftbox_check::history::linearizability::drawing::{self, PAGE_MARK, PICTURE_MARK};
@@ -61,11 +61,11 @@ pub(super) struct Args {
     #[arg(long, value_name = "VALUE", value_parser = initial, allow_hyphen_values = true)]
     initial: Option<Initial>,
     /// Memory limit for each key; if it needs more, the result is inconclusive
-    #[arg(long, default_value = "1GiB", value_name = "SIZE", value_parser = quantity::<Size>)]
+    #[arg(long, default_value = "1GiB", value_name = "SIZE", value_parser = parse_quantity::<Size>)]
     memory: Size,
     /// Time limit for each history, such as 30s, and at most 24h; beyond it, the result is inconclusive. Reading the file and
     /// ordering sets and queues do not count
-    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>)]
+    #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>)]
     timeout: Option<Span>,
     /// Draw the first history that is not linearizable, as SVG
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
@@ -219,7 +219,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
         if !is_text && is_shown {
             writeln!(out, "{}", json::object(file, &source, &judgement, why.as_deref(), *initial == Initial::Unknown))?;
         }
-        let notes = &mut notes(is_text, out);
+        let notes = &mut output_if(is_text, out);
         if let Some(warning) = &source.warning {
             writeln!(notes, "{DOUBT}!{DOUBT:#} {}: {}", file.display(), printable(warning))?;
         }
@@ -241,7 +241,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
             show_first_values(&judgement.first_values, environment, notes)?;
         }
     }
-    let notes = &mut notes(is_text, out);
+    let notes = &mut output_if(is_text, out);
     for Picture { flag, file, .. } in pictures {
         writeln!(notes, "{flag} {}: not written, because no history failed", file.display())?;
     }
@@ -253,9 +253,9 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
         writeln!(notes, "{FAINT}speed       {FAINT:#}{millis} ms wall time, at most {} of memory", Size(bytes))?;
     }
     Ok(match (not, unclear) {
-        (0, 0) => code::WELL,
-        (0, _) => code::ABORTED,
-        _ => code::VIOLATED,
+        (0, 0) => code::SUCCESS,
+        (0, _) => code::NO_RESULT,
+        _ => code::FAILURE,
     })
 }
 

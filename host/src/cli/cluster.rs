@@ -5,10 +5,10 @@ use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::events::Filter;
 use super::programs::Options;
-use super::run::Paths;
+use super::run::OutputPaths;
 use super::search::{ClusterSearch, Layout, SAVED_RUN};
 use super::shrink::Destination;
-use super::{EXIT_CODES, Environment, Error, Sharing, Show, What, wrong};
+use super::{EXIT_CODES, Environment, Error, OutputOptions, RunOptions, Sharing, wrong};
 use crate::cluster::{Changes, Recipe};
 use clap::{Arg, ValueHint};
 use std::io::Write;
@@ -53,7 +53,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "TOML", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     harm: Option<PathBuf>,
     #[command(flatten)]
-    paths: Paths,
+    paths: OutputPaths,
     #[command(flatten)]
     bug_report: BugReport,
     #[command(flatten)]
@@ -69,7 +69,7 @@ pub(super) struct Args {
     #[command(flatten)]
     filter: Filter,
     #[command(flatten)]
-    what: What,
+    what: RunOptions,
     #[command(flatten)]
     pub(super) options: Options,
 }
@@ -104,7 +104,7 @@ pub(super) fn run(
         let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
         return Err(wrong(format!("{name}: {what}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests")));
     }
-    let show = Show {
+    let show = OutputOptions {
         events: args.events,
         quiet: false,
         verbose: execution.reports.verbose,

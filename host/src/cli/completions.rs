@@ -26,7 +26,7 @@ pub(super) fn print(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     let mut script = Vec::new();
     clap_complete::generate(args.shell, &mut Cli::command(), "raftbox", &mut script);
     out.write_all(&script)?;
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }
 
 #[cfg(test)]
@@ -38,7 +38,7 @@ mod tests {
     fn every_shell_completes_every_command() {
         for shell in Shell::value_variants() {
             let mut script = Vec::new();
-            assert_eq!(print(&Args { shell: *shell }, &mut script).unwrap(), code::WELL);
+            assert_eq!(print(&Args { shell: *shell }, &mut script).unwrap(), code::SUCCESS);
             let script = String::from_utf8(script).unwrap();
             for command in Cli::command().get_subcommands() {
                 assert!(script.contains(command.get_name()), "{shell} does not know `{}`", command.get_name());

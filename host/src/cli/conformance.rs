@@ -7,8 +7,8 @@ use super::plan::command;
 use super::scope::exit_code;
 use super::seeds::Jobs;
 use super::{
-    EXIT_CODES, Environment, Error, Format, VERBOSE, What, brief, code, interrupts, notes, number_range, project,
-    quantity, wrong,
+    EXIT_CODES, Environment, Error, Format, RunOptions, VERBOSE, brief, code, interrupts, output_if, parse_quantity,
+    parse_range, project, wrong,
 };
 use crate::cluster::guests::{Guests, declaration};
 use crate::environment::ENDS_SEEDS;
@@ -58,10 +58,10 @@ pub(super) struct Args {
     #[arg(long, value_name = "NAME")]
     only: Vec<String>,
     /// Seeds of the scenarios with random faults
-    #[arg(long, alias = "seed", default_value = "0..5", value_name = "A..B", value_parser = number_range)]
+    #[arg(long, alias = "seed", default_value = "0..5", value_name = "A..B", value_parser = parse_range)]
     seeds: Range<u64>,
     /// Memory of each node, 1MiB to 256MiB [default: from the scenario, or 4MiB]
-    #[arg(long, value_name = "SIZE", value_parser = quantity::<Size>, help_heading = "Run options")]
+    #[arg(long, value_name = "SIZE", value_parser = parse_quantity::<Size>, help_heading = "Run options")]
     arena: Option<Size>,
     #[command(flatten)]
     jobs: Jobs,
@@ -104,7 +104,7 @@ impl Args {
     /// Returns the command that runs a case again.
     fn command(&self, case: &Case) -> String {
         let (guest, arena) = (self.guest().cloned(), self.arena);
-        let what = What { guest, arena, ..What::default() };
+        let what = RunOptions { guest, arena, ..RunOptions::default() };
         command(&case.name, case.seed, &what)
     }
 }
@@ -126,7 +126,7 @@ pub(super) fn run(
     }
     let (guest, declaration) = (guests.sha256().concat(), raftbox_gate::declaration(guests.modules()[0]));
     let title = format!("{} in {} runs", guests.describe(), cases.len());
-    brief::print_title(&title, environment, &mut notes(args.format.is_text(), out))?;
+    brief::print_title(&title, environment, &mut output_if(args.format.is_text(), out))?;
 
     let stop = AtomicBool::new(false);
     let jobs = args.jobs.threads();
@@ -145,7 +145,7 @@ pub(super) fn run(
     let ended = hunt.collect(begin, one, |new| results.follow(&new, &stop, out));
     results.finish(out)?;
     if let Some(failure) = results.first_failure() {
-        failure.remember(environment, &mut notes(args.format.is_text() && !args.verbose, out))?;
+        failure.remember(environment, &mut output_if(args.format.is_text() && !args.verbose, out))?;
     }
     out.flush()?;
     project::warn_of_untested_guest(Some(&guests), err)?;
@@ -157,8 +157,8 @@ pub(super) fn run(
     });
     let is_complete = results.verdicts.iter().all(Option::is_some);
     Ok(match (exit_code(Conclusion::of(broken.flatten(), &Scope::default(), None)), interrupts::received()) {
-        (code::WELL, Some(signal)) if !is_complete => signal.code(),
-        (code::WELL, _) if !is_complete || results.has_tested_nothing() => code::ABORTED,
+        (code::SUCCESS, Some(signal)) if !is_complete => signal.code(),
+        (code::SUCCESS, _) if !is_complete || results.has_tested_nothing() => code::NO_RESULT,
         (code, _) => code,
     })
 }

@@ -2,8 +2,8 @@
 
 use super::bug_report::BugReport;
 use super::json::Line;
-use super::paint::{FAINT, grouped};
-use super::{Environment, Error, interrupts, notes, wrong};
+use super::paint::{FAINT, format_thousands};
+use super::{Environment, Error, interrupts, output_if, wrong};
 use crate::checked_lesson::Checked;
 use crate::site::html::Page;
 use crate::test::{Fewest, Runner, Steps};
@@ -81,14 +81,14 @@ impl Course {
 }
 
 /// Prints how many RPCs, leaders and committed entries raftbox has observed in the lab, over all seeds.
-pub(super) fn tell(report: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
-    let out = &mut notes(is_text, out);
-    let [rpcs, leaders, entries] = [report.rpcs, report.leaders, report.committed].map(grouped);
+pub(super) fn print_observations(report: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+    let out = &mut output_if(is_text, out);
+    let [rpcs, leaders, entries] = [report.rpcs, report.leaders, report.committed].map(format_thousands);
     Ok(writeln!(out, "  {FAINT}watched: RPCs {rpcs}, leaders {leaders}, committed entries {entries}{FAINT:#}")?)
 }
 
 /// Prints the few steps that a seed of `--faults` needs.
-pub(super) fn tell_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
+pub(super) fn print_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
     let Fewest { runner, plan, before, runs, finding, failure } = fewest;
     let (command, message) = (runner.repeating(seed), failure.as_ref().map_or("", |failure| &failure.what));
     if !is_text {

@@ -30,14 +30,14 @@ pub(super) fn execute(
         Ok(Cli { command: Some(command), .. }) => run_command(command, flags, environment, out, err),
         Ok(Cli { command: None, .. }) => {
             let exit_code = execute(&Words::new(&["run"]).with(flags), environment, out, err)?;
-            if exit_code == code::WELL {
+            if exit_code == code::SUCCESS {
                 brief::print_next(&help::AFTER_TOUR, out)?;
             }
             Ok(exit_code)
         }
         Err(help) if !help.use_stderr() => {
             write!(out, "{}", help.render().ansi())?;
-            Ok(code::WELL)
+            Ok(code::SUCCESS)
         }
         Err(error) => {
             let has_foreign_flag = error.kind() == ErrorKind::UnknownArgument && argument.is_none();
@@ -51,7 +51,7 @@ pub(super) fn execute(
                 return failure.repeat(flags, environment, out, err);
             }
             drop(write!(err, "{}", error.render().ansi()));
-            Ok(code::INPUT)
+            Ok(code::INVALID_INPUT)
         }
     }
 }
@@ -108,7 +108,7 @@ fn run_command(
             // The comments around the generated tables would only disturb in a terminal.
             let mut paragraphs = GUIDE.split_inclusive("\n\n").filter(|text| !text.starts_with("<!--"));
             paragraphs.try_for_each(|text| out.write_all(text.as_bytes()))?;
-            Ok(code::WELL)
+            Ok(code::SUCCESS)
         }
         Command::Scenarios(Scenarios { name, .. }) => scenarios::list(name.as_deref(), environment, out),
     }
@@ -132,7 +132,7 @@ fn run_seeds(
     let exit_code = run::run(args, environment, out, err)?;
     if let Some(Seeds::One(seed)) = args.seed
         && flags.has_flag("--seeds")
-        && let Some(note) = brief::search::only_seed(seed)
+        && let Some(note) = brief::search::only_seed_note(seed)
     {
         writeln!(err, "note: {note}")?;
     }

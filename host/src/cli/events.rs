@@ -2,7 +2,7 @@
 //! happens, so a long run needs no more memory than a short one.
 
 use super::paint::{self, FAINT};
-use super::{Environment, number_range, quantity};
+use super::{Environment, parse_quantity, parse_range};
 use raftbox_event::units::Span;
 use raftbox_event::{Cause, Effect, Endpoint, Event, EventNumber, Input, MessageName, NodeId};
 use raftbox_explain::event_lines::Line;
@@ -20,13 +20,13 @@ pub(super) struct Filter {
     #[arg(long, value_name = "NAME", value_parser = name, conflicts_with = "quiet", help_heading = "Event filters")]
     node: Vec<Endpoint>,
     /// Print only events from this time on: 2s
-    #[arg(long, value_name = "TIME", value_parser = quantity::<Span>, conflicts_with = "quiet", help_heading = "Event filters")]
+    #[arg(long, value_name = "TIME", value_parser = parse_quantity::<Span>, conflicts_with = "quiet", help_heading = "Event filters")]
     from: Option<Span>,
     /// Print only events up to this time: 3s
-    #[arg(long, value_name = "TIME", value_parser = quantity::<Span>, conflicts_with = "quiet", help_heading = "Event filters")]
+    #[arg(long, value_name = "TIME", value_parser = parse_quantity::<Span>, conflicts_with = "quiet", help_heading = "Event filters")]
     to: Option<Span>,
     /// Print only events with these numbers: 120..140, or 120
-    #[arg(long, value_name = "A..B", value_parser = number_range, conflicts_with = "quiet", help_heading = "Event filters")]
+    #[arg(long, value_name = "A..B", value_parser = parse_range, conflicts_with = "quiet", help_heading = "Event filters")]
     event: Option<Range<u64>>,
 }
 

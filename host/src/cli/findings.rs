@@ -2,10 +2,10 @@
 //!
 //! It prints failures while the search runs, in the order of the seeds. So the number of threads does not change the text.
 
-use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, wrap};
-use super::report::next_note;
+use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, format_thousands, wrap};
+use super::report::missing_note_hint;
 use super::scope::{self, Sign};
-use super::seeds::Reports;
+use super::seeds::ReportOptions;
 use super::{Environment, brief, json};
 use crate::Summary;
 use raftbox_check::needs::NEEDS;
@@ -23,9 +23,9 @@ use std::io::{self, Write};
 use std::path::Path;
 
 /// Prints a search.
-pub(super) struct Printer<'a> {
+pub(super) struct SearchPrinter<'a> {
     pub(super) about: &'a About,
-    pub(super) reports: &'a Reports,
+    pub(super) reports: &'a ReportOptions,
     /// The code that a cluster runs. A test and a merged search have none.
     pub(super) subject: Option<String>,
     /// The end of a hunt's title.
@@ -42,13 +42,13 @@ pub(super) struct Printer<'a> {
 }
 
 /// Returns a number of seeds as text.
-pub(super) fn counted(seeds: u64) -> String {
-    if seeds == 1 { "1 seed".into() } else { format!("{} seeds", grouped(seeds)) }
+pub(super) fn format_seed_count(seeds: u64) -> String {
+    if seeds == 1 { "1 seed".into() } else { format!("{} seeds", format_thousands(seeds)) }
 }
 
 /// Says why not all seeds ran, and how many did.
 pub(super) fn reason(summary: &Summary) -> Option<String> {
-    let (ran, wanted) = (grouped(summary.seeds), counted(summary.wanted));
+    let (ran, wanted) = (format_thousands(summary.seeds), format_seed_count(summary.wanted));
     let why = match summary.stopped? {
         Stop::Interrupted => "interrupted",
         Stop::Budget => "the budget ended",
@@ -97,7 +97,7 @@ pub(super) fn conclude(summaries: &[Summary], out: &mut dyn Write) -> io::Result
     if let Some(gap) = all.gaps().iter().find(|gap| gap.topic == Topic::Test) {
         writeln!(out, "{DOUBT}?{DOUBT:#} {gap}")?;
     }
-    if tests.first().is_some_and(|first| first.about.tool == "go test") && code_of(summaries) == super::code::VIOLATED {
+    if tests.first().is_some_and(|first| first.about.tool == "go test") && code_of(summaries) == super::code::FAILURE {
         writeln!(out, "FAIL")?;
     }
     Ok(())
@@ -125,11 +125,11 @@ pub(super) fn is_relevant(gap: &Gap, summary: &Summary) -> bool {
 /// Returns a hint if the guests of a search have written no notes.
 pub(super) fn missing_notes(summary: &Summary) -> Option<String> {
     let lacks_notes = summary.about.tested == Tested::Guests && summary.tally.notes == 0 && summary.seeds > 0;
-    if lacks_notes { next_note(&NEEDS, None) } else { None }
+    if lacks_notes { missing_note_hint(&NEEDS, None) } else { None }
 }
 
-impl<'a> Printer<'a> {
-    pub(super) fn new(about: &'a About, reports: &'a Reports, environment: &'a Environment) -> Self {
+impl<'a> SearchPrinter<'a> {
+    pub(super) fn new(about: &'a About, reports: &'a ReportOptions, environment: &'a Environment) -> Self {
         Self {
             about,
             reports,
@@ -211,8 +211,8 @@ impl<'a> Printer<'a> {
         let speed = format!(
             "{} wall time, {} seeds per minute, {} events per second",
             seconds(micros),
-            grouped(rate(summary.seeds * 60)),
-            grouped(rate(summary.events))
+            format_thousands(rate(summary.seeds * 60)),
+            format_thousands(rate(summary.events))
         );
         writeln!(out, "{FAINT}speed       {FAINT:#}{}", wrap(&speed, 12, self.environment.width))?;
         if let Some(file) = ledger {
@@ -275,7 +275,7 @@ impl<'a> Printer<'a> {
             writeln!(out, "  {FAINT}{}{FAINT:#}", self.wrapped(&format!("{label}: {text}"), 2))?;
         }
         let reached = summary.tally.reached.iter().filter(|(_, count)| **count > 0 && !self.is_hunt());
-        let reached = Vec::from_iter(reached.map(|(name, count)| format!("{name} {}", grouped(*count))));
+        let reached = Vec::from_iter(reached.map(|(name, count)| format!("{name} {}", format_thousands(*count))));
         if !reached.is_empty() {
             writeln!(out, "  {FAINT}{}{FAINT:#}", self.wrapped(&format!("reached: {}", reached.join(", ")), 2))?;
         }
@@ -284,12 +284,12 @@ impl<'a> Printer<'a> {
 
     /// Returns the line with the result, which scripts look for.
     pub(super) fn verdict_line(&self, summary: &Summary, remark: &str) -> String {
-        let (failed, ran, name) = (summary.failures.len(), counted(summary.seeds), &self.about.name);
+        let (failed, ran, name) = (summary.failures.len(), format_seed_count(summary.seeds), &self.about.name);
         let rest = reason(summary).map_or_else(|| remark.to_owned(), |reason| format!("; {reason}"));
         let rest = match summary.skipped_seeds() {
             // A verbose hunt prints the number of skipped seeds in its title.
             skipped @ 1.. if !self.is_hunt() || !self.reports.verbose => {
-                format!("{rest}; {} passed before", counted(skipped))
+                format!("{rest}; {} passed before", format_seed_count(skipped))
             }
             _ => rest,
         };
@@ -319,7 +319,7 @@ impl<'a> Printer<'a> {
     pub(super) fn single(&self, summary: &Summary, seed: u64, status: &str, out: &mut dyn Write) -> io::Result<()> {
         if summary.is_well()
             && (self.reports.is_brief() || seed.is_multiple_of(10))
-            && let Some(note) = brief::search::only_seed(seed)
+            && let Some(note) = brief::search::only_seed_note(seed)
         {
             writeln!(out, "note: {note}")?;
         }
@@ -345,7 +345,7 @@ impl<'a> Printer<'a> {
 
     /// Prints the exceptions and the gaps of the scope.
     fn remarks(&self, summary: &Summary, scope: &Scope, out: &mut dyn Write) -> io::Result<()> {
-        scope::tell(scope, &|gap| is_relevant(gap, summary), self.environment, out)?;
+        scope::print_limits(scope, &|gap| is_relevant(gap, summary), self.environment, out)?;
         missing_notes(summary).map_or(Ok(()), |text| writeln!(out, "{DOUBT}·{DOUBT:#} {}", self.wrapped(&text, 2)))
     }
 
@@ -362,9 +362,10 @@ impl<'a> Printer<'a> {
             causes => writeln!(out, "\nThey fail in {} ways. These are their shortest runs:", causes.len())?,
         }
         for Cause { seed, first, seeds, later } in causes {
-            self.failures(&counted(*seeds), *seed, std::slice::from_ref(first), out)?;
+            self.failures(&format_seed_count(*seeds), *seed, std::slice::from_ref(first), out)?;
             if !later.is_empty() {
-                let later = later.iter().map(|(property, seeds)| format!("{property} in {}", counted(*seeds)));
+                let later =
+                    later.iter().map(|(property, seeds)| format!("{property} in {}", format_seed_count(*seeds)));
                 let text = format!("failed later: {}", later.collect::<Vec<_>>().join(", "));
                 writeln!(out, "  {}", self.wrapped(&text, 2))?;
             }
@@ -379,7 +380,7 @@ impl<'a> Printer<'a> {
             writeln!(out, "{FAINT}{label:<12}{FAINT:#}{}", self.wrapped(&text, 12))?;
         }
         let list = |counts: &Counts| {
-            let each = counts.iter().map(|(name, count)| format!("{name} {}", grouped(*count)));
+            let each = counts.iter().map(|(name, count)| format!("{name} {}", format_thousands(*count)));
             wrap(&each.collect::<Vec<_>>().join(", "), 12, self.environment.width)
         };
         let Tally { drawn, befell, reached, properties, .. } = tally;
@@ -398,7 +399,7 @@ impl<'a> Printer<'a> {
             writeln!(out, "{FAINT}never       {FAINT:#}{never}")?;
         }
         for ((kind, name), [reported, held]) in properties {
-            let (reported, held) = (grouped(*reported), grouped(*held));
+            let (reported, held) = (format_thousands(*reported), format_thousands(*held));
             writeln!(out, "{FAINT}{kind:<12}{FAINT:#}{}: true {held} of {reported} times", printable(name))?;
         }
         Ok(())

@@ -4,7 +4,7 @@ use super::course::Course;
 use super::deferred::DeferredErrors;
 use super::programs::{Options, Session};
 use super::schedules::Shrink;
-use super::{EXIT_CODES, Environment, Error, code, json, notes, tool_flags, wrong};
+use super::{EXIT_CODES, Environment, Error, code, json, output_if, tool_flags, wrong};
 use crate::environment::spaced;
 use crate::test::build::{go_package, toolchain};
 use raftbox_toolchain::go::flags::Flags;
@@ -66,7 +66,7 @@ pub(super) fn run(
     let Some((Test { mut options, schedule, no_tap, shrink, course, .. }, theirs)) =
         tool_flags::parse(&args.words, out)?
     else {
-        return Ok(code::WELL);
+        return Ok(code::SUCCESS);
     };
     options.execution.reports.verbose |= args.verbose;
     let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
@@ -84,12 +84,15 @@ pub(super) fn run(
         return Err(wrong(format!("--schedule {schedule} has no taps; --strict-raft needs schedule 3 or a later one")));
     }
     if flags.repeats() && options.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
-        writeln!(notes(is_text, out), "note: -count runs the tests twice only in seed 0, which --seeds leaves out")?;
+        writeln!(
+            output_if(is_text, out),
+            "note: -count runs the tests twice only in seed 0, which --seeds leaves out"
+        )?;
     }
     if flags.has_benchmarks {
-        writeln!(notes(is_text, out), "{BENCHMARKS}")?;
+        writeln!(output_if(is_text, out), "{BENCHMARKS}")?;
     }
-    let go = toolchain(&flags, environment, &mut notes(is_text, out))?;
+    let go = toolchain(&flags, environment, &mut output_if(is_text, out))?;
     let mut packages = go.packages(&flags).map_err(|failure| wrong(failure.0))?.into_iter().peekable();
     while let Some(package) = packages.next() {
         session.next = packages.peek().map(|next| next.path.clone());
@@ -102,7 +105,7 @@ pub(super) fn run(
                 .map(|(is_set, flag)| if is_set { flag } else { "" });
         let own = format!(" --schedule {schedule}{watch}{tap}{count}");
         let command = [format!("go test{}", spaced(&package.patterns())), own + &spaced(&flags.words)];
-        let built = go_package(&go, &flags, &package, environment, &mut notes(is_text, out));
+        let built = go_package(&go, &flags, &package, environment, &mut output_if(is_text, out));
         match built {
             Ok((binary, uncompiled)) => {
                 if let Some(Uncompiled { files, reason }) = uncompiled.filter(|_| !is_text) {

@@ -1,6 +1,6 @@
 //! `cluster --harm`: continues failing runs with aimed faults, and saves the first one in which a client gets a wrong answer.
 
-use super::account::Inquirer;
+use super::account::Explainer;
 use super::shrink::write_cluster;
 use super::waiting::Waiting;
 use super::{Error, files, interrupts};
@@ -23,7 +23,7 @@ pub(super) fn write(
     file: &Path,
     built: &Built,
     summary: &Summary,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let (name, mut why) = (file.to_string_lossy(), "no seed has broken a rule of Raft in its facts");
@@ -35,10 +35,9 @@ pub(super) fn write(
             why = "only a client can see harm, and the cluster has none";
             break;
         }
-        let mut waiting = Waiting::new(inquirer.environment, inquirer.err);
-        let progress = &mut |runs| waiting.tell(|| format!("aiming faults in seed {seed}: {runs} tries"));
-        let harm =
-            built.nodes.harm((&built.header(seed), wrong), inquirer.threads, progress, interrupts::ends_search());
+        let mut waiting = Waiting::new(explainer.environment, explainer.err);
+        let progress = &mut |runs| waiting.update(|| format!("aiming faults in seed {seed}: {runs} tries"));
+        let harm = built.nodes.harm((&built.header(seed), wrong), explainer.threads, progress, interrupts::stop_flag());
         drop(waiting);
         let Some(Harm { found, runs, completed }) = harm? else {
             why = "interrupted";

@@ -90,7 +90,7 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
     let name = normalized(&asked);
     if let Some(mut command) = command(&name) {
         write!(out, "{}", command.render_long_help().ansi())?;
-        return Ok(code::WELL);
+        return Ok(code::SUCCESS);
     }
 
     // The output names a key with its table, as in `faults.crash`, and often has a plural.
@@ -114,5 +114,5 @@ pub(super) fn run(args: &Args, environment: &Environment, out: &mut dyn Write) -
         writeln!(out, "{BOLD}{word}{BOLD:#}: {kind} {FAINT}({page}){FAINT:#}")?;
         writeln!(out, "  {}", wrap(meaning, 2, environment.width))?;
     }
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }

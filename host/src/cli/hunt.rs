@@ -3,11 +3,11 @@
 use super::account::Questions;
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
-use super::run::Paths;
+use super::run::OutputPaths;
 use super::search::{ClusterSearch, Layout, SAVED_RUN};
 use super::seeds::Execution;
 use super::shrink::Destination;
-use super::{EXIT_CODES, Environment, Error, Sharing, What, number_range};
+use super::{EXIT_CODES, Environment, Error, RunOptions, Sharing, parse_range};
 use crate::cluster::Recipe;
 use std::io::Write;
 use std::ops::Range;
@@ -36,16 +36,16 @@ pub(super) struct Args {
     scenario: String,
 
     /// Seeds to run: 0..1000 is a thousand seeds, 7 is one
-    #[arg(long, alias = "seed", default_value = "0..100", value_name = "A..B", value_parser = number_range, help_heading = "Run options")]
+    #[arg(long, alias = "seed", default_value = "0..100", value_name = "A..B", value_parser = parse_range, help_heading = "Run options")]
     seeds: Range<u64>,
     #[command(flatten)]
-    what: What,
+    what: RunOptions,
 
     /// Shrink one run for each kind of failure, and print the results
     #[arg(long, help_heading = "Output")]
     shrink: bool,
     #[command(flatten)]
-    paths: Paths,
+    paths: OutputPaths,
     #[command(flatten)]
     bug_report: BugReport,
     #[command(flatten)]
@@ -93,9 +93,9 @@ mod tests {
     #[test]
     fn seeds_are_read() {
         assert_eq!(
-            [number_range("3..5"), number_range("7"), number_range("0..=9")].map(Result::unwrap),
+            [parse_range("3..5"), parse_range("7"), parse_range("0..=9")].map(Result::unwrap),
             [3..5, 7..8, 0..10]
         );
-        assert!(["", "5..3", "5..5", "a..b", "-1"].into_iter().all(|text| number_range(text).is_err()));
+        assert!(["", "5..3", "5..5", "a..b", "-1"].into_iter().all(|text| parse_range(text).is_err()));
     }
 }

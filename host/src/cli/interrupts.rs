@@ -74,7 +74,7 @@ pub(super) fn received() -> Option<Signal> {
 }
 
 /// Returns a flag that the first signal sets. Shrinking and similar work poll it, and then return their best result so far.
-pub(super) fn ends_search() -> &'static AtomicBool {
+pub(super) fn stop_flag() -> &'static AtomicBool {
     IS_HANDLED.store(true, Ordering::Relaxed);
     &IS_RECEIVED
 }

@@ -2,8 +2,8 @@
 //!
 //! The command prints each object through a [`Value`], which sorts the keys.
 
-use super::account::Explained;
-use super::plan::Opened;
+use super::account::SeedAccount;
+use super::plan::OpenedLink;
 use crate::Summary;
 use raftbox_check::Verdict;
 use raftbox_scenario::expectation::Expectation;
@@ -55,7 +55,7 @@ pub(super) struct Run {
     pub(super) failures: Vec<Failure>,
     /// An account for each cause, if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    pub(super) accounts: Vec<Explained>,
+    pub(super) accounts: Vec<SeedAccount>,
     /// Each expected fact as `what`, with the actual value in `is` if it differs.
     pub(super) expectations: Option<Vec<Expectation>>,
     /// Remarks on steps, such as why one did nothing: `origin`, `number`, `step` and `why`.
@@ -88,7 +88,7 @@ pub(super) struct Started {
     pub(super) link: Option<String>,
     /// With `--link`: whether it is the `same` run and the `same_guest`, and the link's `cursor` and `release`.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) opened: Option<Opened>,
+    pub(super) opened: Option<OpenedLink>,
 }
 
 #[derive(Serialize)]
@@ -175,7 +175,7 @@ pub(super) struct Search {
     causes: Vec<Value>,
     /// The accounts of some of those runs, if there are any.
     #[serde(skip_serializing_if = "Vec::is_empty")]
-    accounts: Vec<Explained>,
+    accounts: Vec<SeedAccount>,
     /// The number of events in all runs.
     events: u64,
     /// The real time.
@@ -208,7 +208,7 @@ struct Totals {
 }
 
 /// Returns the summary of a search.
-pub(super) fn search(summary: &Summary, accounts: &[Explained]) -> Value {
+pub(super) fn search(summary: &Summary, accounts: &[SeedAccount]) -> Value {
     let Summary { about, tally, .. } = summary;
     let cause = |Cause { seed, first, seeds, later }: &Cause| {
         let mut cause = json!(Failure::of(first, about.tested));
@@ -262,7 +262,7 @@ pub(super) enum Line {
         runs: u64,
         interrupted: bool,
         toml: String,
-        accounts: Vec<Explained>,
+        accounts: Vec<SeedAccount>,
         rows: Vec<Value>,
     },
     /// `--shrink` has shrunk a test. `shrunk` has `name`, `message`, `before`, `after` and `steps`.

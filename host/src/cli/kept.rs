@@ -1,6 +1,6 @@
 //! `--keep`: saves the files that a failing seed wrote, in a new folder.
 
-use super::{Error, files, interrupts, json, notes};
+use super::{Error, files, interrupts, json, output_if};
 use raftbox_event::printable;
 use raftbox_programs::WrittenFile;
 use std::fs;
@@ -44,7 +44,7 @@ pub(super) fn save(
     let (Some(folder), Some(seed), None) = (folder, seed, interrupts::received()) else { return Ok(()) };
     let written = written(seed)?;
     if written.is_empty() {
-        return Ok(writeln!(notes(is_text, out), "seed {seed} wrote no files, so there are none to keep")?);
+        return Ok(writeln!(output_if(is_text, out), "seed {seed} wrote no files, so there are none to keep")?);
     }
     let unwritten = |error| files::unwritten("--keep", folder, &error);
     let own = new_folder(folder, seed).map_err(unwritten)?;

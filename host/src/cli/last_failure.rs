@@ -5,7 +5,7 @@
 
 use super::brief::print_next;
 use super::deferred::DeferredErrors;
-use super::plan::Source;
+use super::plan::RunSource;
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, code, execute_in_place, help, wrong};
 use crate::Summary;
@@ -114,7 +114,7 @@ impl LastFailure {
         let command = Cli::try_parse_from(self.words().arguments()).ok().and_then(|cli| cli.command);
         match (self.kind, command) {
             (FailureKind::Violation, Some(Command::Run(args))) => {
-                let (built, header, _) = Source::of(&args)?.build(&args, environment, err)?;
+                let (built, header, _) = RunSource::of(&args)?.build(&args, environment, err)?;
                 Ok((built, header))
             }
             (FailureKind::Violation, Some(Command::Cluster(args))) => {
@@ -138,7 +138,7 @@ impl LastFailure {
         err: &mut dyn Write,
     ) -> Result<u8, Error> {
         let exit_code = execute_in_place(&self.words().with(flags), environment, out, err)?;
-        if exit_code == code::WELL {
+        if exit_code == code::SUCCESS {
             out.flush()?;
             writeln!(err, "note: {PASSES_NOW}")?;
         }

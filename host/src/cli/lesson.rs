@@ -54,7 +54,7 @@ pub(super) fn lesson(args: &Args, environment: &Environment, out: &mut dyn Write
         let checked = Checked::read(name, environment)?;
         Page::find(file, environment)?.write_lesson(&checked)?;
         writeln!(out, "saved the lesson in {}", file.display())?;
-        return Ok(code::WELL);
+        return Ok(code::SUCCESS);
     }
     let stdin = io::stdin();
     let is_terminal = environment.width.is_some() && stdin.is_terminal();
@@ -80,7 +80,7 @@ fn teach<'a>(
     for failure in &failures {
         writeln!(teller.out, "\n{BAD}The scenario fails{BAD:#}: {}", printable(&failure.to_string()))?;
     }
-    missing.map_or(Ok(if failures.is_empty() { code::WELL } else { code::VIOLATED }), Err)
+    missing.map_or(Ok(if failures.is_empty() { code::SUCCESS } else { code::FAILURE }), Err)
 }
 
 /// Returns a text without the differences that a search ignores: "Pre-Vote" finds "prevote".
@@ -99,7 +99,7 @@ fn about(word: &str, out: &mut dyn Write) -> Result<u8, Error> {
         writeln!(out, "{name:<25} {} {FAINT}({}){FAINT:#}", about.title, about.keywords.join(", "))?;
     }
     if !found.is_empty() {
-        return Ok(code::WELL);
+        return Ok(code::SUCCESS);
     }
     let keywords = all.iter().flat_map(|(_, one)| one.about.keywords.iter().map(String::as_str));
     let known = all.iter().map(|(name, _)| *name).chain(keywords);
@@ -127,7 +127,7 @@ fn contents(environment: &Environment, out: &mut dyn Write) -> Result<u8, Error>
     writeln!(out, "\n`raftbox lesson NAME` prints a lesson.")?;
     writeln!(out, "`raftbox lesson pre-vote` lists the lessons about a topic. These are the topics:\n")?;
     writeln!(out, "{}", paint::wrap(&Vec::from_iter(keywords).join(", "), 0, environment.width))?;
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }
 
 /// Returns a text of the author on one line, without control characters and the braces around words.
@@ -268,7 +268,7 @@ mod tests {
         let (mut out, environment) = (anstream::StripStream::new(Vec::new()), Environment::default());
         let mut lines = answers.map(str::as_bytes);
         let answers = lines.as_mut().map(|lines| lines as &mut dyn BufRead);
-        assert_eq!(teach(file, &environment, answers, &mut out).unwrap(), code::WELL);
+        assert_eq!(teach(file, &environment, answers, &mut out).unwrap(), code::SUCCESS);
         String::from_utf8(out.into_inner()).unwrap()
     }
 

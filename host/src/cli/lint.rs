@@ -18,5 +18,5 @@ pub(super) fn lint(file: &Path, arena: Size, out: &mut dyn Write) -> Result<u8, 
     writeln!(out, "{} can run as a guest", file.display())?;
     writeln!(out, "sha256     {}", sha256(&bytes))?;
     writeln!(out, "{admitted}")?;
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }

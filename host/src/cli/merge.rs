@@ -1,9 +1,9 @@
 //! `merge`: prints one report for the ledgers of several machines.
 
 use super::deferred::DeferredErrors;
-use super::findings::{Printer, code_of, conclude};
-use super::seeds::Reports;
-use super::{EXIT_CODES, Environment, Error, files, notes};
+use super::findings::{SearchPrinter, code_of, conclude};
+use super::seeds::ReportOptions;
+use super::{EXIT_CODES, Environment, Error, files, output_if};
 use crate::Summary;
 use clap::ValueHint;
 use raftbox_event::names;
@@ -31,11 +31,11 @@ pub(super) struct Args {
     #[arg(long, short, help_heading = "Output")]
     quiet: bool,
     #[command(flatten)]
-    reports: Reports,
+    reports: ReportOptions,
 }
 
 /// Prints each failing seed.
-struct Failures<'a, 'b>(&'a Printer<'a>, &'a mut DeferredErrors<'b>);
+struct Failures<'a, 'b>(&'a SearchPrinter<'a>, &'a mut DeferredErrors<'b>);
 
 impl Observer for Failures<'_, '_> {
     fn fail(&mut self, seed: u64, failures: &[Failure], _is_new: bool) {
@@ -58,7 +58,7 @@ pub(super) fn run(
     let mut summaries = Vec::new();
     for merged in merge::read(&ledgers)? {
         let about = &merged.about;
-        let printer = Printer { is_quiet: args.quiet, ..Printer::new(about, reports, environment) };
+        let printer = SearchPrinter { is_quiet: args.quiet, ..SearchPrinter::new(about, reports, environment) };
         printer.title(&Before::default(), out)?;
         let summary = merged.follow(&mut Failures(&printer, out));
         printer.summary(&summary, "", out)?;
@@ -75,7 +75,7 @@ pub(super) fn run(
         summaries.push(summary);
     }
     let (tool, code) = (&summaries[0].about.tool, code_of(&summaries));
-    conclude(&summaries, &mut notes(reports.is_text(), out))?;
+    conclude(&summaries, &mut output_if(reports.is_text(), out))?;
     files::all_written([reports.write_junit(tool, &summaries), out.finish()])?;
     Ok(code)
 }

@@ -134,16 +134,16 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     })?;
     let shown = quoted(&folder.display().to_string());
     let width = if args.servers.is_some() { 30 } else { 40 };
-    let explained = |line: &str, what: &str| format!("  {line:<width$} {FAINT}{what}{FAINT:#}");
+    let with_purpose = |line: &str, what: &str| format!("  {line:<width$} {FAINT}{what}{FAINT:#}");
     if let Some(servers) = args.servers {
         for (path, text) in servers.files() {
             write(folder, &path.replace("manifest.", "Cargo."), text).map_err(failed)?;
         }
         writeln!(out, "created {shown}, a cluster of three servers and a client\n\n  cd {shown}")?;
-        writeln!(out, "{}", explained("raftbox test", "run them under 20 seeds"))?;
-        writeln!(out, "{}", explained("raftbox test members.toml", "also change the members"))?;
-        writeln!(out, "{}", explained("raftbox serve cluster.toml", "watch a run in the browser"))?;
-        return Ok(code::WELL);
+        writeln!(out, "{}", with_purpose("raftbox test", "run them under 20 seeds"))?;
+        writeln!(out, "{}", with_purpose("raftbox test members.toml", "also change the members"))?;
+        writeln!(out, "{}", with_purpose("raftbox serve cluster.toml", "watch a run in the browser"))?;
+        return Ok(code::SUCCESS);
     }
     for (path, text) in FILES {
         write(folder, path, &text.replace("NAME", name)).map_err(failed)?;
@@ -155,12 +155,12 @@ pub(super) fn run(args: &Args, out: &mut dyn Write) -> Result<u8, Error> {
     }
     writeln!(out, "created {shown}, a crate with a small Raft node\n")?;
     writeln!(out, "  cd {shown}")?;
-    writeln!(out, "{}", explained("raftbox test", "run the node under many seeds"))?;
-    writeln!(out, "{}", explained("raftbox run chaos --seed 7 --guest .", "build the node, and watch one run"))?;
+    writeln!(out, "{}", with_purpose("raftbox test", "run the node under many seeds"))?;
+    writeln!(out, "{}", with_purpose("raftbox run chaos --seed 7 --guest .", "build the node, and watch one run"))?;
     if !has_cargo(folder) {
         writeln!(out, "\nwarning: there is no `cargo` here. Install Rust first: https://rustup.rs")?;
     }
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }
 
 #[cfg(test)]

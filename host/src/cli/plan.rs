@@ -1,7 +1,7 @@
 //! Links of runs, the releases that made them, and warnings about a plan.
 
-use super::paint::{self, BAD, DOUBT, FAINT, GOOD, grouped};
-use super::{Environment, Error, Run, Seeds, What, wrong};
+use super::paint::{self, BAD, DOUBT, FAINT, GOOD, format_thousands};
+use super::{Environment, Error, Run, RunOptions, Seeds, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
@@ -15,12 +15,12 @@ use std::io::Write;
 
 /// The origin of a run.
 #[allow(clippy::large_enum_variant, reason = "a command has one")]
-pub(super) enum Source {
+pub(super) enum RunSource {
     Link(Written),
     Scenario(Recipe),
 }
 
-impl Source {
+impl RunSource {
     /// Reads the link or the scenario in the arguments.
     pub(super) fn of(args: &Run) -> Result<Self, Error> {
         let Some(text) = &args.link else {
@@ -99,7 +99,7 @@ pub(super) fn recorder(with_node: Option<&Release>, format: u32) -> Option<&'sta
 }
 
 /// Prints the release that recorded a run, if it is an earlier one.
-pub(super) fn tell_release(release: Option<&str>, current: bool, out: &mut dyn Write) -> Result<(), Error> {
+pub(super) fn print_release(release: Option<&str>, current: bool, out: &mut dyn Write) -> Result<(), Error> {
     let Some(release) = release else { return Ok(()) };
     let hint = if current { "" } else { "; add --current to run the same plan with the current node, and compare" };
     Ok(writeln!(out, "{FAINT}release     {FAINT:#}recorded by raftbox {release}{hint}")?)
@@ -107,7 +107,7 @@ pub(super) fn tell_release(release: Option<&str>, current: bool, out: &mut dyn W
 
 /// The result of a link: whether its run equals the shared run.
 #[derive(Serialize)]
-pub(super) struct Opened {
+pub(super) struct OpenedLink {
     cursor: Option<u64>,
     same: Option<bool>,
     same_guest: bool,
@@ -118,7 +118,7 @@ pub(super) struct Opened {
     current: bool,
 }
 
-impl Opened {
+impl OpenedLink {
     pub(super) fn of(Written { link, format }: &Written, header: &Header, digest: Digest, current: bool) -> Self {
         let same_guest = header.guests.first().is_some_and(|guest| link.is_by(guest));
         let release = recorder(release::with_guest(link.guest), (*format).into());
@@ -129,7 +129,7 @@ impl Opened {
         self.same != Some(false) || self.current
     }
 
-    pub(super) fn tell(&self, out: &mut dyn Write) -> Result<(), Error> {
+    pub(super) fn print(&self, out: &mut dyn Write) -> Result<(), Error> {
         let (verdict, style) = match (self.same, self.same_guest) {
             _ if self.current => ("(the same plan, run with the current node)", FAINT),
             (Some(true), _) => ("✓ this is the run that the link was made of", GOOD),
@@ -141,9 +141,9 @@ impl Opened {
         };
         writeln!(out, "{FAINT}opened      {FAINT:#}{style}{verdict}{style:#}")?;
         if let Some(event) = self.cursor {
-            writeln!(out, "{FAINT}cursor      {FAINT:#}event {}", grouped(event))?;
+            writeln!(out, "{FAINT}cursor      {FAINT:#}event {}", format_thousands(event))?;
         }
-        tell_release(self.release, self.current, out)
+        print_release(self.release, self.current, out)
     }
 }
 
@@ -169,6 +169,6 @@ pub(super) fn reproduce(args: &Run, seed: u64) -> String {
 }
 
 /// Returns the command that runs a seed of a scenario.
-pub(super) fn command(scenario: &str, seed: u64, what: &What) -> String {
+pub(super) fn command(scenario: &str, seed: u64, what: &RunOptions) -> String {
     format!("raftbox run {} --seed {seed}{}", quoted(scenario), what.changes().flags())
 }

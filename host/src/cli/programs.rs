@@ -2,14 +2,14 @@
 
 use super::course::{self, Course};
 use super::deferred::DeferredErrors;
-use super::findings::{NO_TESTS, Printer, code_of, conclude, is_idle, lack_tests};
+use super::findings::{NO_TESTS, SearchPrinter, code_of, conclude, is_idle, lack_tests};
 use super::last_failure::{FailureKind, LastFailure};
-use super::paint::grouped;
+use super::paint::format_thousands;
 use super::schedules::Shrink;
 use super::scope::Sign;
 use super::seeds::Execution;
 use super::{
-    EXIT_CODES, Environment, Error, brief, code, files, interrupts, kept, notes, number_range, quantity, wrong,
+    EXIT_CODES, Environment, Error, brief, code, files, interrupts, kept, output_if, parse_quantity, parse_range, wrong,
 };
 use crate::environment::{ENDS_SEEDS, quoted, spaced};
 use crate::test::{Binary, Compiled, Language, Need, Runner, Scheduling, See, build, count};
@@ -56,7 +56,7 @@ pub(super) struct Args {
     #[arg(long, value_name = "FOLDER", default_value = ".", value_hint = ValueHint::DirPath, help_heading = "Run options")]
     dir: PathBuf,
     /// Variable of the program's environment; can be repeated
-    #[arg(long, value_name = "NAME=VALUE", value_parser = super::setting, help_heading = "Run options")]
+    #[arg(long, value_name = "NAME=VALUE", value_parser = super::parse_setting, help_heading = "Run options")]
     env: Vec<(String, String)>,
     #[command(flatten)]
     options: Options,
@@ -77,23 +77,23 @@ enum GoroutineOrder {
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Options {
     /// Seeds to run: 0..1000 is a thousand seeds, 7 is one. Seed 0 has the usual schedule, and is the default
-    #[arg(long, alias = "seed", value_name = "A..B", value_parser = number_range, help_heading = "Run options")]
+    #[arg(long, alias = "seed", value_name = "A..B", value_parser = parse_range, help_heading = "Run options")]
     pub(super) seeds: Option<Range<u64>>,
     /// Fail a test whose nodes break a rule of Raft, instead of printing a warning
     #[arg(long, help_heading = "Run options")]
     pub(super) strict_raft: bool,
 
     /// Longest time that passes at each clock read, such as 2us [default: from the seed]
-    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Schedule")]
     look: Option<Span>,
     /// Longest time by which a sleep is late, such as 50us [default: from the seed]
-    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Schedule")]
     oversleep: Option<Span>,
     /// Longest time for which a goroutine or thread stands still while time goes on [default: from the seed]
-    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Schedule")]
     late: Option<Span>,
     /// Longest pause of a goroutine or thread in a loop that never waits; 0s switches these pauses off [default: 10ms]
-    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Schedule")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Schedule")]
     loop_pause: Option<Span>,
     /// Order in which ready goroutines or threads run [default: from the seed]
     #[arg(long, value_enum, value_name = "ORDER", help_heading = "Schedule")]
@@ -215,7 +215,7 @@ impl<'a> Session<'a> {
     }
 
     fn report(&mut self, summary: Summary, remark: &str, out: &mut dyn Write) -> Result<(), Error> {
-        Printer::new(&summary.about, &self.options.execution.reports, self.environment)
+        SearchPrinter::new(&summary.about, &self.options.execution.reports, self.environment)
             .summary(&summary, remark, out)?;
         self.summaries.push(summary);
         Ok(())
@@ -276,7 +276,7 @@ impl<'a> Session<'a> {
         }
         let about = &About { seeds: options.range(), shard: execution.shard(), ..subject.about.clone() };
         let shows_run = options.single().is_some();
-        let printer = Printer { shows_run, ..Printer::new(about, &execution.reports, environment) };
+        let printer = SearchPrinter { shows_run, ..SearchPrinter::new(about, &execution.reports, environment) };
         let (summary, ended) = execution.search(subject, options.range(), &printer, out, err)?;
         let ended = if let Err(Error::Aborted(abort)) = ended { return Err(abort.into()) } else { ended };
         let (last, watched) = last.into_inner().expect("no thread fails with it");
@@ -286,7 +286,7 @@ impl<'a> Session<'a> {
             Some(run) if is_text && shows_run && summary.seeds == 1 => {
                 tell_output(&run, !is_live && (summary.first().is_some() || runner.binary.is_verbose), is_live, out)?;
                 note_unsaved_files(&run, &summary, options, out)?;
-                let mut status = status(&name, summary.conclusion(), run.time / 1_000);
+                let mut status = status_line(&name, summary.conclusion(), run.time / 1_000);
                 status.extend(is_idle(&summary).then(|| format!(" {NO_TESTS}")));
                 printer.single(&summary, options.range().start, &status, out)?;
             }
@@ -301,13 +301,13 @@ impl<'a> Session<'a> {
         }
         let files = |seed| Ok(runner.files(seed)?);
         let kept = kept::save(options.keep.as_deref(), summary.first(), &files, is_text, out);
-        let told = if runner.is_watched() { course::tell(&watched, is_text, out) } else { Ok(()) };
-        let explained = self.explain(&runner, summary.first(), out);
+        let told = if runner.is_watched() { course::print_observations(&watched, is_text, out) } else { Ok(()) };
+        let seed_account = self.explain(&runner, summary.first(), out);
         if owes_verdict {
             brief::search::print_ending(&printer, &summary, "", out)?;
         }
         self.keep_first_failure(&runner, &summary);
-        self.written.extend([ended, kept, told, explained]);
+        self.written.extend([ended, kept, told, seed_account]);
         self.summaries.push(summary);
         Ok(())
     }
@@ -340,14 +340,14 @@ impl<'a> Session<'a> {
         let is_text = self.options.is_text();
         let shrunk = self.shrink.run(runner, failed, self.options.execution.threads(), is_text, out)?;
         let (runner, seed) = (shrunk.as_ref().unwrap_or(runner), failed.unwrap_or(self.options.range().start));
-        self.course.write(runner, seed, failed.is_some(), self.environment, &mut notes(is_text, out))
+        self.course.write(runner, seed, failed.is_some(), self.environment, &mut output_if(is_text, out))
     }
 
     /// Returns the exit code so far. A failure counts more than an interrupt.
     fn code(&self) -> u8 {
         match (code_of(&self.summaries), self.signal()) {
             (_, Some(signal)) if lack_tests(&self.summaries) => signal,
-            (code::WELL, Some(signal)) => signal,
+            (code::SUCCESS, Some(signal)) => signal,
             (code, _) => code,
         }
     }
@@ -362,21 +362,22 @@ impl<'a> Session<'a> {
         if self.summaries.is_empty() && self.options.execution.pack.is_none() {
             self.skip(self.about(self.tool, &[self.tool.into(), String::new()]), Vec::new(), "", out)?;
         }
-        conclude(&self.summaries, &mut notes(self.options.is_text(), out))?;
+        conclude(&self.summaries, &mut output_if(self.options.is_text(), out))?;
         let (code, execution) = (self.code(), &self.options.execution);
         if let Some(failure) = &self.first_failure {
             let wants_next = execution.reports.is_brief() && !self.shrink.is_wanted();
-            failure.remember(self.environment, &mut notes(wants_next, out))?;
+            failure.remember(self.environment, &mut output_if(wants_next, out))?;
         }
-        if let Some(file) = execution.pack.as_ref().filter(|_| code == code::WELL) {
+        if let Some(file) = execution.pack.as_ref().filter(|_| code == code::SUCCESS) {
             if self.packed.iter().all(|binary| binary.module.is_empty()) {
                 return Err(wrong("--pack: there are no tests"));
             }
-            let (size, name) = (grouped(pack::write_tests(file, &self.packed)? >> 10), quoted(&file.to_string_lossy()));
+            let (size, name) =
+                (format_thousands(pack::write_tests(file, &self.packed)? >> 10), quoted(&file.to_string_lossy()));
             let note =
                 "it contains all files that the tests see, and the variables of your shell whose names occur in them";
             writeln!(
-                notes(self.options.is_text(), out),
+                output_if(self.options.is_text(), out),
                 "packed the tests, {size} KiB: raftbox test {name}\nnote: {note}"
             )?;
         }
@@ -461,7 +462,7 @@ fn exit_status(code: u32) -> String {
 }
 
 /// Returns the last line of a single run, in the form of `go test`.
-pub(super) fn status(name: &str, conclusion: Conclusion, time: Micros) -> String {
+pub(super) fn status_line(name: &str, conclusion: Conclusion, time: Micros) -> String {
     let word = Sign::of(conclusion).word;
     format!("{word}\t{name}\t{}", seconds(time).replace(' ', ""))
 }

@@ -158,11 +158,11 @@ pub(super) fn test(
 
     for search in project.searches(flags) {
         let exit_code = execute_in_place(&search, environment, out, err)?;
-        if exit_code != code::WELL {
+        if exit_code != code::SUCCESS {
             return Ok(exit_code);
         }
     }
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }
 
 /// Warns a user who works in the crate of a guest, and runs only the built-in node.

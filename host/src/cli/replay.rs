@@ -1,13 +1,13 @@
 //! `replay` and `diff`: compare a run with its recording, and two recordings with each other.
 
-use super::account::{self, Explained};
+use super::account::{self, SeedAccount};
 use super::json::Replayed;
-use super::paint::{BAD, BOLD, FAINT, GOOD, cut, grouped};
-use super::programs::status;
+use super::paint::{BAD, BOLD, FAINT, GOOD, cut, format_thousands};
+use super::programs::status_line;
 use super::report::Report;
 use super::run::{print_numbers, print_verdicts};
-use super::watch::{Watch, describer};
-use super::{Diff, Environment, Error, Replay, Show, brief, code, files, notes, plan, scope, wrong};
+use super::watch::{Watch, datagram_describer};
+use super::{Diff, Environment, Error, OutputOptions, Replay, brief, code, files, output_if, plan, scope, wrong};
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, Servers, with_engine};
 use crate::environment::quoted;
@@ -45,7 +45,7 @@ const CONTEXT: usize = 3;
 pub(super) fn replay(path: &Path, args: &Replay, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
     args.bug_report.check()?;
     if files::starts_with(path, files::CLUSTER_MARK) {
-        args.bug_report.write([].iter(), &mut notes(args.show.format.is_text(), out))?;
+        args.bug_report.write([].iter(), &mut output_if(args.show.format.is_text(), out))?;
         return of_0_1_1(path, args, environment, out);
     }
     of_run_file(path, args, environment, out)
@@ -56,7 +56,7 @@ fn of_run_file(path: &Path, args: &Replay, environment: &Environment, out: &mut 
     let file = &files::read_run(path)?;
     let header = &file.header();
     let nodes = match args.current {
-        true => current(file, path, args, environment, &mut notes(args.show.format.is_text(), out))?,
+        true => current(file, path, args, environment, &mut output_if(args.show.format.is_text(), out))?,
         false => Nodes::recorded(path, file, args.guest.as_deref(), environment)?,
     };
     let (engine, now) = (nodes.engine()?, args.current.then(|| nodes.header(header.plan.clone())));
@@ -69,7 +69,7 @@ fn of_run_file(path: &Path, args: &Replay, environment: &Environment, out: &mut 
         None => watch.again(engine, file),
     })?;
     let report = watch.end(record, turns)?;
-    report.refuses_settings()?;
+    report.check_settings_accepted()?;
     let release = plan::recorder(release::of(header), file.head.raftbox_run);
     let recorded = file.head.digest;
     let same = diverged.is_none() && recorded.is_none_or(|digest| digest == report.digest());
@@ -86,7 +86,7 @@ fn of_run_file(path: &Path, args: &Replay, environment: &Environment, out: &mut 
     if args.show.format.is_json() {
         let correction = diverged.and_then(|diverged| diverged.correction);
         let mut json = report.json(accounts, conclusion);
-        json.first_difference = Some(difference.as_ref().map(Parting::json));
+        json.first_difference = Some(difference.as_ref().map(FirstDifference::json));
         json.replayed = Some(Replayed {
             same,
             recorded_digest: recorded.map(|digest| digest.to_string()),
@@ -110,23 +110,23 @@ fn of_run_file(path: &Path, args: &Replay, environment: &Environment, out: &mut 
             writeln!(out, "{FAINT}recorded    {FAINT:#}{recorded}")?;
         }
         diverged.iter().try_for_each(|diverged| diverged.print_cause(out))?;
-        plan::tell_release(release, args.current, out)?;
+        plan::print_release(release, args.current, out)?;
         match difference {
-            Some(difference) => difference.tell(["recorded", "now"], environment, out)?,
+            Some(difference) => difference.print(["recorded", "now"], environment, out)?,
             None if args.current => writeln!(out, "{SAME}")?,
             None => {}
         }
     }
     write_report(path, args, accounts, out)?;
-    print_ending(path, &report, conclusion, &mut notes(args.show.is_brief(), out))?;
+    print_ending(path, &report, conclusion, &mut output_if(args.show.is_brief(), out))?;
     Ok(scope::exit_code(conclusion))
 }
 
 /// Prints a replay from its story to its digest, without that.
 fn print_report(
     report: &Report<'_>,
-    accounts: &[Explained],
-    show: &Show,
+    accounts: &[SeedAccount],
+    show: &OutputOptions,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
@@ -134,8 +134,8 @@ fn print_report(
         return brief::run::print_replay(report, accounts, environment, out);
     }
     print_verdicts(report, show, environment, out)?;
-    for explained in accounts {
-        explained.tell(&account::title(explained.seed), environment, out)?;
+    for seed_account in accounts {
+        seed_account.print(&account::title(seed_account.seed), environment, out)?;
     }
     print_numbers(report, accounts, out)
 }
@@ -154,12 +154,12 @@ fn print_ending(path: &Path, report: &Report<'_>, conclusion: Conclusion, out: &
     brief::print_next(&next, out)
 }
 
-fn write_report(path: &Path, args: &Replay, accounts: &[Explained], out: &mut dyn Write) -> Result<(), Error> {
+fn write_report(path: &Path, args: &Replay, accounts: &[SeedAccount], out: &mut dyn Write) -> Result<(), Error> {
     let command =
         format!("raftbox replay {}{}", quoted(&path.to_string_lossy()), if args.current { " --current" } else { "" });
     let mut accounts = Vec::from_iter(accounts.iter().map(|one| one.account.clone()));
     accounts.iter_mut().for_each(|account| account.command = Some(command.clone()));
-    args.bug_report.write(accounts.iter(), &mut notes(args.show.format.is_text(), out))
+    args.bug_report.write(accounts.iter(), &mut output_if(args.show.format.is_text(), out))
 }
 
 /// Returns the accounts of a replay's failures. `is_shown` means that the replay diverged, so the file's recorded events are used.
@@ -170,19 +170,19 @@ fn explain(
     failures: &[judgement::Failure],
     nodes: &Nodes,
     environment: &Environment,
-) -> Result<Vec<Explained>, Error> {
+) -> Result<Vec<SeedAccount>, Error> {
     let (header, Some(_)) = (&file.header(), first_breach(failures)) else { return Ok(Vec::new()) };
     let again = (!is_shown && record.trace.keep() != Keep::All).then(|| nodes.replay(file, Keep::All)).transpose()?;
     let trace = &again.as_ref().unwrap_or(record).trace;
     let events = || if is_shown { Box::new(file.events()) as stacks::Events<'_> } else { Box::new(trace.iter()) };
     let explain =
-        |breach| Ok(Explained::new(header, nodes.account_of(header, &events, breach, failures, [], environment)?));
+        |breach| Ok(SeedAccount::new(header, nodes.account_of(header, &events, breach, failures, [], environment)?));
     examples::of_run(&header.plan.scenario, failures).map(explain).collect()
 }
 
 /// A run that an earlier version of the machine saved, and that does not repeat.
 struct Divergence {
-    parting: Parting,
+    parting: FirstDifference,
     /// The correction that causes the first difference, if one does.
     correction: Option<Correction>,
 }
@@ -233,13 +233,17 @@ fn of_0_1_1(path: &Path, args: &Replay, environment: &Environment, out: &mut dyn
         writeln!(out, "{object}")?;
     } else {
         out.write_all(if args.show.quiet { &[] } else { &run.output })?;
-        writeln!(out, "{}", status(&name, if is_well { Conclusion::Pass } else { Conclusion::Failure }, run.time))?;
+        writeln!(
+            out,
+            "{}",
+            status_line(&name, if is_well { Conclusion::Pass } else { Conclusion::Failure }, run.time)
+        )?;
         match is_same {
             true => writeln!(out, "{GOOD}✓ as recorded{GOOD:#}")?,
             false => writeln!(out, "{BAD}✗ not as recorded{BAD:#}: another version of raftbox made this file")?,
         }
     }
-    Ok(if is_same && is_well { code::WELL } else { code::VIOLATED })
+    Ok(if is_same && is_well { code::SUCCESS } else { code::FAILURE })
 }
 
 /// Returns today's nodes for a recorded run: its programs from their sources, the built-in node, or the guest in the arguments. Other
@@ -287,7 +291,7 @@ pub(super) fn compared_with_link(
     record: &Record,
     nodes: &Nodes,
     environment: &Environment,
-) -> Result<Option<Parting>, Error> {
+) -> Result<Option<FirstDifference>, Error> {
     let plan = &written.link.plan.load();
     let guests = Guests::linked(&written.link, environment)?;
     let header = Header::by(plan.clone(), guests.sha256());
@@ -299,14 +303,14 @@ pub(super) fn compared_with_link(
     parting(&RunFile::of(header.store(), &then.trace), record, &nodes.engine()?)
 }
 
-fn parting(then: &RunFile, record: &Record, engine: &cluster::Engine) -> Result<Option<Parting>, Error> {
+fn parting(then: &RunFile, record: &Record, engine: &cluster::Engine) -> Result<Option<FirstDifference>, Error> {
     let Some(difference) = trace::difference(then.events(), record.trace.iter()) else { return Ok(None) };
     parted_at(difference.event, then.events(), record.trace.iter(), engine).map(Some)
 }
 
 /// The first difference between two runs.
 #[derive(Clone)]
-pub(super) struct Parting {
+pub(super) struct FirstDifference {
     /// The number of the event. If only a range is known, the first event of the range.
     event: u64,
     /// The number of events in the range.
@@ -317,14 +321,14 @@ pub(super) struct Parting {
     there: Option<[Option<Line>; 2]>,
 }
 
-impl Parting {
+impl FirstDifference {
     pub(super) fn json(&self) -> Value {
         let line = |line: &Option<Line>| line.as_ref().map(|line| line.to_string().trim_start().to_owned());
         let there = self.there.as_ref().map(|there| there.iter().map(line).collect::<Vec<_>>());
         serde_json::json!({ "event": self.event, "among": self.among, "there": there })
     }
 
-    pub(super) fn tell(&self, names: [&str; 2], environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    pub(super) fn print(&self, names: [&str; 2], environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let Some(there) = &self.there else {
             let (from, to) = (self.event, self.event + self.among - 1);
             return Ok(writeln!(
@@ -333,7 +337,7 @@ impl Parting {
             )?);
         };
         let at = there.iter().flatten().map(|line| line.at).min().unwrap_or(0);
-        writeln!(out, "the first difference is event {}, at {} s:", grouped(self.event), seconds(at).trim())?;
+        writeln!(out, "the first difference is event {}, at {} s:", format_thousands(self.event), seconds(at).trim())?;
         let width = names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
         let room = environment.width.map(|columns| columns.saturating_sub(width + 2));
         for line in &self.before {
@@ -354,7 +358,7 @@ fn lines<'a>(
     engine: &cluster::Engine,
 ) -> Result<(Vec<Line>, Option<Line>), Error> {
     type Describer = Box<dyn FnMut(&[u8]) -> Option<String>>;
-    let mut text = Text::new(with_engine!(engine, |engine| Box::new(describer(&**engine)?) as Describer));
+    let mut text = Text::new(with_engine!(engine, |engine| Box::new(datagram_describer(&**engine)?) as Describer));
     let mut before = VecDeque::new();
     for (index, (at, found)) in (0..).zip(events) {
         let line = text.line(&Observed { index, at, event: &found, note: note(&found).as_ref() });
@@ -370,7 +374,7 @@ fn lines<'a>(
 }
 
 /// Finds the first difference between a replay and its run file.
-fn first_difference(file: &RunFile, record: &Record, engine: &cluster::Engine) -> Result<Parting, Error> {
+fn first_difference(file: &RunFile, record: &Record, engine: &cluster::Engine) -> Result<FirstDifference, Error> {
     let trace = &record.trace;
     if file.head.body == Body::Events {
         let difference = trace::difference(file.events(), trace.iter());
@@ -381,7 +385,7 @@ fn first_difference(file: &RunFile, record: &Record, engine: &cluster::Engine) -
     let common = recorded.iter().zip(now).take_while(|(recorded, now)| recorded == now).count() as u64;
     let event = common * CHECKPOINT_EVENTS;
     let among = CHECKPOINT_EVENTS.min(file.head.events.max(trace.events()).saturating_sub(event)).max(1);
-    Ok(Parting { event, among, before: Vec::new(), there: None })
+    Ok(FirstDifference { event, among, before: Vec::new(), there: None })
 }
 
 /// Returns a run file with all events. If the file does not contain them, raftbox runs it again.
@@ -411,8 +415,12 @@ pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) 
     let (one, other) = (one?, other?);
     let difference = trace::difference(one.events(), other.events()).map(|difference| difference.event);
     if plans.is_empty() && difference.is_none() {
-        writeln!(out, "{GOOD}✓{GOOD:#} the runs are the same: {} events", grouped(one.events().count() as u64))?;
-        return Ok(code::WELL);
+        writeln!(
+            out,
+            "{GOOD}✓{GOOD:#} the runs are the same: {} events",
+            format_thousands(one.events().count() as u64)
+        )?;
+        return Ok(code::SUCCESS);
     }
     if !plans.is_empty() {
         writeln!(out, "{BOLD}the runs have different plans{BOLD:#}")?;
@@ -421,8 +429,8 @@ pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) 
         }
     }
     let Some(event) = difference else {
-        writeln!(out, "every event is the same: {} events", grouped(one.events().count() as u64))?;
-        return Ok(code::VIOLATED);
+        writeln!(out, "every event is the same: {} events", format_thousands(one.events().count() as u64))?;
+        return Ok(code::FAILURE);
     };
     let engine = if is_of_programs {
         cluster::Engine::Programs(Rc::new(Programs::new(Vec::new())))
@@ -432,8 +440,8 @@ pub(super) fn diff(args: &Diff, environment: &Environment, out: &mut dyn Write) 
         cluster::Engine::Guests(guests.engine(4 << 20, environment)?)
     };
     let parting = parted_at(event, one.events(), other.events(), &engine)?;
-    parting.tell([&names[0], &names[1]], environment, out)?;
-    Ok(code::VIOLATED)
+    parting.print([&names[0], &names[1]], environment, out)?;
+    Ok(code::FAILURE)
 }
 
 /// Describes the first difference between two runs.
@@ -442,10 +450,10 @@ fn parted_at<'a>(
     one: impl Iterator<Item = (Micros, Event<'a>)>,
     other: impl Iterator<Item = (Micros, Event<'a>)>,
     engine: &cluster::Engine,
-) -> Result<Parting, Error> {
+) -> Result<FirstDifference, Error> {
     let (before, first) = lines(one, event, engine)?;
     let (_, second) = lines(other, event, engine)?;
-    Ok(Parting { event, among: 1, before, there: Some([first, second]) })
+    Ok(FirstDifference { event, among: 1, before, there: Some([first, second]) })
 }
 
 /// Returns the values that differ between two headers, each as key, first value and second value.

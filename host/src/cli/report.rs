@@ -1,8 +1,8 @@
 //! The report at the end of a run: the table of nodes, the verdicts and the statistics, as text or as JSON.
 
-use super::account::Explained;
+use super::account::SeedAccount;
 use super::events::List;
-use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, grouped, term, wrap};
+use super::paint::{BAD, BOLD, DOUBT, FAINT, GOOD, format_thousands, term, wrap};
 use super::state::State;
 use super::{Environment, Error, json, scope};
 use crate::cluster::Built;
@@ -29,7 +29,7 @@ use std::io::{self, Write};
 
 /// Returns the hint for nodes that do not write all notes: which one to write next, and the properties that raftbox can check then.
 /// `unjudged` is the number of properties that wait for notes; `None` if it is unknown.
-pub(super) fn next_note(lacking: &[Need], unjudged: Option<usize>) -> Option<String> {
+pub(super) fn missing_note_hint(lacking: &[Need], unjudged: Option<usize>) -> Option<String> {
     let Need { note, properties, .. } = lacking.first()?;
     let waiting = match unjudged {
         Some(1) => "1 property needs".to_owned(),
@@ -126,7 +126,7 @@ fn remarks(remarks: &[Remark]) -> Vec<String> {
 
 impl Report<'_> {
     /// Adds the faults and checks that the scenario asks for to the scope. The run then passes only if they happened.
-    pub(super) fn asked_by(mut self, built: &Built) -> Self {
+    pub(super) fn require_scope_of(mut self, built: &Built) -> Self {
         self.scope.merge(&built.scope);
         Self { is_test: true, ..self }
     }
@@ -157,7 +157,7 @@ impl Report<'_> {
     }
 
     /// Returns an error if every node halted at its first boot. The guest then rejected its settings.
-    pub(super) fn refuses_settings(&self) -> Result<(), Error> {
+    pub(super) fn check_settings_accepted(&self) -> Result<(), Error> {
         let refuses = |node: &Node| node.state == Power::Halted && node.durable == 0 && node.term == 0;
         match &self.summary.halted {
             Some(reason) if self.summary.timeline.nodes().iter().all(|(_, node)| refuses(node)) => {
@@ -187,7 +187,7 @@ impl Report<'_> {
         u64::try_from(u128::from(count) * 1_000_000 / u128::from(self.wall_us.max(1))).unwrap_or(u64::MAX)
     }
 
-    pub(super) fn json(&self, accounts: &[Explained], conclusion: Conclusion) -> json::Run {
+    pub(super) fn json(&self, accounts: &[SeedAccount], conclusion: Conclusion) -> json::Run {
         let Plan { scenario, seed, .. } = &self.header.plan;
         let Tally { acknowledged, failed, unknown } = self.summary.timeline.tally();
         json::Run {
@@ -305,7 +305,7 @@ impl Report<'_> {
             let names = Vec::from_iter(idle.iter().map(|ruling| ruling.property)).join(", ");
             writeln!(out, "{FAINT}· {}{FAINT:#}", wrap(&format!("nothing to examine: {names}"), 2, environment.width))?;
         }
-        if let Some(hint) = next_note(lacking, Some(unjudged.len())).filter(|_| !unjudged.is_empty()) {
+        if let Some(hint) = missing_note_hint(lacking, Some(unjudged.len())).filter(|_| !unjudged.is_empty()) {
             writeln!(out, "{DOUBT}·{DOUBT:#} {}", wrap(&hint, 2, environment.width))?;
         }
         Ok(())
@@ -314,7 +314,7 @@ impl Report<'_> {
     pub(super) fn verdicts(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         self.properties(environment, out)?;
         self.print_expectations(environment, out)?;
-        scope::tell(&self.scope, &|gap| self.is_relevant(gap), environment, out)?;
+        scope::print_limits(&self.scope, &|gap| self.is_relevant(gap), environment, out)?;
         self.print_errors(environment, out)?;
         self.states.iter().try_for_each(|state| state.print(environment, out))
     }
@@ -367,17 +367,20 @@ impl Report<'_> {
         let unknown_why = if unknown > 0 { " (no reply in time; they may have taken effect or not)" } else { "" };
         label(
             "operations",
-            format!("{} acknowledged, {failed} failed, {unknown} unknown{unknown_why}", grouped(acknowledged)),
+            format!("{} acknowledged, {failed} failed, {unknown} unknown{unknown_why}", format_thousands(acknowledged)),
         )?;
-        let (events, sim_us) = (grouped(self.record.trace.events()), self.record.trace.at());
-        label("run", format!("{} turns, {events} events, {} simulated", grouped(self.turns), seconds(sim_us)))?;
+        let (events, sim_us) = (format_thousands(self.record.trace.events()), self.record.trace.at());
+        label(
+            "run",
+            format!("{} turns, {events} events, {} simulated", format_thousands(self.turns), seconds(sim_us)),
+        )?;
         label(
             "speed",
             format!(
                 "{} wall time, {} turns/s, {} simulated seconds per second",
                 seconds(self.wall_us),
-                grouped(self.rate(self.turns)),
-                grouped(self.rate(sim_us) / 1_000_000)
+                format_thousands(self.rate(self.turns)),
+                format_thousands(self.rate(sim_us) / 1_000_000)
             ),
         )?;
         Ok(())
@@ -392,13 +395,15 @@ mod tests {
     #[test]
     fn the_hint_names_the_next_note_and_its_properties() {
         assert_eq!(
-            next_note(&NEEDS[6..], Some(4)).as_deref(),
+            missing_note_hint(&NEEDS[6..], Some(4)).as_deref(),
             Some(
                 "4 properties need notes that this node does not write. Write `Durable` next, for commit-is-durable, commit-rule and \
                  keeps-matching-entries: see \"Notes\" in docs/guests.md"
             )
         );
-        assert!(next_note(&NEEDS, None).is_some_and(|hint| hint.contains("Write `Role` next, for election-safety")));
-        assert_eq!(next_note(&[], Some(0)), None);
+        assert!(
+            missing_note_hint(&NEEDS, None).is_some_and(|hint| hint.contains("Write `Role` next, for election-safety"))
+        );
+        assert_eq!(missing_note_hint(&[], Some(0)), None);
     }
 }

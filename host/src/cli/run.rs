@@ -1,14 +1,14 @@
 //! `run`: runs a scenario, prints the results, and writes the requested files.
 
-use super::account::{self, Explained, Inquirer};
+use super::account::{self, Explainer, SeedAccount};
 use super::deferred::DeferredErrors;
 use super::last_failure::LastFailure;
 use super::paint::{self, FAINT};
-use super::plan::{self, Opened, Source, reproduce};
-use super::replay::{Parting, SAME, compared_with_link};
+use super::plan::{self, OpenedLink, RunSource, reproduce};
+use super::replay::{FirstDifference, SAME, compared_with_link};
 use super::report::Report;
 use super::watch::Watch;
-use super::{Environment, Error, Run, Show, brief, files, json, notes, project, scope, wrong};
+use super::{Environment, Error, OutputOptions, Run, brief, files, json, output_if, project, scope, wrong};
 use crate::Summary;
 use crate::cluster::{Built, Nodes};
 use crate::environment::quoted;
@@ -38,10 +38,10 @@ pub(super) fn run(
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let source = Source::of(args)?;
+    let source = RunSource::of(args)?;
     args.bug_report.check()?;
-    let files = Files::prepare(&args.paths, environment)?;
-    let (built, header, link) = source.build(args, environment, &mut notes(args.show.format.is_text(), out))?;
+    let files = OutputFiles::prepare(&args.paths, environment)?;
+    let (built, header, link) = source.build(args, environment, &mut output_if(args.show.format.is_text(), out))?;
     let (nodes, disk) = (&built.nodes, built.nodes.disk().recorder());
     // With --current, the run is not the run of the link.
     let recorded = link.as_ref().filter(|_| !args.current);
@@ -50,14 +50,14 @@ pub(super) fn run(
     let watch = Watch::new(nodes, &header, &args.show, environment, out).named(&built.name);
     let report = watch.run(nodes.engine_on(&disk)?, &identity, kept(args))?;
     // A link only repeats a run, so a fault or a check that never happened does not prevent a pass.
-    let report = if link.is_none() { report.asked_by(&built) } else { report };
-    let opened = link.as_ref().map(|link| Opened::of(link, &header, report.digest(), args.current));
-    let conclusion = report.compared(opened.as_ref().is_none_or(Opened::is_well));
+    let report = if link.is_none() { report.require_scope_of(&built) } else { report };
+    let opened = link.as_ref().map(|link| OpenedLink::of(link, &header, report.digest(), args.current));
+    let conclusion = report.compared(opened.as_ref().is_none_or(OpenedLink::is_well));
     let compare = |written| compared_with_link(written, &report.record, nodes, environment);
     let difference = link.as_ref().filter(|_| args.current).map(compare).transpose()?.flatten();
-    let inquirer = &mut Inquirer { nodes, threads: cores(), environment, err };
+    let explainer = &mut Explainer { nodes, threads: cores(), environment, err };
     let is_wanted = args.bug_report.report.is_some() || args.paths.html.is_some();
-    let accounts = &explain(&report, &built, &args.show, is_wanted, &args.questions, inquirer, out)?;
+    let accounts = &explain(&report, &built, &args.show, is_wanted, &args.questions, explainer, out)?;
     let drawn = &args.bug_report.complete(accounts, &built, &|seed| Some(reproduce(args, seed)));
     let (private, written) =
         (files.private_parts(nodes, &disk), files.write(&header, drawn, &report.record, nodes, &disk));
@@ -68,7 +68,7 @@ pub(super) fn run(
     let shared = args.sharing.share.then(share).transpose()?.map(|link| in_site(link, args, &header));
     if args.show.format.is_json() {
         let mut json = report.json(accounts, conclusion);
-        json.first_difference = link.is_some().then(|| difference.as_ref().map(Parting::json));
+        json.first_difference = link.is_some().then(|| difference.as_ref().map(FirstDifference::json));
         let reproduce = reproduce(args, header.plan.seed);
         json.started = Some(json::Started { reproduce, saved_contains: private, link: shared, opened });
         match nodes.guests().is_some() || args.show.lists_events() {
@@ -79,25 +79,25 @@ pub(super) fn run(
         write!(out, "{}", plan::warnings(&header.plan.scenario, &built.changes, environment))?;
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
         if let (Some(file), Ok(Some(bytes))) = (&args.paths.out, &written) {
-            let bytes = paint::grouped(*bytes);
+            let bytes = paint::format_thousands(*bytes);
             writeln!(out, "{FAINT}saved       {FAINT:#}{bytes} bytes in {}", file.display())?;
             private.iter().try_for_each(|private| writeln!(out, "{private}"))?;
         }
-        opened.map_or(Ok(()), |opened| opened.tell(out))?;
+        opened.map_or(Ok(()), |opened| opened.print(out))?;
         match difference {
-            Some(difference) => difference.tell(["shared", "now"], environment, out)?,
+            Some(difference) => difference.print(["shared", "now"], environment, out)?,
             None if args.current => writeln!(out, "{SAME}")?,
             None => {}
         }
         writeln!(
-            notes(!args.show.is_brief(), out),
+            output_if(!args.show.is_brief(), out),
             "{FAINT}reproduce   {FAINT:#}{}",
             reproduce(args, header.plan.seed)
         )?;
         shared.map_or(Ok(()), |link| writeln!(out, "{FAINT}link        {FAINT:#}{link}"))?;
     }
     let reported =
-        args.bug_report.write(drawn.iter().map(|one| &one.account), &mut notes(args.show.format.is_text(), out));
+        args.bug_report.write(drawn.iter().map(|one| &one.account), &mut output_if(args.show.format.is_text(), out));
     conclude(args, &report, conclusion, environment, out)?;
     project::warn_of_untested_guest(nodes.guests().filter(|_| link.is_none()), err)?;
     files::all_written([written.map(drop), reported, out.finish()])?;
@@ -113,13 +113,13 @@ fn conclude(
     out: &mut dyn Write,
 ) -> std::io::Result<()> {
     let is_brief = args.show.is_brief();
-    brief::run::print_verdict(report, conclusion, &mut notes(is_brief, out))?;
+    brief::run::print_verdict(report, conclusion, &mut output_if(is_brief, out))?;
 
     let failures = report.failures();
     let first = failures.iter().find(|failure| failure.breach.is_some()).or(failures.first());
     let command = reproduce(args, report.header.plan.seed);
     if let Some(failure) = first.and_then(|first| LastFailure::of_cluster(first, command)) {
-        failure.remember(environment, &mut notes(is_brief, out))?;
+        failure.remember(environment, &mut output_if(is_brief, out))?;
     }
     out.flush()
 }
@@ -131,33 +131,33 @@ fn in_site(link: String, args: &Run, header: &Header) -> String {
 }
 
 /// The only seed of a search, after the user has seen its run.
-pub(super) struct Shown {
+pub(super) struct PrintedRun {
     pub(super) outcome: Outcome,
     /// The simulated time at its end.
     pub(super) time: Micros,
-    pub(super) accounts: Vec<Explained>,
+    pub(super) accounts: Vec<SeedAccount>,
 }
 
 /// Prints a run up to its digest; the search adds the rest. A quiet run prints its timeline only if it fails.
-pub(super) fn show_seed(
+pub(super) fn run_and_print_seed(
     built: &Built,
     seed: u64,
-    show: &Show,
+    show: &OutputOptions,
     is_quiet: bool,
     questions: &account::Questions,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
-) -> Result<Shown, Error> {
-    let (header, environment, mut held) = (&built.header(seed), inquirer.environment, Vec::new());
+) -> Result<PrintedRun, Error> {
+    let (header, environment, mut held) = (&built.header(seed), explainer.environment, Vec::new());
     let watch = Watch::new(&built.nodes, header, show, environment, if is_quiet { &mut held } else { &mut *out })
         .named(&built.name);
-    let mut report = watch.run(inquirer.nodes.engine()?, &header.bytes(), Keep::Nothing)?.asked_by(built);
+    let mut report = watch.run(explainer.nodes.engine()?, &header.bytes(), Keep::Nothing)?.require_scope_of(built);
     if !report.is_well() {
         out.write_all(&held)?;
     } else if is_quiet {
         report.summary.outline.clear();
     }
-    let accounts = explain(&report, built, show, false, questions, inquirer, out)?;
+    let accounts = explain(&report, built, show, false, questions, explainer, out)?;
     if show.format.is_json() {
         report.write_json(&report.json(&accounts, report.compared(true)), out)?;
     } else {
@@ -166,7 +166,7 @@ pub(super) fn show_seed(
         }
         writeln!(out, "{FAINT}digest      {FAINT:#}{}", report.digest())?;
     }
-    Ok(Shown { outcome: report.outcome(), time: report.record.trace.at(), accounts })
+    Ok(PrintedRun { outcome: report.outcome(), time: report.record.trace.at(), accounts })
 }
 
 /// Returns the accounts of a single run, if it fails and an output has a place for them. If the output is text, this prints the
@@ -174,24 +174,24 @@ pub(super) fn show_seed(
 fn explain(
     report: &Report<'_>,
     built: &Built,
-    show: &Show,
+    show: &OutputOptions,
     is_for_file: bool,
     questions: &account::Questions,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
-) -> Result<Vec<Explained>, Error> {
+) -> Result<Vec<SeedAccount>, Error> {
     let is_wanted = show.has_account() || is_for_file || questions.likelihood;
     if show.is_brief() {
-        return brief::run::explain(report, built, is_wanted.then_some(questions), inquirer, out);
+        return brief::run::explain(report, built, is_wanted.then_some(questions), explainer, out);
     }
 
     let failures = if is_wanted { report.failures() } else { Vec::new() };
     if !show.format.is_text() {
-        return inquirer.explain(report.header, &failures, questions, &mut std::io::sink());
+        return explainer.explain(report.header, &failures, questions, &mut std::io::sink());
     }
 
-    print_verdicts(report, show, inquirer.environment, out)?;
-    let accounts = inquirer.explain(report.header, &failures, questions, out)?;
+    print_verdicts(report, show, explainer.environment, out)?;
+    let accounts = explainer.explain(report.header, &failures, questions, out)?;
     print_numbers(report, &accounts, out)?;
     Ok(accounts)
 }
@@ -229,7 +229,7 @@ fn too_long(why: impl Display) -> Error {
 
 /// The flags that write files of a run.
 #[derive(clap::Args, Debug)]
-pub(super) struct Paths {
+pub(super) struct OutputPaths {
     /// Save the run as a run file, for `replay`, `diff`, `shrink` and `serve`
     #[arg(long, value_name = "RUN", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     out: Option<PathBuf>,
@@ -244,7 +244,7 @@ pub(super) struct Paths {
     perfetto: Option<PathBuf>,
 }
 
-impl Paths {
+impl OutputPaths {
     /// Returns the flags that write only a page.
     pub(super) fn of_page(file: &Path) -> Self {
         Self { out: None, history: None, html: Some(file.to_owned()), perfetto: None }
@@ -252,16 +252,16 @@ impl Paths {
 }
 
 /// The files that a user wants of a run.
-pub(super) struct Files<'a> {
+pub(super) struct OutputFiles<'a> {
     out: Option<&'a Path>,
     history: Option<&'a Path>,
     html: Option<Page<'a>>,
     perfetto: Option<&'a Path>,
 }
 
-impl<'a> Files<'a> {
+impl<'a> OutputFiles<'a> {
     /// Checks before the run whether the files can be written.
-    pub(super) fn prepare(paths: &'a Paths, environment: &'a Environment) -> Result<Self, Error> {
+    pub(super) fn prepare(paths: &'a OutputPaths, environment: &'a Environment) -> Result<Self, Error> {
         let [out, history, html, perfetto] =
             [&paths.out, &paths.history, &paths.html, &paths.perfetto].map(Option::as_deref);
         out.map_or(Ok(()), files::check_out)?;
@@ -284,7 +284,7 @@ impl<'a> Files<'a> {
     fn write(
         &self,
         header: &Header,
-        accounts: &[Explained],
+        accounts: &[SeedAccount],
         record: &Record,
         nodes: &Nodes,
         disk: &Disk,
@@ -327,7 +327,7 @@ impl<'a> Files<'a> {
         &self,
         built: &Built,
         header: Option<&Header>,
-        accounts: &[Explained],
+        accounts: &[SeedAccount],
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         let Some(header) = header.filter(|_| self.is_wanted()) else {
@@ -359,7 +359,7 @@ impl<'a> Files<'a> {
 /// Prints the part of a report before its accounts.
 pub(super) fn print_verdicts(
     report: &Report<'_>,
-    show: &Show,
+    show: &OutputOptions,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
@@ -372,7 +372,7 @@ pub(super) fn print_verdicts(
 }
 
 /// Prints the part of a report between its accounts and its digest.
-pub(super) fn print_numbers(report: &Report<'_>, accounts: &[Explained], out: &mut dyn Write) -> Result<(), Error> {
+pub(super) fn print_numbers(report: &Report<'_>, accounts: &[SeedAccount], out: &mut dyn Write) -> Result<(), Error> {
     let has_guests = !report.header.plan.scenario.has_programs();
     if has_guests || !accounts.is_empty() {
         writeln!(out)?;

@@ -12,7 +12,7 @@ pub(super) fn list(name: Option<&str>, environment: &Environment, out: &mut dyn 
         conformance::scenario(name, None).map_err(|mistake| wrong(mistake.to_string()))?;
         let name = parted(name).0;
         out.write_all(conformance::text_of(name).or_else(|| text_of(name)).unwrap_or_default().as_bytes())?;
-        return Ok(code::WELL);
+        return Ok(code::SUCCESS);
     }
     let wide = LIBRARY.iter().map(|(name, _)| name.len() + 2).max().unwrap_or(0);
     for (name, text) in LIBRARY {
@@ -28,5 +28,5 @@ pub(super) fn list(name: Option<&str>, environment: &Environment, out: &mut dyn 
     writeln!(out, "\nA profile sets all values that a scenario leaves out. Profiles: {}.", profiles.join(", "))?;
     writeln!(out, "`raftbox scenarios NAME` prints a scenario. Save it as a file, change it, and run it by its path.")?;
     writeln!(out, "`raftbox scenarios --guide` prints the guide to writing scenarios, with an example of every step.")?;
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }

@@ -43,10 +43,10 @@ impl Shrink {
             writeln!(out, "no seed failed, so there is nothing to draw in {}", file.display())?;
         }
         let Some(seed) = seed.filter(|_| self.is_wanted() && interrupts::received().is_none()) else { return Ok(None) };
-        if let Some(fewest) = runner.fewest_steps(seed, threads, interrupts::ends_search())? {
-            return super::course::tell_steps(seed, &fewest, is_text, out).map(|()| Some(fewest.runner));
+        if let Some(fewest) = runner.fewest_steps(seed, threads, interrupts::stop_flag())? {
+            return super::course::print_steps(seed, &fewest, is_text, out).map(|()| Some(fewest.runner));
         }
-        let Some(reduced) = runner.shrink(seed, threads, interrupts::ends_search())? else { return Ok(None) };
+        let Some(reduced) = runner.shrink(seed, threads, interrupts::stop_flag())? else { return Ok(None) };
         let Reduced {
             failure: Failure { property: name, what: message, .. },
             points: (before, count),

@@ -11,11 +11,11 @@ use std::io::{self, Write};
 /// Returns the exit code of a run or a search.
 pub(super) fn exit_code(conclusion: Conclusion) -> u8 {
     match conclusion {
-        Conclusion::Failure => code::VIOLATED,
-        Conclusion::FailedBuild => code::INPUT,
-        Conclusion::NoResult => code::ABORTED,
-        Conclusion::Interrupted => interrupts::received().map_or(code::ABORTED, Signal::code),
-        Conclusion::Pass => code::WELL,
+        Conclusion::Failure => code::FAILURE,
+        Conclusion::FailedBuild => code::INVALID_INPUT,
+        Conclusion::NoResult => code::NO_RESULT,
+        Conclusion::Interrupted => interrupts::received().map_or(code::NO_RESULT, Signal::code),
+        Conclusion::Pass => code::SUCCESS,
     }
 }
 
@@ -38,7 +38,7 @@ impl Sign {
 }
 
 /// Prints the excuses and the parts that were left out, and then the gaps that `lacks` selects.
-pub(super) fn tell(
+pub(super) fn print_limits(
     scope: &Scope,
     lacks: &dyn Fn(&Gap) -> bool,
     environment: &Environment,

@@ -1,9 +1,9 @@
 //! The options of a search, and its progress: the bar, the progress lines for CI logs, and the reasons to stop early.
 
 use super::deferred::DeferredErrors;
-use super::findings::{Printer, counted};
-use super::paint::grouped;
-use super::{Environment, Error, Format, VERBOSE, files, interrupts, junit, quantity};
+use super::findings::{SearchPrinter, format_seed_count};
+use super::paint::format_thousands;
+use super::{Environment, Error, Format, VERBOSE, files, interrupts, junit, parse_quantity};
 use crate::environment::ENDS_SEEDS;
 use crate::progress::LineSchedule;
 use crate::{Search, Summary, pack};
@@ -26,7 +26,7 @@ pub(super) struct Execution {
     #[command(flatten)]
     jobs: Jobs,
     /// Start no more seeds after this much real time, not counting builds: 90s, 10m
-    #[arg(long, value_name = "DURATION", value_parser = quantity::<Span>, help_heading = "Execution")]
+    #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Execution")]
     budget: Option<Span>,
     /// Run every N-th seed, starting with the I-th [default: from Slurm, Kubernetes or AWS Batch; otherwise all seeds]
     #[arg(long, value_name = "I/N", value_parser = shard, help_heading = "Execution")]
@@ -39,7 +39,7 @@ pub(super) struct Execution {
     pub(super) twice: bool,
 
     #[command(flatten)]
-    pub(super) reports: Reports,
+    pub(super) reports: ReportOptions,
     /// Save the result of each seed, one per line; run failed seeds first, and skip seeds that passed. {shard} becomes the number of the shard
     #[arg(long, value_name = "FILE", value_hint = ValueHint::FilePath, help_heading = "Files to write")]
     pub(super) ledger: Option<PathBuf>,
@@ -64,7 +64,7 @@ impl Jobs {
 
 /// The options for the reports of a search.
 #[derive(clap::Args, Clone, Debug)]
-pub(super) struct Reports {
+pub(super) struct ReportOptions {
     #[arg(long, short, help = VERBOSE, help_heading = "Output")]
     pub(super) verbose: bool,
     #[command(flatten)]
@@ -74,7 +74,7 @@ pub(super) struct Reports {
     junit: Option<PathBuf>,
 }
 
-impl Reports {
+impl ReportOptions {
     /// Whether the output is text for people.
     pub(super) fn is_text(&self) -> bool {
         self.format.is_text()
@@ -147,7 +147,7 @@ impl Execution {
         &self,
         subject: Searchable<'_>,
         seeds: Range<u64>,
-        printer: &Printer<'_>,
+        printer: &SearchPrinter<'_>,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(Summary, Result<(), Error>), Error> {
@@ -180,7 +180,7 @@ const PROGRESS_LINES: LineSchedule = LineSchedule::in_seconds(30, 300);
 
 /// Follows a search while it runs.
 struct Progress<'a, 'b> {
-    printer: &'a Printer<'a>,
+    printer: &'a SearchPrinter<'a>,
     bar: ProgressBar,
     /// Whether a file gets the results.
     keeps_results: bool,
@@ -215,9 +215,9 @@ impl Observer for Progress<'_, '_> {
         let first = summary.first().map(|seed| format!(" (first: seed {seed})")).unwrap_or_default();
         self.bar.set_message(format!("{} failed{first}{compiling}", failed.len()));
         if self.lines.take_due(*wall) {
-            let Printer { reports, is_quiet, environment: Environment { progress, .. }, .. } = self.printer;
+            let SearchPrinter { reports, is_quiet, environment: Environment { progress, .. }, .. } = self.printer;
             if reports.is_text() && !is_quiet && !progress && *wanted > 1 {
-                let (ran, wanted, failed) = (grouped(*seeds), counted(*wanted), failed.len());
+                let (ran, wanted, failed) = (format_thousands(*seeds), format_seed_count(*wanted), failed.len());
                 drop(writeln!(
                     self.err,
                     "after {} s: {ran} of {wanted} ran, {failed} failed{first}{compiling}",

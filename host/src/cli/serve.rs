@@ -13,7 +13,7 @@
 mod http;
 mod live;
 
-use super::account::{Inquirer, Questions};
+use super::account::{Explainer, Questions};
 use super::{Environment, Error, Serve, code, files, wrong};
 use crate::checked_lesson::Checked;
 use crate::cluster::{Changes, Nodes, Recipe, with_engine};
@@ -302,8 +302,8 @@ fn findings(
     out: &mut dyn Write,
 ) -> Result<BTreeMap<String, Vec<u8>>, Error> {
     let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
-    let mut inquirer = Inquirer { nodes, threads: cores(), environment, err: out };
-    let found = inquirer.explain(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
+    let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
+    let found = explainer.explain(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
     // From here on, Ctrl-C ends the server.
     super::interrupts::reset();
     let found = found.first().ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
@@ -370,7 +370,7 @@ pub(super) fn serve(args: &Serve, environment: &Environment, out: &mut dyn Write
     writeln!(out, "Open this address in a browser. Press Ctrl-C to stop the server.")?;
     out.flush()?;
     server.serve();
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }
 
 #[cfg(test)]

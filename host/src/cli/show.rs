@@ -2,12 +2,12 @@
 //!
 //! It writes the page if this raftbox has one. Otherwise it writes only the picture, because the page takes minutes to build.
 
-use super::account::{Explained, Inquirer};
+use super::account::{Explainer, SeedAccount};
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::last_failure::{FailureKind, LastFailure, PASSES_NOW, folder_hash};
-use super::run::{Files, Paths};
-use super::shrink::Reduced;
+use super::run::{OutputFiles, OutputPaths};
+use super::shrink::ShrunkRun;
 use super::words::Words;
 use super::{Environment, Error, code, execute, files, wrong};
 use crate::cluster::{Built, with_engine};
@@ -62,7 +62,7 @@ pub(super) fn run(
     if !args.no_open && !open(&file, environment) {
         writeln!(out, "Open this file in a browser.")?;
     }
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }
 
 /// Returns the folder in the cache for the picture, without that of an earlier failure.
@@ -86,7 +86,7 @@ fn draw_test(
 ) -> Result<(), Error> {
     let words = failure.words().with(&Words(vec![flag.into(), file.into()]));
     let mut output = Vec::new();
-    if execute(&words, environment, &mut DeferredErrors::new(&mut output), err)? == code::WELL {
+    if execute(&words, environment, &mut DeferredErrors::new(&mut output), err)? == code::SUCCESS {
         return Err(wrong(PASSES_NOW));
     }
     if !file.is_file() {
@@ -103,13 +103,13 @@ fn draw_cluster(
     err: &mut dyn Write,
 ) -> Result<(), Error> {
     let (built, header) = failure.build(environment, err)?;
-    let inquirer = &mut Inquirer { nodes: &built.nodes, threads: cores(), environment, err };
-    let (header, explained) = explain(&built, header, &failure.property, inquirer)?;
-    let accounts = BugReport::default().complete(&[explained], &built, &|_| Some(failure.command.clone()));
+    let explainer = &mut Explainer { nodes: &built.nodes, threads: cores(), environment, err };
+    let (header, seed_account) = explain(&built, header, &failure.property, explainer)?;
+    let accounts = BugReport::default().complete(&[seed_account], &built, &|_| Some(failure.command.clone()));
 
     if has_page {
-        let paths = Paths::of_page(file);
-        return Files::prepare(&paths, environment)?.save(&built, Some(&header), &accounts, &mut io::sink());
+        let paths = OutputPaths::of_page(file);
+        return OutputFiles::prepare(&paths, environment)?.save(&built, Some(&header), &accounts, &mut io::sink());
     }
     files::write_new("show", file, accounts[0].account.picture(PICTURE_WIDTH, false).as_bytes()).map(drop)
 }
@@ -119,20 +119,20 @@ fn explain(
     built: &Built,
     header: Header,
     property: &str,
-    inquirer: &mut Inquirer<'_>,
-) -> Result<(Header, Explained), Error> {
+    explainer: &mut Explainer<'_>,
+) -> Result<(Header, SeedAccount), Error> {
     let failures = with_engine!(built.nodes.engine()?, |engine| judge(engine, &header))?.failures;
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let breach = breaches.find(|breach| breach.property == property).ok_or_else(|| wrong(PASSES_NOW))?;
 
     if built.scenario.faults.walk
-        && let Some(reduced) = Reduced::of_walk(built, (header.plan.seed, property), inquirer)?
-        && let (shrunk_header, Some(explained)) = reduced.into_example(built)
+        && let Some(reduced) = ShrunkRun::of_walk(built, (header.plan.seed, property), explainer)?
+        && let (shrunk_header, Some(seed_account)) = reduced.into_example(built)
     {
-        return Ok((shrunk_header, explained));
+        return Ok((shrunk_header, seed_account));
     }
-    let explained = inquirer.explain_one(header.clone(), breach, &failures)?;
-    Ok((header, explained.ok_or_else(|| Error::File("interrupted before the picture was drawn".into()))?))
+    let seed_account = explainer.explain_one(header.clone(), breach, &failures)?;
+    Ok((header, seed_account.ok_or_else(|| Error::File("interrupted before the picture was drawn".into()))?))
 }
 
 /// Opens a file in the user's browser. Returns whether that has worked.

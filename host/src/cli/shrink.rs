@@ -1,6 +1,6 @@
 //! `shrink`: reduces a failing run to as few steps, nodes and clients as possible.
 
-use super::account::{Explained, Inquirer};
+use super::account::{Explainer, SeedAccount};
 use super::deferred::DeferredErrors;
 use super::json::Line;
 use super::last_failure::{FailureKind, LastFailure, PASSES_NOW};
@@ -8,7 +8,7 @@ use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::seeds::Jobs;
 use super::waiting::Waiting;
 use super::words::Words;
-use super::{EXIT_CODES, Environment, Error, code, files, interrupts, notes, plan, wrong};
+use super::{EXIT_CODES, Environment, Error, code, files, interrupts, output_if, plan, wrong};
 use crate::Summary;
 use crate::cluster::{Built, Nodes, with_engine};
 use crate::environment::quoted;
@@ -132,18 +132,18 @@ fn shrink_run(
         check_property(property, nodes, header)?;
     }
 
-    let inquirer = &mut Inquirer { nodes, threads: args.jobs.threads(), environment, err };
-    let Some(reduced) = Reduced::find(inquirer, header, property, guest, &mut |_| ())? else {
+    let explainer = &mut Explainer { nodes, threads: args.jobs.threads(), environment, err };
+    let Some(reduced) = ShrunkRun::find(explainer, header, property, guest, &mut |_| ())? else {
         return interrupts::received().map(super::Signal::code).ok_or_else(|| wrong(if_passing));
     };
 
-    reduced.tell(out)?;
+    reduced.print(out)?;
     if let Some(file) = &args.out {
         files::write_run(file, &nodes.record(&shrunk_header(header, reduced.shrunk.plan), Keep::All)?)?;
         let serve = format!("raftbox serve {}", quoted(&file.to_string_lossy()));
         writeln!(out, "\n{FAINT}# The run is saved in {}; `{serve}` shows it.{FAINT:#}", file.display())?;
     }
-    Ok(code::VIOLATED)
+    Ok(code::FAILURE)
 }
 
 /// Returns an error if the run does not violate a property.
@@ -187,14 +187,16 @@ impl Destination<'_> {
         self,
         built: &Built,
         summary: &Summary,
-        accounts: &mut [Explained],
+        accounts: &mut [SeedAccount],
         is_text: bool,
-        inquirer: &mut Inquirer<'_>,
+        explainer: &mut Explainer<'_>,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
         match self {
-            Self::Output => print_each(built, summary, is_text, inquirer, out),
-            Self::File(file) => write_one(built, summary.first(), accounts, file, inquirer, &mut notes(is_text, out)),
+            Self::Output => print_each(built, summary, is_text, explainer, out),
+            Self::File(file) => {
+                write_one(built, summary.first(), accounts, file, explainer, &mut output_if(is_text, out))
+            }
         }
     }
 }
@@ -204,14 +206,14 @@ fn print_each(
     built: &Built,
     summary: &Summary,
     is_text: bool,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     // If the scenario names its modules, the shrunk scenario names them too, so its command needs no `--guest`.
     let guest = built.changes.guest.as_deref().filter(|_| built.scenario.modules().next().is_none());
     for (seed, property) in examples::to_shrink(summary).into_iter().take_while(|_| interrupts::received().is_none()) {
-        match Reduced::find(inquirer, &built.header(seed), Some(property), guest, &mut |_| ())? {
-            Some(reduced) if is_text => writeln!(out).map_err(Error::from).and_then(|()| reduced.tell(out))?,
+        match ShrunkRun::find(explainer, &built.header(seed), Some(property), guest, &mut |_| ())? {
+            Some(reduced) if is_text => writeln!(out).map_err(Error::from).and_then(|()| reduced.print(out))?,
             Some(reduced) => reduced.json().print(out)?,
             None => {}
         }
@@ -224,13 +226,13 @@ pub(super) fn print_walk(
     built: &Built,
     walk: (u64, &str),
     is_text: bool,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
-) -> Result<Option<(Header, Option<Explained>)>, Error> {
-    let Some(reduced) = Reduced::of_walk(built, walk, inquirer)? else { return Ok(None) };
+) -> Result<Option<(Header, Option<SeedAccount>)>, Error> {
+    let Some(reduced) = ShrunkRun::of_walk(built, walk, explainer)? else { return Ok(None) };
     match (is_text, reduced.rows.is_empty()) {
-        (true, false) => reduced.tell_steps(inquirer.environment, out)?,
-        (true, true) => reduced.tell(out)?,
+        (true, false) => reduced.print_steps(explainer.environment, out)?,
+        (true, true) => reduced.print(out)?,
         (false, _) => reduced.json().print(out)?,
     }
     Ok(Some(reduced.into_example(built)))
@@ -246,9 +248,9 @@ pub(super) fn write_cluster(flag: &str, file: &Path, mut run: Shrunk, title: &st
 fn write_one(
     built: &Built,
     seed: Option<u64>,
-    accounts: &mut [Explained],
+    accounts: &mut [SeedAccount],
     file: &Path,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
     let name = file.to_string_lossy();
@@ -259,8 +261,8 @@ fn write_one(
     let write = |shrunk: &Shrunk| write_cluster("--shrink", file, shrunk.clone(), &title);
     // Only the final write below reports errors. A pipe or a device cannot be overwritten, so it gets only that write.
     let save = &mut |better: &Shrunk| drop((!files::is_device(file)).then(|| write(better)));
-    let Some(Reduced { shrunk, is_interrupted, explained, .. }) =
-        Reduced::find(inquirer, &built.header(seed), None, None, save)?
+    let Some(ShrunkRun { shrunk, is_interrupted, seed_account, .. }) =
+        ShrunkRun::find(explainer, &built.header(seed), None, None, save)?
     else {
         let why = if interrupts::received().is_some() {
             "interrupted".into()
@@ -270,12 +272,12 @@ fn write_one(
         return Ok(writeln!(out, "{why}, so {name} was not written")?);
     };
     write(&shrunk)?;
-    let needed = explained.as_ref().and_then(|one| one.account.needed.as_ref());
+    let needed = seed_account.as_ref().and_then(|one| one.account.needed.as_ref());
     if let Some(original) = accounts.iter_mut().find(|one| one.seed == seed) {
         original.account.needed = needed.map(|needed| format!("in the shrunk run: {needed}"));
     }
-    if let Some(explained) = &explained {
-        explained.tell("Account of the shrunk run", inquirer.environment, out)?;
+    if let Some(seed_account) = &seed_account {
+        seed_account.print("Account of the shrunk run", explainer.environment, out)?;
         writeln!(out)?;
     }
     let (before, steps, runs) = (shrunk.before, shrunk.len(), shrunk.runs);
@@ -284,7 +286,7 @@ fn write_one(
 }
 
 /// A reduced run, with everything that its text says.
-pub(super) struct Reduced {
+pub(super) struct ShrunkRun {
     pub(super) shrunk: Shrunk,
     /// The seed of the original run.
     pub(super) seed: u64,
@@ -297,42 +299,42 @@ pub(super) struct Reduced {
     /// Whether an interrupt ended the search early.
     is_interrupted: bool,
     /// The account of the result, with the faults that it needs.
-    pub(super) explained: Option<Explained>,
+    pub(super) seed_account: Option<SeedAccount>,
     /// Its large steps with the logs after each.
     pub(super) rows: Vec<Row>,
 }
 
-impl Reduced {
+impl ShrunkRun {
     /// Shrinks the walk of a seed that violates a property.
     pub(super) fn of_walk(
         built: &Built,
         (seed, property): (u64, &str),
-        inquirer: &mut Inquirer<'_>,
+        explainer: &mut Explainer<'_>,
     ) -> Result<Option<Self>, Error> {
-        Self::find(inquirer, &built.header(seed), Some(property), built.changes.guest.as_deref(), &mut |_| ())
+        Self::find(explainer, &built.header(seed), Some(property), built.changes.guest.as_deref(), &mut |_| ())
     }
 
     /// Returns the result with its account, for the files of a search.
-    pub(super) fn into_example(self, built: &Built) -> (Header, Option<Explained>) {
-        (shrunk_header(&built.header(self.seed), self.shrunk.plan), self.explained)
+    pub(super) fn into_example(self, built: &Built) -> (Header, Option<SeedAccount>) {
+        (shrunk_header(&built.header(self.seed), self.shrunk.plan), self.seed_account)
     }
 
     /// Shrinks a run, and keeps its violation of `property`, or its first one. `guest` is only for the printed command. `save` gets each
     /// better result. Returns `None` if the run violates nothing, or a signal came before any result.
     fn find(
-        inquirer: &mut Inquirer<'_>,
+        explainer: &mut Explainer<'_>,
         header: &Header,
         property: Option<&str>,
         guest: Option<&Path>,
         save: &mut dyn FnMut(&Shrunk),
     ) -> Result<Option<Self>, Error> {
-        let (&mut Inquirer { nodes, threads, environment, .. }, ends) = (&mut *inquirer, interrupts::ends_search());
-        let mut waiting = Waiting::new(environment, inquirer.err);
+        let (&mut Explainer { nodes, threads, environment, .. }, ends) = (&mut *explainer, interrupts::stop_flag());
+        let mut waiting = Waiting::new(environment, explainer.err);
         let progress = &mut |best: &Shrunk, is_new: bool| {
             if is_new {
                 save(best);
             }
-            waiting.tell(|| format!("shrinking: {} runs, {}", best.runs, size(best)));
+            waiting.update(|| format!("shrinking: {} runs, {}", best.runs, size(best)));
         };
         let shrunk = nodes.shrink(header, property, environment, threads, progress, ends)?;
         drop(waiting);
@@ -347,7 +349,7 @@ impl Reduced {
         };
         Ok(Some(Self {
             rows,
-            explained: if is_interrupted { None } else { explain(inquirer, header, &shrunk)? },
+            seed_account: if is_interrupted { None } else { explain(explainer, header, &shrunk)? },
             shrunk,
             seed: header.plan.seed,
             name: printable(&header.plan.scenario.name).into(),
@@ -363,7 +365,7 @@ impl Reduced {
     }
 
     /// Prints the result as a scenario file.
-    fn tell(&self, out: &mut dyn Write) -> Result<(), Error> {
+    fn print(&self, out: &mut dyn Write) -> Result<(), Error> {
         if self.is_interrupted {
             writeln!(out, "{FAINT}# Interrupted: this is the best result so far.{FAINT:#}")?;
         }
@@ -376,7 +378,7 @@ impl Reduced {
                 "{FAINT}# The node of raftbox {release} made this run; the current node may not have this bug.{FAINT:#}"
             )?;
         }
-        if let Some(Explained { account, .. }) = &self.explained {
+        if let Some(SeedAccount { account, .. }) = &self.seed_account {
             writeln!(out, "{FAINT}#{FAINT:#}")?;
             account.to_string().lines().try_for_each(|line| writeln!(out, "{FAINT}#{FAINT:#}{line}"))?;
             writeln!(out, "{FAINT}#{FAINT:#}")?;
@@ -388,7 +390,7 @@ impl Reduced {
     }
 
     /// Prints the large steps for people, and then the file.
-    fn tell_steps(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
+    fn print_steps(&self, environment: &Environment, out: &mut dyn Write) -> Result<(), Error> {
         let (Shrunk { plan, property, what, before, .. }, width) = (&self.shrunk, environment.width);
         writeln!(out, "\n{BOLD}Seed {}, shrunk from {before} steps to {}{BOLD:#}", self.seed, self.shrunk.len())?;
         let settings = plan.scenario.node.iter().map(|(key, value)| format!("{key} = {value}"));
@@ -398,7 +400,7 @@ impl Reduced {
         for line in self.rows.iter().zip(1..).flat_map(|(row, number)| listed(row, number, width)) {
             writeln!(out, "{line}")?;
         }
-        for line in self.explained.iter().flat_map(|one| &one.account.chain).filter(|line| line.is_wrong()) {
+        for line in self.seed_account.iter().flat_map(|one| &one.account.chain).filter(|line| line.is_wrong()) {
             writeln!(out, "{BAD}{} {}{BAD:#}", line.mark, wrap(&line.text, 2, width))?;
             line.source
                 .iter()
@@ -419,7 +421,7 @@ impl Reduced {
             runs: self.shrunk.runs,
             interrupted: self.is_interrupted,
             toml: self.text(),
-            accounts: Vec::from_iter(self.explained.clone()),
+            accounts: Vec::from_iter(self.seed_account.clone()),
             rows: self.rows.iter().map(|row| json!({ "step": row.sentence(), "nodes": row.lines() })).collect(),
         }
     }
@@ -437,27 +439,27 @@ fn listed(row: &Row, number: usize, width: Option<usize>) -> Vec<String> {
 }
 
 /// Returns the account of a result, with the faults that it needs.
-fn explain(inquirer: &Inquirer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<Explained>, Error> {
-    let (nodes, header) = (inquirer.nodes, &shrunk_header(header, shrunk.plan.clone()));
+fn explain(explainer: &Explainer<'_>, header: &Header, shrunk: &Shrunk) -> Result<Option<SeedAccount>, Error> {
+    let (nodes, header) = (explainer.nodes, &shrunk_header(header, shrunk.plan.clone()));
     let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
     let mut breaches = failures.iter().filter_map(|failure| failure.breach.as_ref());
     let Some(breach) = breaches.find(|breach| breach.property == shrunk.property) else { return Ok(None) };
-    let Some(account) = nodes.account(header, breach, &failures, inquirer.environment)? else { return Ok(None) };
-    let mut explained = Explained::new(header, account);
+    let Some(account) = nodes.account(header, breach, &failures, explainer.environment)? else { return Ok(None) };
+    let mut seed_account = SeedAccount::new(header, account);
     let faults = match shrunk.is_row() {
         true => Some(format!("{} of its {} steps; this is the shrunk run", shrunk.len(), shrunk.before)),
-        false => nodes.needed(header, inquirer.threads, interrupts::ends_search())?.map(|needed| needed.words()),
+        false => nodes.needed(header, explainer.threads, interrupts::stop_flag())?.map(|needed| needed.words()),
     };
-    explained.account.needed = nodes.try_usual_choices(header, faults, interrupts::ends_search())?;
-    Ok(Some(explained))
+    seed_account.account.needed = nodes.try_usual_choices(header, faults, interrupts::stop_flag())?;
+    Ok(Some(seed_account))
 }
 
 /// Describes the size of the result.
 fn size(shrunk: &Shrunk) -> String {
-    let counted = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
+    let format_count = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
     let scenario = &shrunk.plan.scenario;
     let clients = if scenario.has_programs() { scenario.client_programs() } else { scenario.clients.count };
-    let (nodes, clients) = (counted(scenario.nodes as usize, "node"), counted(clients as usize, "client"));
+    let (nodes, clients) = (format_count(scenario.nodes as usize, "node"), format_count(clients as usize, "client"));
     let asking = if shrunk.makes_up() && !scenario.has_programs() { " with random requests" } else { "" };
-    format!("{} of {}, {nodes}, {clients}{asking}", counted(shrunk.len(), "step"), shrunk.before)
+    format!("{} of {}, {nodes}, {clients}{asking}", format_count(shrunk.len(), "step"), shrunk.before)
 }

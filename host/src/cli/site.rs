@@ -43,5 +43,5 @@ pub(super) fn site(args: &Args, environment: &Environment, out: &mut dyn Write) 
         writeln!(out, "{FAINT}{kind:<12}{FAINT:#}{}", SiteAddress::of(args.url.as_ref(), path))?;
     }
     writeln!(out, "Copy this folder to any static web host, under any path.")?;
-    Ok(code::WELL)
+    Ok(code::SUCCESS)
 }

@@ -20,7 +20,7 @@ const LINES_MAX: usize = 40;
 
 /// The nodes whose state a user may want, and a place in the run.
 #[derive(Clone, Debug)]
-pub(super) struct Place {
+pub(super) struct InspectionPoint {
     pub(super) nodes: Vec<NodeId>,
     /// The number of steps up to this place.
     pub(super) steps: usize,
@@ -29,7 +29,7 @@ pub(super) struct Place {
     pub(super) at: Micros,
 }
 
-impl Place {
+impl InspectionPoint {
     /// Returns the node and the place of the first violation, if the last step of the run caused it. A node that is down has no state,
     /// so its place is before that step.
     pub(super) fn of_violation<E: Engine<Turn>>(simulation: &mut Simulation<E>, steps: usize) -> Option<Self> {
@@ -50,7 +50,7 @@ impl Place {
     }
 
     /// Runs the plan up to this place again, and returns the states of the nodes.
-    pub(super) fn in_plan<E: Engine<Turn>>(
+    pub(super) fn inspect_in_plan<E: Engine<Turn>>(
         &self,
         engine: Rc<E>,
         header: &Header,
@@ -64,7 +64,7 @@ impl Place {
     }
 
     /// Replays recorded causes up to this place, and returns the states of the nodes.
-    pub(super) fn in_causes<E: Engine<Turn>>(
+    pub(super) fn inspect_in_replay<E: Engine<Turn>>(
         &self,
         engine: Rc<E>,
         header: &Header,

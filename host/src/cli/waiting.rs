@@ -26,7 +26,7 @@ impl<'a> Waiting<'a> {
     }
 
     /// Shows the state of the work, if it is time for that.
-    pub(super) fn tell(&mut self, state: impl FnOnce() -> String) {
+    pub(super) fn update(&mut self, state: impl FnOnce() -> String) {
         let time = self.started.elapsed();
         if let Some(spinner) = &self.spinner {
             spinner.set_message(state());

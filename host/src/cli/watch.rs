@@ -3,8 +3,8 @@
 use super::events::{self, List};
 use super::paint::{self, BOLD, FAINT};
 use super::report::Report;
-use super::state::{Place, State};
-use super::{Environment, Error, Show, brief};
+use super::state::{InspectionPoint, State};
+use super::{Environment, Error, OutputOptions, brief};
 use crate::cluster::guests::Guests;
 use crate::cluster::{self, Nodes, with_engine};
 use raftbox_event::EventNumber;
@@ -26,7 +26,9 @@ use std::rc::Rc;
 use std::time::Instant;
 
 /// Returns a function that describes datagrams. Only a guest can decode its messages, so this starts an extra node outside the run.
-pub(super) fn describer<E: Engine<Turn>>(engine: &E) -> Result<impl FnMut(&[u8]) -> Option<String> + use<E>, Error> {
+pub(super) fn datagram_describer<E: Engine<Turn>>(
+    engine: &E,
+) -> Result<impl FnMut(&[u8]) -> Option<String> + use<E>, Error> {
     let mut node = engine.node(0)?;
     Ok(move |datagram: &[u8]| node.describe(datagram))
 }
@@ -38,7 +40,7 @@ pub(super) struct Watch<'a, 'h> {
     subject: String,
     /// The scenario or its file, for the short title.
     name: String,
-    show: &'a Show,
+    show: &'a OutputOptions,
     environment: &'a Environment,
     out: &'a mut dyn Write,
     summary: Summary,
@@ -50,7 +52,7 @@ pub(super) struct Watch<'a, 'h> {
     script: Option<ScriptResults>,
     counts: Tally,
     /// The nodes in the event filter, and the last event in its range.
-    asked: Place,
+    asked: InspectionPoint,
     /// Whether the user runs a guest of their own, and may want to know more about its failures.
     has_own_guest: bool,
     /// The states of nodes to print at the end.
@@ -64,7 +66,7 @@ impl<'a, 'h> Watch<'a, 'h> {
     pub(super) fn new(
         nodes: &Nodes,
         header: &'h Header,
-        show: &'a Show,
+        show: &'a OutputOptions,
         environment: &'a Environment,
         out: &'a mut dyn Write,
     ) -> Self {
@@ -86,7 +88,7 @@ impl<'a, 'h> Watch<'a, 'h> {
             remarks: None,
             script: None,
             counts: Tally::for_plan(&header.plan),
-            asked: Place { nodes: show.filter.nodes(), steps: 0, event: EventNumber::FIRST, at: 0 },
+            asked: InspectionPoint { nodes: show.filter.nodes(), steps: 0, event: EventNumber::FIRST, at: 0 },
             has_own_guest: nodes.guests().is_some_and(Guests::has_own),
             states: Vec::new(),
             failed: None,
@@ -152,7 +154,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         identity: &[u8],
         keep: Keep,
     ) -> Result<(Record, u64), Error> {
-        let mut text = Text::new(describer(&*engine)?);
+        let mut text = Text::new(datagram_describer(&*engine)?);
         let mut simulation = Simulation::start_as(Rc::clone(&engine), self.header, identity, keep)?;
         let mut violation = None;
         loop {
@@ -172,7 +174,7 @@ impl<'a, 'h> Watch<'a, 'h> {
                 if simulation.record().checkers.first_breach().is_none() {
                     self.print_entries();
                 } else if wants_place {
-                    violation = Some(Place::of_violation(&mut simulation, self.summary.steps));
+                    violation = Some(InspectionPoint::of_violation(&mut simulation, self.summary.steps));
                 }
             }
             self.check()?;
@@ -183,7 +185,7 @@ impl<'a, 'h> Watch<'a, 'h> {
         let violation = violation.flatten().filter(|_| !self.show.quiet && !self.show.is_brief());
         let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
         if let Some(place) = place {
-            self.states = place.in_plan(engine, self.header, identity)?;
+            self.states = place.inspect_in_plan(engine, self.header, identity)?;
         }
         Ok((simulation.record().clone(), turns))
     }
@@ -204,11 +206,11 @@ impl<'a, 'h> Watch<'a, 'h> {
             Body::Events => Keep::All,
         };
         let (header, causes) = (self.header, &trace::causes(file.events()));
-        let mut text = Text::new(describer(&*engine)?);
+        let mut text = Text::new(datagram_describer(&*engine)?);
         let see = |seen: &Observed<'_>, lines: &[LogLine]| self.see(seen, lines, &mut text);
         let done = simulation::replay(Rc::clone(&engine), header, file.identity(), causes, keep, see)?;
         if !self.asked.nodes.is_empty() {
-            self.states = self.asked.in_causes(engine, header, causes)?;
+            self.states = self.asked.inspect_in_replay(engine, header, causes)?;
         }
         self.check()?;
         Ok(done)
@@ -296,7 +298,7 @@ impl<'a, 'h> Watch<'a, 'h> {
                 self.out,
                 "{FAINT}{:>12}{} more {lines}: --events prints them{FAINT:#}",
                 "",
-                paint::grouped(hidden)
+                paint::format_thousands(hidden)
             )?;
         }
         self.check()?;

@@ -2,9 +2,9 @@
 
 use super::screen::{Detail, Screen};
 use crate::cli::Environment;
-use crate::cli::account::{self, Explained};
+use crate::cli::account::{self, SeedAccount};
 use crate::cli::bug_report::BugReport;
-use crate::cli::findings::{Printer, counted};
+use crate::cli::findings::{SearchPrinter, format_seed_count};
 use crate::cli::paint::{BAD, BOLD, DOUBT, FAINT};
 use crate::cluster::Built;
 use anstyle::Style;
@@ -16,14 +16,14 @@ use std::io::{self, Write};
 pub(super) const TRIAL_LINES: usize = 3;
 
 /// Returns the heading of a cause in a search, with the command that repeats its example.
-pub(super) fn heading_in_search(cause: &Cause, message: &str, printer: &Printer<'_>) -> Screen {
+pub(super) fn heading_in_search(cause: &Cause, message: &str, printer: &SearchPrinter<'_>) -> Screen {
     let mut screen = heading(cause, &format!("{}: {message}", failing_seeds(cause)), printer.environment);
     add_command(&mut screen, cause, printer);
     screen
 }
 
 /// Returns one paragraph with two lines for each cause: its seeds and property, and the command that repeats it.
-pub(super) fn short_list(causes: &[&Cause], printer: &Printer<'_>) -> Screen {
+pub(super) fn short_list(causes: &[&Cause], printer: &SearchPrinter<'_>) -> Screen {
     let mut screen = Screen::new(printer.environment.width);
     if !causes.is_empty() {
         screen.add("\n".into());
@@ -38,10 +38,10 @@ pub(super) fn short_list(causes: &[&Cause], printer: &Printer<'_>) -> Screen {
 
 /// Names the only seed of a cause, or counts its seeds.
 fn failing_seeds(cause: &Cause) -> String {
-    if cause.seeds == 1 { format!("seed {}", cause.seed) } else { counted(cause.seeds) }
+    if cause.seeds == 1 { format!("seed {}", cause.seed) } else { format_seed_count(cause.seeds) }
 }
 
-fn add_command(screen: &mut Screen, cause: &Cause, printer: &Printer<'_>) {
+fn add_command(screen: &mut Screen, cause: &Cause, printer: &SearchPrinter<'_>) {
     if let Some(command) = printer.about.command(cause.seed) {
         screen.add(format!("  {FAINT}{command}{FAINT:#}\n"));
     }
@@ -69,34 +69,35 @@ pub(super) fn heading(cause: &Cause, message: &str, environment: &Environment) -
 }
 
 /// Returns a copy of an account that has the user's code. The original must stay without it, for `--no-source`.
-pub(super) fn with_code(explained: &Explained, built: &Built) -> Explained {
-    BugReport::default().complete(std::slice::from_ref(explained), built, &|_| None).remove(0)
+pub(super) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccount {
+    BugReport::default().complete(std::slice::from_ref(seed_account), built, &|_| None).remove(0)
 }
 
 /// Returns an account in this height, if leaving out its details suffices.
-pub(super) fn account(explained: &Explained, height: usize, environment: &Environment) -> Screen {
-    let legend = match explained.account.chain.iter().any(Line::is_wrong) {
+pub(super) fn account(seed_account: &SeedAccount, height: usize, environment: &Environment) -> Screen {
+    let legend = match seed_account.account.chain.iter().any(Line::is_wrong) {
         true => "! marks the wrong step",
         false => "raftbox cannot identify the wrong step",
     };
     let mut screen = Screen::new(environment.width);
-    screen.add(format!("\n{BOLD}{}{BOLD:#} ({legend})\n", account::title(explained.seed)));
-    add_rows(&mut screen, explained.account.brief_rows());
+    screen.add(format!("\n{BOLD}{}{BOLD:#} ({legend})\n", account::title(seed_account.seed)));
+    add_rows(&mut screen, seed_account.account.brief_rows());
     screen.fit(height);
     screen
 }
 
 /// Prints the results of the trials of an account. They name their failure, unless they stand right below it.
 pub(super) fn print_trials(
-    explained: &Explained,
+    seed_account: &SeedAccount,
     is_only_cause: bool,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let rows = explained.account.brief_rows_of_trials();
+    let rows = seed_account.account.brief_rows_of_trials();
     let mut screen = Screen::new(environment.width);
     if !is_only_cause && !rows.is_empty() {
-        screen.add(format!("\n{BOLD}Trials of seed {}{BOLD:#} ({})\n", explained.seed, explained.account.property));
+        screen
+            .add(format!("\n{BOLD}Trials of seed {}{BOLD:#} ({})\n", seed_account.seed, seed_account.account.property));
     }
     add_rows(&mut screen, rows);
     screen.print(out)

@@ -4,8 +4,8 @@ use super::causes::{self, TRIAL_LINES};
 use super::screen::Screen;
 use super::{FAILURE_LINES, add_limits};
 use crate::Summary;
-use crate::cli::account::{Explained, Inquirer, Questions, cases_of_run};
-use crate::cli::paint::{self, DOUBT, FAINT, grouped, wrap};
+use crate::cli::account::{Explainer, Questions, SeedAccount, cases_of_run};
+use crate::cli::paint::{self, DOUBT, FAINT, format_thousands, wrap};
 use crate::cli::report::Report;
 use crate::cli::scope::Sign;
 use crate::cli::{Environment, Error};
@@ -26,25 +26,25 @@ pub(in crate::cli) fn explain(
     report: &Report<'_>,
     built: &Built,
     questions: Option<&Questions>,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
-) -> Result<Vec<Explained>, Error> {
-    let environment = inquirer.environment;
+) -> Result<Vec<SeedAccount>, Error> {
+    let environment = explainer.environment;
     let failures = report.failures();
     let cases = questions.map(|questions| cases_of_run(report.header, &failures, questions)).unwrap_or_default();
 
     let mut accounts = Vec::new();
     for case in &cases {
-        let Some(explained) = inquirer.account(case)? else { break };
-        accounts.push(explained);
+        let Some(seed_account) = explainer.account(case)? else { break };
+        accounts.push(seed_account);
     }
-    let with_code = Vec::from_iter(accounts.iter().map(|explained| causes::with_code(explained, built)));
+    let with_code = Vec::from_iter(accounts.iter().map(|seed_account| causes::with_code(seed_account, built)));
     print_body(report, &with_code, environment, out)?;
 
     let is_only_cause = causes_of(report).len() == 1;
-    for (explained, case) in accounts.iter_mut().zip(&cases) {
-        inquirer.run_trials(explained, case)?;
-        causes::print_trials(explained, is_only_cause, environment, out)?;
+    for (seed_account, case) in accounts.iter_mut().zip(&cases) {
+        explainer.run_trials(seed_account, case)?;
+        causes::print_trials(seed_account, is_only_cause, environment, out)?;
     }
     limits(report, environment)?.print(out)?;
     Ok(accounts)
@@ -53,7 +53,7 @@ pub(in crate::cli) fn explain(
 /// Does the same for the replay of a run file, which has no trials. Without a failure, it needs no story.
 pub(in crate::cli) fn print_replay(
     report: &Report<'_>,
-    accounts: &[Explained],
+    accounts: &[SeedAccount],
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
@@ -76,7 +76,7 @@ fn causes_of(report: &Report<'_>) -> Vec<Cause> {
 /// Prints the story and the causes. The story of a violation ends there, and gets only the lines that the causes leave.
 fn print_body(
     report: &Report<'_>,
-    accounts: &[Explained],
+    accounts: &[SeedAccount],
     environment: &Environment,
     out: &mut dyn Write,
 ) -> Result<(), Error> {
@@ -86,16 +86,16 @@ fn print_body(
     for cause in causes_of(report) {
         let heading = causes::heading(&cause, &cause.first.to_string(), environment);
         let height = room.saturating_sub(heading.height());
-        let explained =
-            accounts.iter().find(|explained| cause.first.breach.as_ref() == Some(&explained.account.breach));
+        let seed_account =
+            accounts.iter().find(|seed_account| cause.first.breach.as_ref() == Some(&seed_account.account.breach));
         screens.push(heading);
-        screens.extend(explained.map(|explained| causes::account(explained, height, environment)));
+        screens.extend(seed_account.map(|seed_account| causes::account(seed_account, height, environment)));
     }
 
     let outline = &report.summary.outline;
     if let Some(breach) = first_breach(&report.failures()) {
         // Only the end of a run shows that an answer was wrong. The account knows the time of that answer.
-        let shown_at = accounts.first().map_or(breach.at, |explained| explained.account.shown_at());
+        let shown_at = accounts.first().map_or(breach.at, |seed_account| seed_account.account.shown_at());
         let before =
             Vec::from_iter(outline.iter().filter(|entry| entry.event_number() <= breach.event && entry.at <= shown_at));
         let height = room.saturating_sub(screens.iter().map(Screen::height).sum());
@@ -203,7 +203,7 @@ pub(in crate::cli) fn describe_pass(report: &Report<'_>) -> String {
     let judged = held.iter().filter(|ruling| ruling.is_judged()).count();
     let mut sentence = if judged == 1 { "1 property held".to_owned() } else { format!("{judged} properties held") };
     if let operations @ 2.. = report.summary.timeline.tally().acknowledged {
-        sentence += &format!(" over {} operations", grouped(operations));
+        sentence += &format!(" over {} operations", format_thousands(operations));
     }
     if judged < held.len() {
         sentence += &format!("; {} had nothing to examine", held.len() - judged);

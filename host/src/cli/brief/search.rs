@@ -4,10 +4,10 @@ use super::causes::{self, TRIAL_LINES};
 use super::screen::{Detail, Screen};
 use super::{FAILURE_LINES, add_limits, walk};
 use crate::Summary;
-use crate::cli::account::{Explained, Inquirer, Questions, cases_of_search};
-use crate::cli::findings::{Printer, is_relevant, missing_notes};
-use crate::cli::paint::{DOUBT, FAINT, GOOD, grouped};
-use crate::cli::shrink::Reduced;
+use crate::cli::account::{Explainer, Questions, SeedAccount, cases_of_search};
+use crate::cli::findings::{SearchPrinter, is_relevant, missing_notes};
+use crate::cli::paint::{DOUBT, FAINT, GOOD, format_thousands};
+use crate::cli::shrink::ShrunkRun;
 use crate::cli::{Error, interrupts};
 use crate::cluster::Built;
 use raftbox_tools::hunt::causes::Cause;
@@ -33,7 +33,11 @@ pub(in crate::cli) fn describe_seeds(seeds: &Range<u64>) -> String {
 }
 
 /// Prints some causes without accounts.
-pub(in crate::cli) fn print_causes(printer: &Printer<'_>, causes: &[&Cause], out: &mut dyn Write) -> io::Result<()> {
+pub(in crate::cli) fn print_causes(
+    printer: &SearchPrinter<'_>,
+    causes: &[&Cause],
+    out: &mut dyn Write,
+) -> io::Result<()> {
     causes.iter().try_for_each(|cause| {
         causes::heading_in_search(cause, &printer.about.tested.describe(&cause.first), printer).print(out)
     })
@@ -41,13 +45,13 @@ pub(in crate::cli) fn print_causes(printer: &Printer<'_>, causes: &[&Cause], out
 
 /// Prints all causes, and returns the accounts of the commonest ones. The trials take longest, so they come last.
 pub(in crate::cli) fn explain_causes(
-    printer: &Printer<'_>,
+    printer: &SearchPrinter<'_>,
     built: &Built,
     summary: &Summary,
     questions: &Questions,
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
-) -> Result<Vec<Explained>, Error> {
+) -> Result<Vec<SeedAccount>, Error> {
     let environment = printer.environment;
     let cases = cases_of_search(built, summary, questions);
     let all_causes = summary.by_cause();
@@ -59,23 +63,23 @@ pub(in crate::cli) fn explain_causes(
 
         let Some(case) = cases.iter().find(|case| case.has_cause(cause)) else { continue };
         if interrupts::received().is_none()
-            && let Some(explained) = inquirer.account(case)?
+            && let Some(seed_account) = explainer.account(case)?
         {
             let height = room_for_cause(printer, summary).saturating_sub(heading.height() + TRIAL_LINES);
-            causes::account(&causes::with_code(&explained, built), height, environment).print(out)?;
-            accounts.push((explained, case));
+            causes::account(&causes::with_code(&seed_account, built), height, environment).print(out)?;
+            accounts.push((seed_account, case));
         }
     }
 
-    for (explained, case) in &mut accounts {
-        inquirer.run_trials(explained, case)?;
-        causes::print_trials(explained, all_causes.len() == 1, environment, out)?;
+    for (seed_account, case) in &mut accounts {
+        explainer.run_trials(seed_account, case)?;
+        causes::print_trials(seed_account, all_causes.len() == 1, environment, out)?;
     }
-    Ok(accounts.into_iter().map(|(explained, _)| explained).collect())
+    Ok(accounts.into_iter().map(|(seed_account, _)| seed_account).collect())
 }
 
 /// Returns the lines that the rest of the output leaves for a cause.
-fn room_for_cause(printer: &Printer<'_>, summary: &Summary) -> usize {
+fn room_for_cause(printer: &SearchPrinter<'_>, summary: &Summary) -> usize {
     FAILURE_LINES.saturating_sub(TITLE_LINES + ending(printer, summary, "").height() + NEXT_LINES)
 }
 
@@ -83,14 +87,14 @@ fn room_for_cause(printer: &Printer<'_>, summary: &Summary) -> usize {
 ///
 /// One bug often breaks several properties, so each further cause gets only two lines.
 pub(in crate::cli) fn explain_walk(
-    printer: &Printer<'_>,
+    printer: &SearchPrinter<'_>,
     built: &Built,
     summary: &Summary,
     (seed, property): (u64, &str),
-    inquirer: &mut Inquirer<'_>,
+    explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
-) -> Result<Option<Reduced>, Error> {
-    let Some(reduced) = Reduced::of_walk(built, (seed, property), inquirer)? else {
+) -> Result<Option<ShrunkRun>, Error> {
+    let Some(reduced) = ShrunkRun::of_walk(built, (seed, property), explainer)? else {
         if let Some((first, others)) = summary.by_cause().split_first() {
             print_causes(printer, &[first], out)?;
             causes::short_list(others, printer).print(out)?;
@@ -113,7 +117,7 @@ pub(in crate::cli) fn explain_walk(
 
 /// Prints the limits and the verdict. `remark` is part of the verdict.
 pub(in crate::cli) fn print_ending(
-    printer: &Printer<'_>,
+    printer: &SearchPrinter<'_>,
     summary: &Summary,
     remark: &str,
     out: &mut dyn Write,
@@ -121,7 +125,7 @@ pub(in crate::cli) fn print_ending(
     ending(printer, summary, remark).print(out)
 }
 
-fn ending(printer: &Printer<'_>, summary: &Summary, remark: &str) -> Screen {
+fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Screen {
     let scope = summary.scope();
     let mut screen = Screen::new(printer.environment.width);
 
@@ -172,7 +176,7 @@ fn evidence(scope: &Scope) -> Option<String> {
     match scope.total(Topic::Fault) {
         None | Some(0) => {}
         Some(1) => sentence += " under 1 random fault",
-        Some(faults) => sentence += &format!(" under {} random faults", grouped(faults)),
+        Some(faults) => sentence += &format!(" under {} random faults", format_thousands(faults)),
     }
     if let idle @ 1.. = scope.of(Topic::Property).count() - judged.len() {
         sentence += &format!("; {idle} had nothing to examine");
@@ -182,10 +186,10 @@ fn evidence(scope: &Scope) -> Option<String> {
 
 fn single_seed_note(summary: &Summary) -> Option<String> {
     let seeds = &summary.about.seeds;
-    if summary.failures.is_empty() && seeds.end - seeds.start == 1 { only_seed(seeds.start) } else { None }
+    if summary.failures.is_empty() && seeds.end - seeds.start == 1 { only_seed_note(seeds.start) } else { None }
 }
 
 /// Returns the note for a user who wrote `--seeds 1000`, and may have wanted a thousand seeds.
-pub(in crate::cli) fn only_seed(seed: u64) -> Option<String> {
+pub(in crate::cli) fn only_seed_note(seed: u64) -> Option<String> {
     (seed > 1).then(|| format!("only seed {seed} ran; --seeds 0..{seed} runs {seed} seeds"))
 }

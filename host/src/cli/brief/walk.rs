@@ -4,7 +4,7 @@ use super::causes;
 use super::screen::{Detail, Screen};
 use crate::cli::Environment;
 use crate::cli::paint::{BAD, BOLD, FAINT, wrap};
-use crate::cli::shrink::Reduced;
+use crate::cli::shrink::ShrunkRun;
 use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_event::printable;
@@ -14,18 +14,18 @@ use std::io::{self, Write};
 
 /// Prints it in this height, if leaving out the states after its first steps suffices.
 pub(super) fn print(
-    reduced: &Reduced,
+    reduced: &ShrunkRun,
     built: &Built,
     height: usize,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let Reduced { shrunk, seed, rows, explained, .. } = reduced;
-    let explained = &explained.as_ref().map(|explained| causes::with_code(explained, built));
-    if let (true, Some(explained)) = (rows.is_empty(), explained) {
+    let ShrunkRun { shrunk, seed, rows, seed_account, .. } = reduced;
+    let seed_account = &seed_account.as_ref().map(|seed_account| causes::with_code(seed_account, built));
+    if let (true, Some(seed_account)) = (rows.is_empty(), seed_account) {
         let message = Screen::new(environment.width).marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
         write!(out, "{message}")?;
-        return causes::account(explained, height.saturating_sub(message.lines().count()), environment).print(out);
+        return causes::account(seed_account, height.saturating_sub(message.lines().count()), environment).print(out);
     }
 
     let width = environment.width;
@@ -40,7 +40,7 @@ pub(super) fn print(
     }
 
     // A run without harm ends with its violation. Otherwise its steps have the wrong step, and then the harm.
-    let account = explained.as_ref().map(|explained| explained.account.brief_rows()).unwrap_or_default();
+    let account = seed_account.as_ref().map(|seed_account| seed_account.account.brief_rows()).unwrap_or_default();
     let first_violated = rows.iter().position(|row| !row.violations.is_empty());
     for (index, row) in rows.iter().enumerate() {
         screen.add(format!("{:>2}. {}\n", index + 1, wrap(&printable(&row.sentence()), 4, width)));

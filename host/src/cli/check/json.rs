@@ -62,17 +62,17 @@ struct Violation {
     /// If violated: the explanation, in one line.
     what: String,
     /// If violated: the operation with the first impossible answer.
-    culprit: Shown,
+    culprit: OperationJson,
     /// If violated: answers that it could have had.
     possible: Vec<String>,
     /// If violated: the operations that contradict it.
-    conflict: Vec<Shown>,
+    conflict: Vec<OperationJson>,
     /// If violated: the operations that wrote the values which these read.
-    written_by: Vec<Shown>,
+    written_by: Vec<OperationJson>,
 }
 
 #[derive(Serialize)]
-struct Shown {
+struct OperationJson {
     /// Its key.
     key: String,
     /// Its process.
@@ -128,9 +128,10 @@ pub(super) fn object(
     };
     match &report.verdict {
         Verdict::Not(found) => {
-            let all = |places: &[usize]| places.iter().map(|place| shown(source, &operations[*place])).collect();
+            let all =
+                |places: &[usize]| places.iter().map(|place| operation_json(source, &operations[*place])).collect();
             let contrast = Contrast::of(&source.recorded.history, found);
-            let mut culprit = shown(source, &operations[found.culprit]);
+            let mut culprit = operation_json(source, &operations[found.culprit]);
             if operations[found.culprit].on_collection().is_none() {
                 culprit.answer = Some(contrast.wrong);
             }
@@ -156,9 +157,9 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into()
 }
 
-fn shown(source: &Source, operation: &Operation) -> Shown {
+fn operation_json(source: &Source, operation: &Operation) -> OperationJson {
     let answered = operation.answered.as_ref();
-    Shown {
+    OperationJson {
         key: text(&operation.key),
         process: operation.process,
         operation: operation.call.to_string(),
