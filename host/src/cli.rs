@@ -3,6 +3,20 @@
 //! Tests call [`main_with`] in their own process. It writes styled text, so a caller whose writer is not a terminal
 //! must remove the styles. The binary uses `anstream` for this, which also respects `NO_COLOR`.
 //!
+//! This file declares the subcommands and their shared flags for `clap`, so many of its doc comments are the text of
+//! `--help`. A *search* runs many seeds of the same code. `raftbox hunt chaos` reaches its search in this way:
+//!
+//! ```text
+//! main_with
+//!   dispatch::execute              parses the words
+//!     hunt::hunt                   reads the scenario
+//!       ClusterSearch::run         builds the nodes; afterwards explains the failures and writes files
+//!         Execution::search        configures the library's Search, and shows its progress
+//! ```
+//!
+//! The flags use these terms. A *guest* is a Raft node written for raftbox, and a *program* is an ordinary server or
+//! test. A *plan* is a scenario with a seed. The *account* of a failure lists the few events that led to it.
+//!
 //! The files of this module read arguments and print. Each subcommand has one with its name, and these help them:
 //!
 //! | file | contents |
@@ -16,11 +30,16 @@
 //! | `json` | the fields of runs and searches in JSON |
 //! | `account`, `kept`, `waiting` | print the account of a failure, save the files that it wrote, and show progress |
 //! | `plan` | links of runs, and warnings about a plan |
+//! | `run_files` | writes the files of one run: `--out`, `--history`, `--html` and `--perfetto` |
+//! | `difference` | finds and prints the first event in which two runs differ |
 //! | `search` | runs the seeds of a cluster, for `hunt` and `cluster` |
 //! | `harm` | continues failing runs until a client sees harm |
 //! | `seeds` | the options and the progress of a search |
 //! | `findings`, `junit` | print the failures and the result of a search |
-//! | `programs` | `test`, and the loop over test programs for `go` and `cargo` |
+//! | `scope`, `conclusion` | print the limits of a result, and choose the exit code |
+//! | `tool` | the commands that run a search |
+//! | `programs` | `test`, and the flags of all commands that run programs |
+//! | `session` | the loop over test programs, for `test`, `go` and `cargo` |
 //! | `schedules`, `lanes` | print the interruptions that a failing test needs |
 //! | `tool_flags` | separates the flags of raftbox from those of Go and cargo |
 //! | `outputs` | refuses two flags that would write the same file |
@@ -35,9 +54,12 @@ mod cargo;
 mod check;
 mod cluster;
 mod completions;
+mod conclusion;
 mod conformance;
 mod course;
 mod deferred;
+mod diff;
+mod difference;
 mod dispatch;
 mod events;
 mod findings;
@@ -56,23 +78,26 @@ mod lint;
 mod merge;
 mod new;
 mod outputs;
-mod paint;
+pub(crate) mod paint;
 mod plan;
 mod programs;
 mod project;
 mod replay;
 mod report;
 mod run;
+mod run_files;
 mod scenarios;
 mod schedules;
 mod scope;
 mod search;
 mod seeds;
 pub mod serve;
+mod session;
 mod show;
 mod shrink;
 mod site;
 mod state;
+mod tool;
 mod tool_flags;
 mod waiting;
 mod watch;
@@ -82,6 +107,8 @@ pub use crate::environment::Environment;
 pub use interrupts::{Signal, interrupt, signal};
 #[doc(hidden)]
 pub use {crate::environment::Environment as Surroundings, crate::site::page_data, cargo::wrap_rustc};
+
+pub(crate) use scope::status_line;
 
 use crate::Error;
 use crate::cluster::Changes;
@@ -102,7 +129,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use words::Words;
 
-/// The exit codes of the command.
+/// The exit codes of the command. `EXIT_CODES` below explains them.
 mod code {
     pub(super) const SUCCESS: u8 = 0;
     pub(super) const FAILURE: u8 = 1;
@@ -233,11 +260,11 @@ struct Run {
     scenario: String,
 
     /// Seed of all random choices; the same seed gives the same run. A range, such as 0..100, starts a hunt [default: the seed in the scenario, or 1; for programs 0, their usual schedule]
-    #[arg(long, value_name = "N", value_parser = seeds, allow_negative_numbers = true, help_heading = "Run options")]
+    #[arg(long, value_name = "N", value_parser = parse_seeds, allow_negative_numbers = true, help_heading = "Run options")]
     #[arg(alias = "seeds")]
     seed: Option<Seeds>,
     #[command(flatten)]
-    what: RunOptions,
+    run_options: RunOptions,
 
     /// Run a shared link of guests: its text, or an address that ends with it
     #[arg(long, value_name = "LINK", conflicts_with_all = ["scenario", "seed", "nodes", "profile", "duration", "set", "without", "arena", "old"], help_heading = "Run options")]
@@ -247,7 +274,7 @@ struct Run {
     current: bool,
 
     #[command(flatten)]
-    paths: run::OutputPaths,
+    paths: run_files::OutputPaths,
     /// With --out, save only the causes; a replay computes the effects again
     #[arg(long, requires = "out", help_heading = "Files to write")]
     causes_only: bool,
@@ -263,7 +290,7 @@ struct Run {
     #[command(flatten)]
     questions: account::Questions,
     #[command(flatten)]
-    show: OutputOptions,
+    output: OutputOptions,
 }
 
 /// The value of `--seed` in `run`.
@@ -288,7 +315,7 @@ struct Sharing {
 #[derive(Args, Clone, Debug, Default)]
 struct RunOptions {
     /// Number of nodes, 1 to 9 [default: from the scenario]
-    #[arg(long, value_name = "N", value_parser = whole, allow_negative_numbers = true, help_heading = "Run options")]
+    #[arg(long, value_name = "N", value_parser = parse_whole_number, allow_negative_numbers = true, help_heading = "Run options")]
     nodes: Option<u32>,
     /// Profile with the defaults for all values that the scenario does not set, such as calm, lossy or chaos
     #[arg(long, value_name = "NAME", help_heading = "Run options")]
@@ -315,12 +342,14 @@ struct RunOptions {
 }
 
 impl RunOptions {
+    /// Returns the changes that these options make to a scenario.
     fn changes(&self) -> Changes {
         let Self { nodes, profile, duration, set, without, guest, old, arena } = self.clone();
         Changes { nodes, profile, duration, set, without, guest, old, arena, ..Changes::default() }
     }
 }
 
+/// The options that choose how much of a single run is printed.
 #[derive(Args, Debug)]
 struct OutputOptions {
     /// Print every event and log line, one per line, instead of the timeline and the account
@@ -401,7 +430,7 @@ struct Replay {
     #[command(flatten)]
     bug_report: bug_report::BugReport,
     #[command(flatten)]
-    show: OutputOptions,
+    output: OutputOptions,
 }
 
 #[derive(Args, Debug)]
@@ -433,7 +462,7 @@ struct Serve {
     #[arg(value_name = "FILE", value_hint = ValueHint::FilePath)]
     run: Option<PathBuf>,
     /// Port on this machine; 0 selects a free port
-    #[arg(long, default_value_t = 8000, value_name = "N", value_parser = port, allow_negative_numbers = true)]
+    #[arg(long, default_value_t = 8000, value_name = "N", value_parser = parse_port, allow_negative_numbers = true)]
     port: u16,
     #[command(flatten)]
     questions: account::Questions,
@@ -448,60 +477,76 @@ struct Scenarios {
     guide: bool,
 }
 
-fn seeds(text: &str) -> Result<Seeds, String> {
+fn parse_seeds(text: &str) -> Result<Seeds, String> {
     if text.contains("..") {
-        return parse_range(text).map(|_| Seeds::Many);
+        // `hunt` parses the range again, so this only checks it.
+        parse_range(text)?;
+        return Ok(Seeds::Many);
     }
     text.parse().map(Seeds::One).map_err(|_| format!("expected a whole number from 0 to {}", u64::MAX))
 }
 
-fn port(text: &str) -> Result<u16, String> {
+fn parse_port(text: &str) -> Result<u16, String> {
     text.parse().map_err(|_| format!("expected a whole number from 0 to {}", u16::MAX))
 }
 
-/// Parses a range of numbers, or one number.
+/// Parses `3..5`, `3..=4` or one number. The range must not be empty.
 fn parse_range(text: &str) -> Result<Range<u64>, String> {
-    let number = |text: &str| text.trim().parse::<u64>().ok();
-    let range = match text.split_once("..") {
-        None => number(text).and_then(|one| Some(one..one.checked_add(1)?)),
-        Some((from, to)) => match to.strip_prefix('=') {
-            Some(to) => number(from).zip(number(to).and_then(|to| to.checked_add(1))).map(|(from, to)| from..to),
-            None => number(from).zip(number(to)).map(|(from, to)| from..to),
-        },
-    };
-    let range = range.ok_or("expected a range such as 0..1000, or one whole number")?;
+    let range = parse_bounds(text).ok_or("expected a range such as 0..1000, or one whole number")?;
     if range.is_empty() { Err("the range is empty".into()) } else { Ok(range) }
 }
 
-fn whole(text: &str) -> Result<u32, String> {
+fn parse_bounds(text: &str) -> Option<Range<u64>> {
+    let parse_number = |text: &str| text.trim().parse::<u64>().ok();
+    let Some((start, end)) = text.split_once("..") else {
+        let number = parse_number(text)?;
+        return Some(number..number.checked_add(1)?);
+    };
+
+    let end = match end.strip_prefix('=') {
+        Some(last) => parse_number(last)?.checked_add(1)?,
+        None => parse_number(end)?,
+    };
+    Some(parse_number(start)?..end)
+}
+
+fn parse_whole_number(text: &str) -> Result<u32, String> {
     text.parse().map_err(|_| "expected a whole number".into())
 }
 
-/// Parses a time or a size.
+/// Parses a time or a size. The errors of these types are sentences without a subject.
 fn parse_quantity<T: FromStr<Err = String>>(text: &str) -> Result<T, String> {
-    text.parse().map_err(|wrong| format!("it {wrong}"))
+    text.parse().map_err(|predicate| format!("it {predicate}"))
 }
 
 fn parse_setting(text: &str) -> Result<(String, String), String> {
-    let pair = text.split_once('=').map(|(name, value)| (name.trim().to_owned(), value.trim().to_owned()));
-    pair.ok_or_else(|| "expected NAME=VALUE, for example election_min=300ms".into())
+    let (name, value) = text.split_once('=').ok_or("expected NAME=VALUE, for example election_min=300ms")?;
+    Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
-/// Returns the writer for notes and warnings. It discards them if the output is JSON, where every line must be an object.
-fn output_if(is_text: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
-    if is_text { Box::new(out) } else { Box::new(io::sink()) }
+/// Returns `out` if the condition holds, and otherwise a writer that discards everything.
+///
+/// Most callers use it to keep notes and warnings out of JSON, where every line must be an object.
+fn output_if(condition: bool, out: &mut dyn Write) -> Box<dyn Write + '_> {
+    if condition { Box::new(out) } else { Box::new(io::sink()) }
 }
 
 /// Prints an error, and returns its exit code.
-fn report(error: &Error, err: &mut dyn Write) -> u8 {
-    let (text, code) = match error {
-        Error::Input(_) | Error::Build(_) => (error.to_string(), code::INVALID_INPUT),
-        _ => (error.to_string(), code::NO_RESULT),
+fn report_error(error: &Error, err: &mut dyn Write) -> u8 {
+    let text = error.to_string();
+    let messages = match error {
+        // This error has one line for each file that could not be written.
+        Error::File(_) => text.split('\n').collect(),
+        _ => vec![text.as_str()],
     };
-    for message in text.split(|c| c == '\n' && matches!(error, Error::File(_))) {
+    for message in messages {
         drop(writeln!(err, "{0}error{0:#}: {message}", paint::ERROR));
     }
-    code
+
+    match error {
+        Error::Input(_) | Error::Build(_) => code::INVALID_INPUT,
+        _ => code::NO_RESULT,
+    }
 }
 
 /// Returns the definition of each command, from which a test generates the tables of docs/commands.md.
@@ -527,12 +572,15 @@ pub fn main_with(
     let words = Words(args.into_iter().skip(1).map(Into::into).collect());
     interrupts::reset();
     crate::progress::log_builds();
+
+    // A failed write to `out` must not keep the command from writing its files, so its error comes at the end.
     let out = &mut DeferredErrors::new(out);
-    let done = execute(&words, environment, out, err).and_then(|code| out.finish().map(|()| code));
-    if let Some(what) = cache::keep_small(environment) {
-        drop(writeln!(err, "warning: {what}"));
+    let result = execute(&words, environment, out, err).and_then(|exit_code| out.finish().map(|()| exit_code));
+
+    if let Some(warning) = cache::keep_small(environment) {
+        drop(writeln!(err, "warning: {warning}"));
     }
-    done.unwrap_or_else(|error| report(&error, err))
+    result.unwrap_or_else(|error| report_error(&error, err))
 }
 
 #[cfg(test)]

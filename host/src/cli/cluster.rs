@@ -1,11 +1,15 @@
-//! `cluster`: runs a cluster of programs with one seed or many. It does what `run` and `hunt` do, and prints as `go test` does.
+//! `cluster`: runs a cluster of programs, which are ordinary servers, with one seed or many.
+//!
+//! It does the work of both `run` and `hunt`, and prints its result as `go test` does. This file has only the flags.
+//! It reads the cluster file into a [`Recipe`], which describes a cluster before its build. [`ClusterSearch`] does
+//! the rest.
 
 use super::account::Questions;
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::events::Filter;
 use super::programs::Options;
-use super::run::OutputPaths;
+use super::run_files::OutputPaths;
 use super::search::{ClusterSearch, Layout, SAVED_RUN};
 use super::shrink::Destination;
 use super::{EXIT_CODES, Environment, Error, OutputOptions, RunOptions, Sharing, wrong};
@@ -69,19 +73,21 @@ pub(super) struct Args {
     #[command(flatten)]
     filter: Filter,
     #[command(flatten)]
-    what: RunOptions,
+    run_options: RunOptions,
     #[command(flatten)]
     pub(super) options: Options,
 }
 
 impl Args {
+    /// Returns the changes that the flags make to the cluster file.
     fn changes(&self) -> Changes {
-        Changes { scheduling: self.options.scheduling(), ..self.what.changes() }
+        Changes { scheduling: self.options.scheduling(), ..self.run_options.changes() }
     }
 
-    /// Reads its file, and applies its flags.
+    /// Reads the cluster file, and applies the flags.
     pub(super) fn recipe(&self) -> Result<Recipe, Error> {
-        Recipe::read(&self.file.to_string_lossy(), true, &self.changes())
+        let is_file = true;
+        Recipe::read(&self.file.to_string_lossy(), is_file, &self.changes())
     }
 }
 
@@ -90,29 +96,35 @@ fn hide_guest_flag(flag: Arg) -> Arg {
     if matches!(flag.get_id().as_str(), "guest" | "old" | "arena") { flag.hide(true) } else { flag }
 }
 
-/// Runs a cluster.
+/// Runs the command, and returns its exit code.
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let (name, Options { seeds, execution, keep, .. }) = (args.file.to_string_lossy(), &args.options);
+    let name = args.file.to_string_lossy();
+    let Options { seeds, execution, keep, .. } = &args.options;
     let changes = &args.changes();
+
     let recipe = args.recipe()?;
     if !recipe.scenario.has_programs() {
-        let what = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
-        return Err(wrong(format!("{name}: {what}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests")));
+        let problem = "there is no table [program]; it says what the nodes run, for example go = \"./server\"";
+        return Err(wrong(format!(
+            "{name}: {problem}. `raftbox run` and `raftbox hunt` take scenarios of Raft guests"
+        )));
     }
-    let show = OutputOptions {
+
+    let single_run_output = OutputOptions {
         events: args.events,
+        // Here `--quiet` keeps the timeline of a failing run, so the search applies that flag itself.
         quiet: false,
         verbose: execution.reports.verbose,
         format: execution.reports.format,
         filter: args.filter.clone(),
     };
     let search = ClusterSearch {
-        layout: Layout::Cluster(show),
+        layout: Layout::Cluster(single_run_output),
         name: &name,
         changes,
         seeds: seeds.clone(),
@@ -121,9 +133,9 @@ pub(super) fn run(
         bug_report: &args.bug_report,
         questions: &args.questions,
         shrink: args.shrink.as_deref().map(Destination::File),
-        harm: args.harm.as_deref(),
+        harm_file: args.harm.as_deref(),
         paths: &args.paths,
-        keep: keep.as_deref(),
+        keep_folder: keep.as_deref(),
         sharing: &args.sharing,
     };
     search.run(Ok(recipe), environment, out, err)

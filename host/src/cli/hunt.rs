@@ -1,9 +1,12 @@
 //! `hunt`: runs many seeds of a scenario, and prints every failure.
+//!
+//! This file has only the flags. It reads the scenario into a [`Recipe`], which describes a cluster before its build.
+//! [`ClusterSearch`] does the rest, as it does for the command `cluster`.
 
 use super::account::Questions;
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
-use super::run::OutputPaths;
+use super::run_files::OutputPaths;
 use super::search::{ClusterSearch, Layout, SAVED_RUN};
 use super::seeds::Execution;
 use super::shrink::Destination;
@@ -39,7 +42,7 @@ pub(super) struct Args {
     #[arg(long, alias = "seed", default_value = "0..100", value_name = "A..B", value_parser = parse_range, help_heading = "Run options")]
     seeds: Range<u64>,
     #[command(flatten)]
-    what: RunOptions,
+    run_options: RunOptions,
 
     /// Shrink one run for each kind of failure, and print the results
     #[arg(long, help_heading = "Output")]
@@ -58,16 +61,18 @@ pub(super) struct Args {
     execution: Execution,
 }
 
-/// Runs many seeds.
+/// Runs the command, and returns its exit code.
 pub(super) fn hunt(
     args: &Args,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let changes = &args.what.changes();
-    // This step builds the crate of a guest.
+    let changes = &args.run_options.changes();
+
+    // This step builds the crate of a guest. The search gets its error too, to record a failed build in its reports.
     let recipe = Recipe::read(&args.scenario, Recipe::is_file(&args.scenario), changes);
+
     let search = ClusterSearch {
         layout: Layout::Hunt,
         name: &args.scenario,
@@ -78,9 +83,9 @@ pub(super) fn hunt(
         bug_report: &args.bug_report,
         questions: &args.questions,
         shrink: args.shrink.then_some(Destination::Output),
-        harm: None,
+        harm_file: None,
         paths: &args.paths,
-        keep: None,
+        keep_folder: None,
         sharing: &Sharing::default(),
     };
     search.run(recipe, environment, out, err)

@@ -66,16 +66,21 @@ pub(super) fn reset() {
     }
 }
 
+/// Declares that the command polls for signals from here on. Until then, a signal ends the process.
+pub(super) fn start_handling() {
+    IS_HANDLED.store(true, Ordering::Relaxed);
+}
+
 /// Returns the first signal, if there was one. A command that calls this must then stop.
 pub(super) fn received() -> Option<Signal> {
-    IS_HANDLED.store(true, Ordering::Relaxed);
+    start_handling();
     let first = FIRST.load(Ordering::Relaxed);
     [Signal::Interrupt, Signal::Terminate].into_iter().find(|signal| signal.code() == first)
 }
 
 /// Returns a flag that the first signal sets. Shrinking and similar work poll it, and then return their best result so far.
 pub(super) fn stop_flag() -> &'static AtomicBool {
-    IS_HANDLED.store(true, Ordering::Relaxed);
+    start_handling();
     &IS_RECEIVED
 }
 

@@ -1,100 +1,140 @@
-//! The JUnit report of searches.
+//! Builds the JUnit report of `--junit`, which CI systems display.
+//!
+//! Each search, which runs many seeds of one cluster or test program, becomes a test suite with these cases:
+//!
+//! | case | status |
+//! |---|---|
+//! | `seeds 0..100` | an error if the build failed, seeds are missing, or a requested fault or check never happened |
+//! | `known: NAME` | skipped if this known failure occurred |
+//! | each test that passed | success |
+//! | each test or property that failed | a failure that lists its seeds; an error if it was only inconclusive |
 
-use super::findings::{command_lacks_tests, is_idle, reason};
+use super::conclusion::{command_lacks_tests, describe_early_stop, ran_no_test};
+use super::tool::Tool;
 use crate::Summary;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use raftbox_scenario::judgement::Failure;
-
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::scope::Topic;
 use raftbox_tools::search::{Conclusion, Stop};
 use std::collections::BTreeMap;
 use std::ops::Range;
 
-/// Returns the report of a command.
-pub(super) fn report(tool: &str, summaries: &[Summary]) -> String {
-    let mut report = Report::new(format!("raftbox {tool}"));
-    report.add_test_suites(summaries.iter().map(|summary| suite(summary, command_lacks_tests(summary, summaries))));
+/// Identifies the test case of some failures.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct FailedCase<'a> {
+    /// The test or the property.
+    name: &'a str,
+    /// `false` if it was inconclusive.
+    is_violated: bool,
+}
+
+/// The messages of a failed case. Each one ends with the command that repeats its seed.
+type MessagesBySeed = BTreeMap<u64, Vec<String>>;
+
+/// Returns the report of a command as XML.
+pub(super) fn report(tool_name: &str, summaries: &[Summary]) -> String {
+    let mut report = Report::new(format!("raftbox {tool_name}"));
+    report.add_test_suites(summaries.iter().map(|summary| test_suite(summary, summaries)));
+    let xml = report.to_string().expect("a report of texts can be written");
+
     // XML has no form for these two characters.
-    report.to_string().expect("a report of texts can be written").replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+    xml.replace(['\u{fffe}', '\u{ffff}'], "\u{fffd}")
+}
+
+/// Returns the suite for one of the `summaries`.
+fn test_suite(summary: &Summary, summaries: &[Summary]) -> TestSuite {
+    let about = &summary.about;
+    let scope = summary.scope();
+
+    let Range { start, end } = about.seeds;
+    let mut search_case = TestCase::new(format!("seeds {start}..{end}"), search_status(summary, summaries));
+    let mut lines = vec![format!("{} seeds ran, and {} failed", summary.seeds, summary.failures.len())];
+    lines.extend(scope.lines());
+    search_case.set_system_out(lines.join("\n"));
+    let mut cases = vec![search_case];
+
+    for (name, known) in scope.of(Topic::Known) {
+        let mut status = if known.count > 0 { TestCaseStatus::skipped() } else { TestCaseStatus::success() };
+        status.set_message(format!("occurred in {} seeds: {}", known.count, known.why));
+        cases.push(TestCase::new(format!("known: {name}"), status));
+    }
+
+    let failed_cases = group_failures(summary);
+    for (name, _) in scope.of(Topic::TestName) {
+        if !failed_cases.contains_key(&FailedCase { name, is_violated: true }) {
+            cases.push(TestCase::new(name, TestCaseStatus::success()));
+        }
+    }
+    for (case, messages) in failed_cases {
+        cases.push(TestCase::new(case.name, failure_status(&case, messages, about.tested)));
+    }
+
+    // The flags distinguish several hunts in one job.
+    let mut suite_name = about.name.clone();
+    if Tool::of(about) == Some(Tool::Hunt) {
+        suite_name += &about.flags;
+    }
+    let mut suite = TestSuite::new(&suite_name);
+    suite.set_time(summary.wall);
+    for mut case in cases {
+        case.set_classname(&suite_name);
+        suite.add_test_case(case);
+    }
+    suite
 }
 
 /// Returns the status of a search as a whole. Failures have test cases of their own.
-fn status(found: &Summary, lack_tests: bool) -> TestCaseStatus {
-    let gaps = found.scope().gaps().into_iter().filter(|gap| gap.prevents_pass).map(|gap| gap.to_string());
-    let message = match (found.conclusion(), found.stopped) {
-        _ if is_idle(found) && !lack_tests => return TestCaseStatus::skipped(),
+fn search_status(summary: &Summary, summaries: &[Summary]) -> TestCaseStatus {
+    if ran_no_test(summary) && !command_lacks_tests(summary, summaries) {
+        return TestCaseStatus::skipped();
+    }
+
+    let error = match (summary.conclusion(), summary.stopped) {
         (Conclusion::FailedBuild, _) => Some("the build failed".into()),
         // Seeds that never ran have not passed.
-        (_, Some(Stop::Interrupted | Stop::Incomplete | Stop::Error | Stop::Unread)) => reason(found),
-        (Conclusion::NoResult, _) if found.failures.is_empty() => Some(Vec::from_iter(gaps).join("\n")),
+        (_, Some(Stop::Interrupted | Stop::Incomplete | Stop::Error | Stop::Unread)) => describe_early_stop(summary),
+        (Conclusion::NoResult, _) if summary.failures.is_empty() => {
+            let blocking_gaps = summary.scope().gaps().into_iter().filter(|gap| gap.prevents_pass);
+            Some(Vec::from_iter(blocking_gaps.map(|gap| gap.to_string())).join("\n"))
+        }
         _ => None,
     };
-    let Some(message) = message else { return TestCaseStatus::success() };
+    let Some(error) = error else { return TestCaseStatus::success() };
+
     let mut status = TestCaseStatus::non_success(NonSuccessKind::Error);
-    status.set_message(message);
-    if let Some(messages) = &found.about.build {
-        status.set_description(messages);
+    status.set_message(error);
+    if let Some(compiler_messages) = &summary.about.build {
+        status.set_description(compiler_messages);
     }
     status
 }
 
-/// Returns the counts and the scope of a search as text.
-fn described(found: &Summary) -> String {
-    let counts = format!("{} seeds ran, and {} failed", found.seeds, found.failures.len());
-    [vec![counts], found.scope().lines()].concat().join("\n")
+/// Groups the failures by their test, or by their property if they belong to no test.
+fn group_failures(summary: &Summary) -> BTreeMap<FailedCase<'_>, MessagesBySeed> {
+    let mut cases: BTreeMap<_, MessagesBySeed> = BTreeMap::new();
+    for (&seed, failures) in &summary.failures {
+        let command = summary.about.command(seed).unwrap_or_default();
+        for failure in failures {
+            let test = failure.exit.as_ref().and_then(|exit| exit.test.as_ref());
+            let case = FailedCase { name: test.unwrap_or(&failure.property), is_violated: failure.event.is_some() };
+            let messages = cases.entry(case).or_default().entry(seed).or_default();
+            messages.push(format!("seed {seed}: {}\n{command}", failure.what));
+        }
+    }
+    cases
 }
 
-/// Returns the part for one search: a test case for each test and each failed property, and one for all seeds.
-fn suite(found: &Summary, lack_tests: bool) -> TestSuite {
-    let about = &found.about;
-    // The flags distinguish several hunts in one job.
-    let name = &format!("{}{}", about.name, if about.tool == "hunt" { &about.flags } else { "" });
-    let mut suite = TestSuite::new(name);
-    let case = |title: String, status| {
-        let mut case = TestCase::new(title, status);
-        case.set_classname(name);
-        case
+fn failure_status(case: &FailedCase<'_>, messages: MessagesBySeed, tested: Tested) -> TestCaseStatus {
+    let (kind, verb) = if !case.is_violated {
+        (NonSuccessKind::Error, "was inconclusive")
+    } else if tested == Tested::Guests {
+        (NonSuccessKind::Failure, "was violated")
+    } else {
+        (NonSuccessKind::Failure, "failed")
     };
-    suite.set_time(found.wall);
-    // An inconclusive property is an error, not a failure.
-    let mut properties: BTreeMap<(&str, bool), BTreeMap<u64, Vec<String>>> = BTreeMap::new();
-    for (seed, failures) in &found.failures {
-        for Failure { property, what, event, exit, .. } in failures {
-            let line = format!("seed {seed}: {what}\n{}", about.command(*seed).unwrap_or_default());
-            let test = exit.as_ref().and_then(|exit| exit.test.as_ref());
-            properties
-                .entry((test.unwrap_or(property), event.is_some()))
-                .or_default()
-                .entry(*seed)
-                .or_default()
-                .push(line);
-        }
-    }
-    let Range { start, end } = about.seeds;
-    let mut all = case(format!("seeds {start}..{end}"), status(found, lack_tests));
-    all.set_system_out(described(found));
-    suite.add_test_case(all);
-    for (name, item) in found.scope().of(Topic::Known) {
-        let mut status = if item.count > 0 { TestCaseStatus::skipped() } else { TestCaseStatus::success() };
-        status.set_message(format!("occurred in {} seeds: {}", item.count, item.why));
-        suite.add_test_case(case(format!("known: {name}"), status));
-    }
-    for (test, _) in found.scope().of(Topic::TestName) {
-        if !properties.contains_key(&(test, true)) {
-            suite.add_test_case(case(test.to_owned(), TestCaseStatus::success()));
-        }
-    }
-    for ((property, is_violated), by_seed) in properties {
-        let (kind, what) = if is_violated {
-            (NonSuccessKind::Failure, if about.tested == Tested::Guests { "was violated in" } else { "failed in" })
-        } else {
-            (NonSuccessKind::Error, "was inconclusive in")
-        };
-        let mut status = TestCaseStatus::non_success(kind);
-        status.set_message(format!("{property} {what} {} seeds", by_seed.len()));
-        status.set_description(Vec::from_iter(by_seed.into_values().flatten()).join("\n"));
-        suite.add_test_case(case(property.to_owned(), status));
-    }
-    suite
+
+    let mut status = TestCaseStatus::non_success(kind);
+    status.set_message(format!("{} {verb} in {} seeds", case.name, messages.len()));
+    status.set_description(Vec::from_iter(messages.into_values().flatten()).join("\n"));
+    status
 }

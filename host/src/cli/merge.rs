@@ -1,15 +1,18 @@
 //! `merge`: prints one report for the ledgers of several machines.
+//!
+//! Each machine runs a *shard*, a part of the seeds, and writes the result of each seed to its *ledger*. This command
+//! runs nothing. It joins the shards of each search, and prints it in the style of the command that ran it.
 
 use super::deferred::DeferredErrors;
-use super::findings::{SearchPrinter, code_of, conclude};
+use super::findings::SearchPrinter;
 use super::seeds::ReportOptions;
-use super::{EXIT_CODES, Environment, Error, files, output_if};
+use super::{EXIT_CODES, Environment, Error, conclusion, files, output_if};
 use crate::Summary;
 use clap::ValueHint;
 use raftbox_event::names;
 use raftbox_scenario::judgement::Failure;
 use raftbox_tools::hunt::ledger::Before;
-use raftbox_tools::search::{Observer, Stop, merge};
+use raftbox_tools::search::{About, Observer, Stop, merge};
 use std::io::Write;
 use std::path::PathBuf;
 
@@ -35,16 +38,19 @@ pub(super) struct Args {
 }
 
 /// Prints each failing seed.
-struct Failures<'a, 'b>(&'a SearchPrinter<'a>, &'a mut DeferredErrors<'b>);
+struct FailurePrinter<'a, 'b> {
+    printer: &'a SearchPrinter<'a>,
+    out: &'a mut DeferredErrors<'b>,
+}
 
-impl Observer for Failures<'_, '_> {
+impl Observer for FailurePrinter<'_, '_> {
     fn fail(&mut self, seed: u64, failures: &[Failure], _is_new: bool) {
         // `DeferredErrors` stores a failed write, and reports it at the end.
-        drop(self.0.seed(seed, failures, self.1));
+        drop(self.printer.print_failed_seed(seed, failures, self.out));
     }
 }
 
-/// Merges ledgers.
+/// Runs the command, and returns its exit code.
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
@@ -53,29 +59,50 @@ pub(super) fn run(
 ) -> Result<u8, Error> {
     let reports = &args.reports;
     reports.check_junit()?;
-    let read = |file: &PathBuf| Ok((file.display().to_string(), files::read_text(file, "ledger")?));
-    let ledgers = args.ledgers.iter().map(read).collect::<Result<Vec<_>, Error>>()?;
+
+    let mut ledgers = Vec::new();
+    for file in &args.ledgers {
+        ledgers.push((file.display().to_string(), files::read_text(file, "ledger")?));
+    }
+
+    // The ledgers can have several searches, such as one for each package of `go test ./...`.
     let mut summaries = Vec::new();
-    for merged in merge::read(&ledgers)? {
-        let about = &merged.about;
-        let printer = SearchPrinter { is_quiet: args.quiet, ..SearchPrinter::new(about, reports, environment) };
-        printer.title(&Before::default(), out)?;
-        let summary = merged.follow(&mut Failures(&printer, out));
-        printer.summary(&summary, "", out)?;
+    for search in merge::read(&ledgers)? {
+        let about = &search.about;
+        let printer = &SearchPrinter { is_quiet: args.quiet, ..SearchPrinter::new(about, reports, environment) };
+        printer.print_title(&Before::default(), out)?;
+        let summary = search.follow(&mut FailurePrinter { printer, out });
+        printer.print_summary(&summary, out)?;
+
         if summary.stopped == Some(Stop::Incomplete) {
-            let (name, shards) = (&about.name, names(merged.unfinished()));
-            writeln!(err, "warning: the ledgers of {name} lack seeds; run the same command again for {shards}")?;
-            let is_namesake = |other: &&Summary| other.about.name == *name && other.stopped == summary.stopped;
-            if let Some((one, other)) =
-                summaries.iter().find(is_namesake).and_then(|other| other.about.command(0)).zip(about.command(0))
-            {
-                writeln!(err, "note: all shards need the same flags, but these differ:\n  {one}\n  {other}")?;
-            }
+            let shards = names(search.unfinished());
+            writeln!(
+                err,
+                "warning: the ledgers of {} lack seeds; run the same command again for {shards}",
+                about.name
+            )?;
+            note_different_flags(about, &summaries, err)?;
         }
         summaries.push(summary);
     }
-    let (tool, code) = (&summaries[0].about.tool, code_of(&summaries));
-    conclude(&summaries, &mut output_if(reports.is_text(), out))?;
-    files::all_written([reports.write_junit(tool, &summaries), out.finish()])?;
-    Ok(code)
+
+    let tool_name = &summaries[0].about.tool;
+    let exit_code = conclusion::exit_code(&summaries);
+    conclusion::print_test_totals(&summaries, &mut output_if(reports.is_text(), out))?;
+    files::all_written([reports.write_junit(tool_name, &summaries), out.finish()])?;
+    Ok(exit_code)
+}
+
+/// Shards with different flags appear as two incomplete searches with the same name. This prints a command of each.
+fn note_different_flags(incomplete: &About, earlier: &[Summary], err: &mut dyn Write) -> Result<(), Error> {
+    const ANY_SEED: u64 = 0;
+
+    let is_namesake = |other: &&Summary| other.about.name == incomplete.name && other.stopped == Some(Stop::Incomplete);
+    if let Some(namesake) = earlier.iter().find(is_namesake)
+        && let Some(first) = namesake.about.command(ANY_SEED)
+        && let Some(second) = incomplete.command(ANY_SEED)
+    {
+        writeln!(err, "note: all shards need the same flags, but these differ:\n  {first}\n  {second}")?;
+    }
+    Ok(())
 }

@@ -1,13 +1,15 @@
 //! Colours and line lengths. The text never relies on colour alone.
 
 use anstyle::{AnsiColor, Color, Style};
+use raftbox_event::printable;
 use raftbox_explain::event_lines::Tone;
 use std::fmt::Write as _;
+use std::io;
 
 pub(super) const BOLD: Style = Style::new().bold();
 pub(super) const FAINT: Style = Style::new().dimmed();
-pub(super) const GOOD: Style = fore(AnsiColor::Green);
-pub(super) const BAD: Style = fore(AnsiColor::Red);
+pub(crate) const GOOD: Style = fore(AnsiColor::Green);
+pub(crate) const BAD: Style = fore(AnsiColor::Red);
 pub(super) const DOUBT: Style = fore(AnsiColor::Yellow);
 pub(super) const ERROR: Style = fore(AnsiColor::Red).bold();
 
@@ -63,6 +65,17 @@ pub(super) fn wrap(text: &str, indent: usize, width: Option<usize>) -> String {
     out
 }
 
+/// Prints a wrapped sentence behind a coloured mark. Its control characters do not reach the terminal.
+pub(super) fn print_marked(
+    mark: char,
+    style: Style,
+    sentence: &str,
+    width: Option<usize>,
+    out: &mut dyn io::Write,
+) -> io::Result<()> {
+    writeln!(out, "{style}{mark}{style:#} {}", wrap(&printable(sentence), 2, width))
+}
+
 /// Cuts a line to `width` columns, and marks the cut with `…`.
 pub(super) fn cut(line: &str, width: Option<usize>) -> String {
     match width {
@@ -77,13 +90,23 @@ pub(super) fn cut(line: &str, width: Option<usize>) -> String {
 pub(super) fn format_thousands(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::new();
-    for (place, digit) in digits.chars().enumerate() {
-        if place > 0 && (digits.len() - place).is_multiple_of(3) {
+    for (index, digit) in digits.chars().enumerate() {
+        if index > 0 && (digits.len() - index).is_multiple_of(3) {
             out.push(',');
         }
         out.push(digit);
     }
     out
+}
+
+/// Formats a number of seeds: `1 seed` or `2,000 seeds`.
+pub(super) fn format_seed_count(count: u64) -> String {
+    if count == 1 { "1 seed".into() } else { format!("{} seeds", format_thousands(count)) }
+}
+
+/// Returns a count per second, for the line on speed.
+pub(super) fn per_second(count: u64, wall_us: u64) -> u64 {
+    u64::try_from(u128::from(count) * 1_000_000 / u128::from(wall_us.max(1))).unwrap_or(u64::MAX)
 }
 
 #[cfg(test)]

@@ -1,9 +1,14 @@
-//! Prints the scope of a result, and turns its conclusion into an exit code.
+//! Prints the scope of a result, and turns its conclusion into an exit code and a mark.
+//!
+//! The *scope* of a run or a search counts each requested fault and check. A *gap* is one that did not happen as
+//! requested. Some gaps prevent a pass, and the others are warnings. The *conclusion* sums up the failures and the
+//! gaps in one word, such as "pass" or "no result".
 
-use super::paint::{BAD, DOUBT, GOOD, wrap};
+use super::paint::{BAD, DOUBT, GOOD, print_marked};
 use super::{Environment, Signal, code, interrupts};
 use anstyle::Style;
-use raftbox_event::printable;
+use raftbox_event::Micros;
+use raftbox_event::units::seconds;
 use raftbox_tools::scope::{Gap, Scope};
 use raftbox_tools::search::Conclusion;
 use std::io::{self, Write};
@@ -37,17 +42,25 @@ impl Sign {
     }
 }
 
-/// Prints the excuses and the parts that were left out, and then the gaps that `lacks` selects.
+/// Returns the last line of a single run, in the form of `go test`.
+pub(crate) fn status_line(name: &str, conclusion: Conclusion, simulated_time: Micros) -> String {
+    let word = Sign::of(conclusion).word;
+    format!("{word}\t{name}\t{}", seconds(simulated_time).replace(' ', ""))
+}
+
+/// Prints the excused failures and the parts that were left out, and then the gaps that `is_relevant` selects.
 pub(super) fn print_limits(
     scope: &Scope,
-    lacks: &dyn Fn(&Gap) -> bool,
+    is_relevant: &dyn Fn(&Gap) -> bool,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let gaps =
-        scope.gaps().into_iter().filter(lacks).map(|gap| (if gap.prevents_pass { '?' } else { '·' }, gap.to_string()));
-    for (mark, text) in scope.exceptions().into_iter().map(|text| ('·', text)).chain(gaps) {
-        writeln!(out, "{DOUBT}{mark}{DOUBT:#} {}", wrap(&printable(&text), 2, environment.width))?;
+    for exception in scope.exceptions() {
+        print_marked('·', DOUBT, &exception, environment.width, out)?;
+    }
+    for gap in scope.gaps().into_iter().filter(is_relevant) {
+        let mark = if gap.prevents_pass { '?' } else { '·' };
+        print_marked(mark, DOUBT, &gap.to_string(), environment.width, out)?;
     }
     Ok(())
 }

@@ -1,15 +1,30 @@
-//! Runs the seeds of a cluster, prints the results, and writes the requested files. `hunt` and `cluster` only fill in their flags.
+//! Searches a cluster: runs its seeds, prints the results, and writes the requested files.
+//!
+//! `hunt` and `cluster` only fill a [`ClusterSearch`] with their flags. It then works in this order:
+//!
+//! 1. It checks that the files can be written, so that no long search is lost.
+//! 2. It builds the nodes. With `--pack`, it writes them to a file for other machines, and stops.
+//! 3. It runs the seeds. `cluster` prints a single seed as a whole run, as `run` does.
+//! 4. It prints each *cause*, a group of failures that differ only in details. The *account* of a cause lists the few
+//!    events that led to it.
+//! 5. It shrinks failures, and writes the files of one example run. A [`Header`] has all that determines this run.
+//!
+//! A *walk* is a run of random large steps, as in `hunt deep`. One failing walk is shrunk without being asked for,
+//! and its steps replace the accounts. A *ledger* is a file with the result of each seed, also of earlier searches.
 
 use super::account::{Explainer, Questions, SeedAccount};
 use super::bug_report::BugReport;
+use super::conclusion;
 use super::deferred::DeferredErrors;
-use super::findings::{SearchPrinter, code_of};
+use super::findings::SearchPrinter;
 use super::last_failure::LastFailure;
 use super::paint::{FAINT, format_thousands};
-use super::programs::status_line;
-use super::run::{OutputFiles, OutputPaths, PrintedRun, link_of_programs, run_and_print_seed};
+use super::run::{PrintedRun, link_of_programs, run_and_print_seed};
+use super::run_files::{OutputFiles, OutputPaths};
+use super::scope::status_line;
 use super::seeds::Execution;
-use super::shrink::{self, Destination};
+use super::shrink::{self, Destination, FailingWalk, ShrunkExample};
+use super::tool::Tool;
 use super::{
     Environment, Error, OutputOptions, Sharing, brief, code, files, harm, json, kept, output_if, plan, project, wrong,
 };
@@ -28,11 +43,14 @@ use std::path::Path;
 pub(super) const SAVED_RUN: &str =
     "Flags that save a run take the first failing one. With a single seed, they take that run in any case.";
 
+/// The seeds that stand for the usual one until the build has revealed it.
+const PLACEHOLDER_SEEDS: Range<u64> = 0..1;
+
 /// The form of the output.
 pub(super) enum Layout {
     /// A title, the failures, and the totals.
     Hunt,
-    /// The failures, and the last line of `go test`. A single seed is shown in this way, as by `run`.
+    /// The failures, and the last line of `go test`. A single seed is printed as by `run`, with these options.
     Cluster(OutputOptions),
 }
 
@@ -41,6 +59,7 @@ pub(super) struct ClusterSearch<'a> {
     pub(super) layout: Layout,
     /// The scenario or file, as the user wrote it.
     pub(super) name: &'a str,
+    /// The flags that change the scenario.
     pub(super) changes: &'a Changes,
     /// `None` stands for the usual seed of the cluster.
     pub(super) seeds: Option<Range<u64>>,
@@ -48,13 +67,25 @@ pub(super) struct ClusterSearch<'a> {
     pub(super) is_quiet: bool,
     pub(super) questions: &'a Questions,
     pub(super) shrink: Option<Destination<'a>>,
-    /// The file for a run in which the first wrong step does harm.
-    pub(super) harm: Option<&'a Path>,
+    /// The file for a run in which the first broken rule of Raft gives a client a wrong answer.
+    pub(super) harm_file: Option<&'a Path>,
     pub(super) bug_report: &'a BugReport,
     pub(super) paths: &'a OutputPaths,
     /// The folder for the files that the first failing seed wrote.
-    pub(super) keep: Option<&'a Path>,
+    pub(super) keep_folder: Option<&'a Path>,
     pub(super) sharing: &'a Sharing,
+}
+
+/// A search whose seeds have run.
+struct FinishedSearch<'a> {
+    request: &'a ClusterSearch<'a>,
+    built: &'a Built,
+    summary: &'a Summary,
+    printer: &'a SearchPrinter<'a>,
+    /// The only seed, if the user has seen its whole run.
+    printed_run: Option<PrintedRun>,
+    /// Whether a seed could not run. The failures before it then get no accounts, and are not shrunk.
+    is_aborted: bool,
 }
 
 impl ClusterSearch<'_> {
@@ -66,321 +97,379 @@ impl ClusterSearch<'_> {
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<u8, Error> {
-        let execution = &self.execution.prepare(self.seeds.as_ref().unwrap_or(&(0..1)), err)?;
-        self.shrink.map_or(Ok(()), Destination::check)?;
-        self.harm.map_or(Ok(()), harm::check)?;
+        // Refuse wrong flags before the build, which can take minutes.
+        let execution = &self.execution.prepare(self.seeds.as_ref().unwrap_or(&PLACEHOLDER_SEEDS), err)?;
+        if let Some(destination) = self.shrink {
+            destination.check()?;
+        }
+        if let Some(file) = self.harm_file {
+            harm::check(file)?;
+        }
         self.bug_report.check()?;
-        let files = OutputFiles::prepare(self.paths, environment)?;
-        if matches!(&self.layout, Layout::Cluster(show) if show.lists_events()) && !self.is_single() {
+        let output_files = OutputFiles::prepare(self.paths, environment)?;
+        if matches!(&self.layout, Layout::Cluster(output) if output.lists_events()) && !self.has_single_seed() {
             return Err(wrong("--events needs a single seed, for example --seeds 17"));
         }
-        let built = recipe.and_then(|recipe| recipe.build(environment, &mut output_if(self.is_text(), out)));
-        if let Err(Error::Build(messages)) = &built {
+
+        let build_result = recipe.and_then(|recipe| recipe.build(environment, &mut output_if(self.is_text(), out)));
+        if let Err(Error::Build(messages)) = &build_result {
             self.report_failed_build(execution, messages, out)?;
         }
-        let built = built?;
-        built.check_settings(self.range(&built).start)?;
+        let built = build_result?;
+        built.check_settings(self.seed_range(&built).start)?;
+
         if let Some(file) = &execution.pack {
             return write_pack(file, &built, &mut output_if(self.is_text(), out));
         }
         let explainer = &mut Explainer { nodes: &built.nodes, threads: execution.threads(), environment, err };
-        ClusterSearch { execution, ..self }.search(&built, &files, explainer, out)
+        ClusterSearch { execution, ..self }.search(&built, &output_files, explainer, out)
     }
 
-    /// Records a failed build in the JSON, the ledger and the JUnit report, so none shows an earlier pass. The caller prints the error.
+    /// Records a failed build in the JSON, the ledger and the JUnit report, so that none shows an earlier pass.
+    /// The caller prints the error.
     fn report_failed_build(&self, execution: &Execution, messages: &str, out: &mut dyn Write) -> Result<(), Error> {
-        let about = About { seeds: self.seeds.clone().unwrap_or(0..1), ..self.changes.about(self.tool(), self.name) };
-        let summary = execution.without_program(About { build: Some(messages.to_owned()), ..about })?;
-        writeln!(output_if(!self.is_text(), out), "{}", json::search(&summary, &[]))?;
-        execution.reports.write_junit(self.tool(), &[summary])
+        let about = About {
+            seeds: self.seeds.clone().unwrap_or(PLACEHOLDER_SEEDS),
+            build: Some(messages.to_owned()),
+            ..self.changes.about(self.tool().name(), self.name)
+        };
+        let summary = execution.record_without_program(about)?;
+        if !self.is_text() {
+            writeln!(out, "{}", json::search(&summary, &[]))?;
+        }
+        execution.reports.write_junit(self.tool().name(), &[summary])
     }
 
-    fn tool(&self) -> &'static str {
-        if let Layout::Hunt = self.layout { "hunt" } else { "cluster" }
+    /// Runs the seeds, and reports on them. Returns the exit code.
+    fn search(
+        &self,
+        built: &Built,
+        output_files: &OutputFiles<'_>,
+        explainer: &mut Explainer<'_>,
+        out: &mut DeferredErrors<'_>,
+    ) -> Result<u8, Error> {
+        let execution = self.execution;
+        let seeds = self.seed_range(built);
+        let mut searchable = built.subject(self.tool().name());
+
+        // A printed run passes its outcome on to the search. Only `--twice` and `--ledger` run the seed again.
+        let printed_run = self.print_single_seed(built, explainer, out)?;
+        let has_outcome = printed_run.is_some() && !execution.twice && execution.ledger.is_none();
+        if has_outcome {
+            searchable.reuse(printed_run.as_ref().map(|run| run.outcome.clone()));
+        }
+
+        let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..searchable.about.clone() };
+        let printer = &SearchPrinter {
+            subject: Some(built.nodes.describe()),
+            title_end: execution.describe_shard_and_threads(),
+            warnings: plan::warnings(&built.scenario, self.changes, explainer.environment),
+            is_quiet: self.is_quiet && self.tool() == Tool::Hunt,
+            shows_run: printed_run.is_some(),
+            has_outcome,
+            ..SearchPrinter::new(about, &execution.reports, explainer.environment)
+        };
+        let (summary, search_result) = execution.search(searchable, seeds, printer, out, explainer.err)?;
+        let summaries = std::slice::from_ref(&summary);
+        let junit_result = execution.reports.write_junit(&about.tool, summaries);
+
+        // Only a hunt reports in full on the seeds before one that could not run.
+        let is_aborted = matches!(search_result, Err(Error::Aborted(_)));
+        if is_aborted && self.tool() != Tool::Hunt {
+            printer.print_summary(&summary, out)?;
+            return search_result.map(|()| code::NO_RESULT);
+        }
+
+        // A file that cannot be written prevents no other result, so its error comes last.
+        let finished = FinishedSearch { request: self, built, summary: &summary, printer, printed_run, is_aborted };
+        let mut deferred_results = vec![search_result, junit_result];
+        finished.report(output_files, &mut deferred_results, explainer, out)?;
+        deferred_results.push(out.finish());
+        files::all_written(deferred_results)?;
+        Ok(conclusion::exit_code(summaries))
+    }
+
+    /// Runs and prints the seed of `cluster`, if there is only one, and the format of the output can show a run.
+    fn print_single_seed(
+        &self,
+        built: &Built,
+        explainer: &mut Explainer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<Option<PrintedRun>, Error> {
+        let Layout::Cluster(output) = &self.layout else { return Ok(None) };
+        let runs_single_seed = self.has_single_seed() && self.execution.has_first_seed();
+        let can_show_run = self.is_text() || output.lists_events();
+        if !runs_single_seed || !can_show_run {
+            return Ok(None);
+        }
+
+        let seed = self.seed_range(built).start;
+        run_and_print_seed(built, seed, output, self.is_quiet, self.questions, explainer, out).map(Some)
+    }
+
+    fn tool(&self) -> Tool {
+        match self.layout {
+            Layout::Hunt => Tool::Hunt,
+            Layout::Cluster(_) => Tool::Cluster,
+        }
     }
 
     fn is_text(&self) -> bool {
         self.execution.reports.is_text()
     }
 
-    fn is_single(&self) -> bool {
+    fn is_brief(&self) -> bool {
+        self.execution.reports.is_brief()
+    }
+
+    fn has_single_seed(&self) -> bool {
         self.seeds.as_ref().is_none_or(|seeds| seeds.end - seeds.start == 1)
     }
 
-    fn range(&self, built: &Built) -> Range<u64> {
+    fn seed_range(&self, built: &Built) -> Range<u64> {
         self.seeds.clone().unwrap_or(built.usual_seed()..built.usual_seed().saturating_add(1))
     }
+}
 
-    /// Runs the seeds. A file that cannot be written prevents no other result, so its error comes last.
-    fn search(
+impl FinishedSearch<'_> {
+    /// Prints the results, and writes the files. The steps that may fail alone add to `deferred_results`.
+    fn report(
         &self,
-        built: &Built,
-        files: &OutputFiles<'_>,
+        output_files: &OutputFiles<'_>,
+        deferred_results: &mut Vec<Result<(), Error>>,
         explainer: &mut Explainer<'_>,
-        out: &mut DeferredErrors<'_>,
-    ) -> Result<u8, Error> {
-        let (execution, seeds, is_text) = (self.execution, self.range(built), self.is_text());
-        let is_hunt = matches!(self.layout, Layout::Hunt);
-        let mut subject = built.subject(self.tool());
-        let shown = self.show(built, explainer, out)?;
-        // Only these two options need another run of the seed.
-        let has_outcome = shown.is_some() && !execution.twice && execution.ledger.is_none();
-        if has_outcome {
-            subject.reuse(shown.as_ref().map(|shown| shown.outcome.clone()));
-        }
-        let about = &About { seeds: seeds.clone(), shard: execution.shard(), ..subject.about.clone() };
-        let printer = SearchPrinter {
-            shows_run: shown.is_some(),
-            has_outcome,
-            ..self.printer(about, built, explainer.environment)
-        };
-        let (summary, ended) = execution.search(subject, seeds, &printer, out, explainer.err)?;
-        let (summaries, is_aborted) = (std::slice::from_ref(&summary), matches!(ended, Err(Error::Aborted(_))));
-        let junit = execution.reports.write_junit(&about.tool, summaries);
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let Self { request, built, summary, printer, .. } = *self;
+        let is_text = request.is_text();
 
-        // Only a hunt reports on the seeds before one that could not run.
-        if is_aborted && !is_hunt {
-            printer.summary(&summary, "", out)?;
-            return ended.map(|()| code::NO_RESULT);
+        let walk = self.walk_to_shrink();
+        let mut accounts = if let Some(run) = &self.printed_run {
+            // The short text has the result at its very end.
+            if !request.is_brief() {
+                self.print_result_after_run(run, out)?;
+            }
+            run.accounts.clone()
+        } else if walk.is_some() && request.is_brief() {
+            // The short text prints the causes together with the walk.
+            Vec::new()
+        } else {
+            self.print_causes(explainer, out)?
+        };
+        if is_text
+            && summary.first().is_some()
+            && let Some(names) = inherited_variables(built)
+        {
+            writeln!(out, "note: the programs got {names} from your shell; other values can give other runs")?;
         }
 
-        let walk = if is_aborted { None } else { self.walk_to_shrink(built, &summary) };
-        let mut accounts = match &shown {
-            Some(shown) if execution.reports.is_brief() => shown.accounts.clone(),
-            Some(shown) => tell_result(&printer, &summary, shown, out).map(|()| shown.accounts.clone())?,
-            None if walk.is_some() && execution.reports.is_brief() => Vec::new(),
-            None => self.print_causes(&printer, built, &summary, is_aborted, explainer, out)?,
-        };
-        tell_variables(built, &summary, &mut output_if(is_text, out))?;
-
-        let mut example = examples::to_save(&summary).map(|seed| built.header(seed));
-        let shrunk = match self.shrink {
-            _ if is_aborted => Ok(()),
-            Some(destination) => destination.shrink(built, &summary, &mut accounts, is_text, explainer, out),
-            None if let Some(walk) = walk => print_walk(&printer, built, &summary, walk, explainer, out).map(|short| {
-                if let Some((header, seed_account)) = short {
-                    example = Some(header);
-                    accounts = Vec::from_iter(seed_account);
+        // The files show the first failing seed, or the only seed. A shrunk walk replaces that example.
+        let mut example: Option<Header> = examples::to_save(summary).map(|seed| built.header(seed));
+        if let Some(walk) = walk {
+            match self.shrink_and_print_walk(walk, explainer, out) {
+                Ok(Some(shrunk)) => {
+                    example = Some(shrunk.header);
+                    accounts = Vec::from_iter(shrunk.account);
                 }
-            }),
-            None => Ok(()),
-        };
-        let harm = self.harm.filter(|_| !is_aborted);
-        let harm =
-            harm.map_or(Ok(()), |file| harm::write(file, built, &summary, explainer, &mut output_if(is_text, out)));
-        printer.totals(&summary, execution.ledger.as_deref(), out)?;
-
-        let reported = if is_aborted { Ok(()) } else { self.report(built, &summary, &mut accounts, explainer, out) };
-        let saved = files.save(built, example.as_ref(), &accounts, &mut output_if(is_text, out));
-        let kept = self.keep_files(built, &summary, out);
-        let shared = share(built, examples::to_save(&summary), self.sharing, is_text, out);
-        conclude(&printer, &summary, shown.as_ref(), walk.map(|(seed, _)| seed), out)?;
-        project::warn_of_untested_guest(built.nodes.guests(), explainer.err)?;
-        files::all_written([ended, junit, shrunk, harm, reported, saved, kept, shared, out.finish()])?;
-        Ok(code_of(summaries))
-    }
-
-    fn printer<'p>(&'p self, about: &'p About, built: &Built, environment: &'p Environment) -> SearchPrinter<'p> {
-        SearchPrinter {
-            subject: Some(built.nodes.describe()),
-            title_end: self.execution.describe(),
-            warnings: plan::warnings(&built.scenario, self.changes, environment),
-            is_quiet: self.is_quiet && matches!(self.layout, Layout::Hunt),
-            ..SearchPrinter::new(about, &self.execution.reports, environment)
+                Ok(None) => {}
+                Err(error) => deferred_results.push(Err(error)),
+            }
         }
+
+        if !self.is_aborted {
+            if let Some(destination) = request.shrink {
+                deferred_results.push(destination.shrink(built, summary, &mut accounts, is_text, explainer, out));
+            }
+            if let Some(file) = request.harm_file {
+                deferred_results.push(harm::write(file, built, summary, explainer, &mut output_if(is_text, out)));
+            }
+        }
+        printer.print_speed_and_ledger(summary, request.execution.ledger.as_deref(), out)?;
+
+        if !self.is_aborted {
+            deferred_results.push(self.write_bug_report(&mut accounts, explainer, out));
+        }
+        deferred_results.push(output_files.save(built, example.as_ref(), &accounts, &mut output_if(is_text, out)));
+        deferred_results.push(self.keep_written_files(out));
+        deferred_results.push(self.print_link(out));
+
+        self.conclude(walk, out)?;
+        project::warn_of_untested_guest(built.nodes.guests(), explainer.err)?;
+        Ok(())
     }
 
-    /// Returns the seed and the property of a walk that is shrunk without being asked for.
-    fn walk_to_shrink<'s>(&self, built: &Built, summary: &'s Summary) -> Option<(u64, &'s str)> {
+    /// Returns the best example among the failing walks, if this is a search of walks.
+    fn failing_walk(&self) -> Option<FailingWalk<'_>> {
+        let (seed, property) = examples::of_walks(&self.built.scenario, self.summary)?;
+        Some(FailingWalk { seed, property })
+    }
+
+    /// Returns the walk that is shrunk without being asked for.
+    fn walk_to_shrink(&self) -> Option<FailingWalk<'_>> {
         // The short text has each cause once, and `--likelihood` needs its account in place of its steps.
-        let has_account = self.questions.likelihood && self.execution.reports.is_brief();
-        if has_account || self.shrink.is_some() || super::interrupts::received().is_some() {
+        let needs_account = self.request.questions.likelihood && self.request.is_brief();
+        if self.is_aborted || needs_account || self.request.shrink.is_some() || super::interrupts::received().is_some()
+        {
             return None;
         }
-        examples::of_walks(&built.scenario, summary)
+        self.failing_walk()
+    }
+
+    fn shrink_and_print_walk(
+        &self,
+        walk: FailingWalk<'_>,
+        explainer: &mut Explainer<'_>,
+        out: &mut dyn Write,
+    ) -> Result<Option<ShrunkExample>, Error> {
+        let shrunk_run = if self.request.is_brief() {
+            brief::search::explain_walk(self.printer, self.built, self.summary, walk, explainer, out)?
+        } else {
+            shrink::print_walk(self.built, walk, self.request.is_text(), explainer, out)?
+        };
+        Ok(shrunk_run.map(|run| run.into_example(self.built)))
     }
 
     /// Prints the causes, and returns their accounts. JSON and the verbose text also get the verdict here.
-    fn print_causes(
-        &self,
-        printer: &SearchPrinter<'_>,
-        built: &Built,
-        summary: &Summary,
-        is_aborted: bool,
-        explainer: &mut Explainer<'_>,
-        out: &mut dyn Write,
-    ) -> Result<Vec<SeedAccount>, Error> {
-        let has_walk = examples::of_walks(&built.scenario, summary).is_some();
-        let wants_accounts = !is_aborted && (self.questions.likelihood || !has_walk && !self.is_quiet);
-        match (printer.reports.is_brief(), wants_accounts) {
-            (true, true) => {
-                return brief::search::explain_causes(printer, built, summary, self.questions, explainer, out);
+    fn print_causes(&self, explainer: &mut Explainer<'_>, out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
+        let Self { request, built, summary, printer, .. } = *self;
+        let questions = request.questions;
+
+        let explains_by_default = self.failing_walk().is_none() && !request.is_quiet;
+        let wants_accounts = !self.is_aborted && (explains_by_default || questions.likelihood);
+        if !wants_accounts {
+            if request.is_brief() {
+                brief::search::print_causes(printer, &summary.by_cause(), out)?;
+            } else {
+                printer.print_summary(summary, out)?;
             }
-            (true, false) => brief::search::print_causes(printer, &summary.by_cause(), out)?,
-            (false, true) => return self.print_with_accounts(printer, built, summary, explainer, out),
-            (false, false) => printer.summary(summary, "", out)?,
+            return Ok(Vec::new());
         }
-        Ok(Vec::new())
-    }
 
-    /// Prints the whole result, and returns its accounts. Text has the verdict before the runs that the accounts need.
-    fn print_with_accounts(
-        &self,
-        printer: &SearchPrinter<'_>,
-        built: &Built,
-        summary: &Summary,
-        explainer: &mut Explainer<'_>,
-        out: &mut dyn Write,
-    ) -> Result<Vec<SeedAccount>, Error> {
-        if !self.is_text() {
-            let accounts = explainer.explain_search(built, summary, self.questions, &mut io::sink())?;
+        if request.is_brief() {
+            brief::search::explain_causes(printer, built, summary, questions, explainer, out)
+        } else if request.is_text() {
+            // The accounts need further runs, and the verdict must not wait for them.
+            printer.print_verdict(summary, "", out)?;
+            let accounts = explainer.explain_search(built, summary, questions, out)?;
+            printer.print_statistics(summary, out)?;
+            Ok(accounts)
+        } else {
+            let accounts = explainer.explain_search(built, summary, questions, &mut io::sink())?;
             writeln!(out, "{}", json::search(summary, &accounts))?;
-            return Ok(accounts);
+            Ok(accounts)
         }
-
-        printer.verdict(summary, "", out)?;
-        let accounts = explainer.explain_search(built, summary, self.questions, out)?;
-        printer.statistics(summary, out)?;
-        Ok(accounts)
     }
 
-    /// Writes the bug report. It first adds the accounts that the report and the page need, but that the terminal output did not.
-    fn report(
+    /// Prints the result, without the parts that the user has seen in the printed run.
+    fn print_result_after_run(&self, run: &PrintedRun, out: &mut dyn Write) -> io::Result<()> {
+        let Self { summary, printer, .. } = *self;
+        let seed = run.outcome.seed;
+
+        // A ledger can add seeds that failed before, or skip this one.
+        let is_whole_search = summary.seeds == 1 && summary.first().is_none_or(|failed_seed| failed_seed == seed);
+        if is_whole_search && self.request.is_text() {
+            let status = status_line(&printer.about.name, summary.conclusion(), run.ended_at);
+            printer.print_end_of_single_run(summary, seed, &status, out)
+        } else {
+            printer.print_summary(summary, out)
+        }
+    }
+
+    /// Writes the bug report. It first adds the accounts that the report and `--html` need, but the terminal did not.
+    fn write_bug_report(
         &self,
-        built: &Built,
-        summary: &Summary,
         accounts: &mut Vec<SeedAccount>,
         explainer: &mut Explainer<'_>,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
-        if accounts.is_empty() && self.bug_report.is_wanted() {
-            *accounts = explainer.explain_search(built, summary, self.questions, &mut io::sink())?;
+        let Self { request, built, summary, .. } = *self;
+        if accounts.is_empty() && request.bug_report.is_wanted() {
+            *accounts = explainer.explain_search(built, summary, request.questions, &mut io::sink())?;
         }
-        let causes = accounts.len();
-        // The page has the first failing seed, which need not be the shortest run of its cause. A walk's page has the shrunk run.
-        if let Some((seed, failures)) = summary.failures.first_key_value()
-            && self.paths.html.is_some()
-            && (causes == 0 || examples::of_walks(&built.scenario, summary).is_none())
+        let cause_count = accounts.len();
+
+        // The page has the first failing seed, which need not be the shortest run of its cause. So that seed can need
+        // one more account, which the report leaves out. A walk's page has the shrunk run.
+        if let Some((&seed, failures)) = summary.failures.first_key_value()
+            && request.paths.html.is_some()
+            && (cause_count == 0 || self.failing_walk().is_none())
             && let Some(breach) = first_breach(failures)
-            && accounts.iter().all(|one| (one.seed, one.event) != (*seed, breach.event))
+            && !accounts.iter().any(|account| account.seed == seed && account.event == breach.event)
         {
-            accounts.extend(explainer.explain_one(built.header(*seed), breach, failures)?);
+            accounts.extend(explainer.explain_violation(built.header(seed), breach, failures)?);
         }
-        *accounts = self.bug_report.complete(accounts, built, &|seed| summary.about.command(seed));
-        self.bug_report.write(accounts[..causes].iter().map(|one| &one.account), &mut output_if(self.is_text(), out))
+
+        *accounts = request.bug_report.with_commands_and_code(accounts, built, &|seed| summary.about.command(seed));
+        let cause_accounts = accounts[..cause_count].iter().map(|seed_account| &seed_account.account);
+        request.bug_report.write(cause_accounts, &mut output_if(request.is_text(), out))
     }
 
-    /// Shows the run of a single seed, if the output has a place for it.
-    fn show(
-        &self,
-        built: &Built,
-        explainer: &mut Explainer<'_>,
-        out: &mut dyn Write,
-    ) -> Result<Option<PrintedRun>, Error> {
-        match &self.layout {
-            Layout::Cluster(show)
-                if self.is_single() && self.execution.has_first_seed() && (self.is_text() || show.lists_events()) =>
-            {
-                run_and_print_seed(built, self.range(built).start, show, self.is_quiet, self.questions, explainer, out)
-                    .map(Some)
+    /// For `--keep`: saves the files of all simulated machines, as they were at the first failure.
+    fn keep_written_files(&self, out: &mut dyn Write) -> Result<(), Error> {
+        let Self { request, built, summary, .. } = *self;
+        let files_at_failure = |seed| {
+            // Without the event of a failure, the seed runs to its end.
+            let failure_event = summary.failures.get(&seed).and_then(|failures| failures.first()?.event);
+            Ok(built.nodes.files(&built.header(seed), failure_event.unwrap_or(u64::MAX))?)
+        };
+        kept::save(request.keep_folder, summary.first(), &files_at_failure, request.is_text(), out)
+    }
+
+    /// For `--share`: prints the link to the first failing run, or to the only one.
+    fn print_link(&self, out: &mut dyn Write) -> Result<(), Error> {
+        let Self { request, built, summary, .. } = *self;
+        if !request.sharing.share {
+            return Ok(());
+        }
+        let Some(seed) = examples::to_save(summary) else {
+            writeln!(output_if(request.is_text(), out), "no seed failed, so there is no link")?;
+            return Ok(());
+        };
+
+        let link = link_of_programs(&built.nodes, &built.header(seed))?;
+        let link = SiteAddress::of_link(request.sharing.site.as_ref(), link, None);
+        if request.is_text() {
+            writeln!(out, "{FAINT}link        {FAINT:#}{link}")?;
+        } else {
+            json::Line::Shared { seed, link }.print(out)?;
+        }
+        Ok(())
+    }
+
+    /// Ends the short text with the verdict and the next commands.
+    ///
+    /// In any format, it remembers a failure for a bare `show`, `shrink` or `replay`: preferably the printed walk.
+    fn conclude(&self, walk: Option<FailingWalk<'_>>, out: &mut dyn Write) -> io::Result<()> {
+        let is_brief = self.request.is_brief();
+        if is_brief {
+            match &self.printed_run {
+                Some(run) => self.print_result_after_run(run, out)?,
+                None => brief::search::print_ending(self.printer, self.summary, "", out)?,
             }
-            _ => Ok(None),
         }
-    }
 
-    /// Saves the files of all machines at the first failure.
-    fn keep_files(&self, built: &Built, summary: &Summary, out: &mut dyn Write) -> Result<(), Error> {
-        let last = |seed| summary.failures.get(&seed).and_then(|failures| failures.first()?.event).unwrap_or(u64::MAX);
-        let written = |seed| Ok(built.nodes.files(&built.header(seed), last(seed))?);
-        kept::save(self.keep, summary.first(), &written, self.is_text(), out)
-    }
-}
-
-/// Shrinks the example of a search of walks, and prints its steps. Returns the result, with its account.
-fn print_walk(
-    printer: &SearchPrinter<'_>,
-    built: &Built,
-    summary: &Summary,
-    walk: (u64, &str),
-    explainer: &mut Explainer<'_>,
-    out: &mut dyn Write,
-) -> Result<Option<(Header, Option<SeedAccount>)>, Error> {
-    if !printer.reports.is_brief() {
-        return shrink::print_walk(built, walk, printer.reports.is_text(), explainer, out);
-    }
-    let reduced = brief::search::explain_walk(printer, built, summary, walk, explainer, out)?;
-    Ok(reduced.map(|reduced| reduced.into_example(built)))
-}
-
-/// Remembers the failure of a search, or the seed of its printed `walk`. The short text ends with the verdict and the next commands.
-fn conclude(
-    printer: &SearchPrinter<'_>,
-    summary: &Summary,
-    shown: Option<&PrintedRun>,
-    walk: Option<u64>,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let is_brief = printer.reports.is_brief();
-    match shown {
-        _ if !is_brief => {}
-        Some(shown) => tell_result(printer, summary, shown, out)?,
-        None => brief::search::print_ending(printer, summary, "", out)?,
-    }
-    if let Some(failure) = LastFailure::of_search(summary, walk) {
-        failure.remember(printer.environment, &mut output_if(is_brief, out))?;
-    }
-    out.flush()
-}
-
-/// Prints the result, without the parts that the user has seen with a shown run.
-fn tell_result(
-    printer: &SearchPrinter<'_>,
-    summary: &Summary,
-    shown: &PrintedRun,
-    out: &mut dyn Write,
-) -> io::Result<()> {
-    let PrintedRun { outcome, time, .. } = shown;
-    // A ledger can add seeds that failed before, or skip this one.
-    let is_all = summary.seeds == 1 && summary.first().is_none_or(|seed| seed == outcome.seed);
-    if is_all && printer.reports.is_text() {
-        printer.single(summary, outcome.seed, &status_line(&printer.about.name, summary.conclusion(), *time), out)
-    } else {
-        printer.summary(summary, "", out)
+        if let Some(failure) = LastFailure::of_search(self.summary, walk.map(|walk| walk.seed)) {
+            failure.remember(self.printer.environment, &mut output_if(is_brief, out))?;
+        }
+        out.flush()
     }
 }
 
 /// Returns the names of the variables that the programs of a cluster have from the user's shell, if there are any.
-fn variables(built: &Built) -> Option<String> {
+fn inherited_variables(built: &Built) -> Option<String> {
     let Nodes::Programs(servers) = &built.nodes else { return None };
-    Some(Vec::from_iter(servers.inherited.iter().map(String::as_str)).join(", ")).filter(|names| !names.is_empty())
+    let names = Vec::from_iter(servers.inherited.iter().map(String::as_str)).join(", ");
+    if names.is_empty() { None } else { Some(names) }
 }
 
-/// Names these variables after a failure.
-fn tell_variables(built: &Built, summary: &Summary, out: &mut dyn Write) -> io::Result<()> {
-    let Some(names) = variables(built).filter(|_| summary.first().is_some()) else { return Ok(()) };
-    writeln!(out, "note: the programs got {names} from your shell; other values can give other runs")
-}
-
-/// Writes a cluster into a pack.
+/// Writes a built cluster into a pack, and warns of the user's data in it. Returns the exit code.
 fn write_pack(file: &Path, built: &Built, out: &mut dyn Write) -> Result<u8, Error> {
-    let (size, name) = (pack::write_cluster(file, built)?, quoted(&file.to_string_lossy()));
-    writeln!(out, "packed {}, {} KiB: raftbox hunt {name}", built.name, format_thousands(size >> 10))?;
+    let kibibytes = format_thousands(pack::write_cluster(file, built)? / 1024);
+    writeln!(out, "packed {}, {kibibytes} KiB: raftbox hunt {}", built.name, quoted(&file.to_string_lossy()))?;
+
     if built.scenario.has_programs() {
-        let variables = variables(built).map(|names| format!(", and your values of {names}")).unwrap_or_default();
-        writeln!(out, "note: it contains all files that the programs see{variables}")?;
+        let variables = inherited_variables(built).map(|names| format!(", and your values of {names}"));
+        writeln!(out, "note: it contains all files that the programs see{}", variables.unwrap_or_default())?;
     }
     Ok(code::SUCCESS)
-}
-
-/// Prints the link to the run of a seed, if the user wants that.
-fn share(built: &Built, seed: Option<u64>, sharing: &Sharing, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
-    if !sharing.share {
-        return Ok(());
-    }
-    let Some(seed) = seed else { return Ok(writeln!(output_if(is_text, out), "no seed failed, so there is no link")?) };
-    let link = SiteAddress::of_link(sharing.site.as_ref(), link_of_programs(&built.nodes, &built.header(seed))?, None);
-    match is_text {
-        true => Ok(writeln!(out, "{FAINT}link        {FAINT:#}{link}")?),
-        false => Ok(json::Line::Shared { seed, link }.print(out)?),
-    }
 }

@@ -1,9 +1,15 @@
-//! The options of a search, and its progress: the bar, the progress lines for CI logs, and the reasons to stop early.
+//! Connects a command to the library's [`Search`], which runs many seeds on many threads.
+//!
+//! [`Execution`] has the flags that all searching commands share, and starts the search. [`Progress`] observes it: it
+//! prints failures, shows a bar or lines for CI logs, and decides when to stop early.
+//!
+//! A *shard* is one machine's part of the seeds: shard 2/4 of `0..10` has the seeds 1, 5 and 9. A *ledger* is a file
+//! with the result of each seed. A later search continues from it, and `merge` joins those of several shards.
 
 use super::deferred::DeferredErrors;
-use super::findings::{SearchPrinter, format_seed_count};
-use super::paint::format_thousands;
-use super::{Environment, Error, Format, VERBOSE, files, interrupts, junit, parse_quantity};
+use super::findings::SearchPrinter;
+use super::paint::{format_seed_count, format_thousands};
+use super::{Error, Format, VERBOSE, files, interrupts, junit, parse_quantity};
 use crate::environment::ENDS_SEEDS;
 use crate::progress::LineSchedule;
 use crate::{Search, Summary, pack};
@@ -29,7 +35,7 @@ pub(super) struct Execution {
     #[arg(long, value_name = "DURATION", value_parser = parse_quantity::<Span>, help_heading = "Execution")]
     budget: Option<Span>,
     /// Run every N-th seed, starting with the I-th [default: from Slurm, Kubernetes or AWS Batch; otherwise all seeds]
-    #[arg(long, value_name = "I/N", value_parser = shard, help_heading = "Execution")]
+    #[arg(long, value_name = "I/N", value_parser = parse_shard, help_heading = "Execution")]
     shard: Option<(u64, u64)>,
     /// Start no more seeds after a failure; those that already run are finished
     #[arg(long, help_heading = "Execution")]
@@ -52,7 +58,7 @@ pub(super) struct Execution {
 #[derive(clap::Args, Clone, Debug)]
 pub(super) struct Jobs {
     /// Number of threads, 1 to 1024 [default: the number of cores]
-    #[arg(long, value_name = "N", value_parser = jobs, help_heading = "Execution")]
+    #[arg(long, value_name = "N", value_parser = parse_jobs, help_heading = "Execution")]
     jobs: Option<usize>,
 }
 
@@ -87,161 +93,222 @@ impl ReportOptions {
 
     /// Checks before the first seed whether the report can be written.
     pub(super) fn check_junit(&self) -> Result<(), Error> {
-        self.junit.as_ref().map_or(Ok(()), |file| files::check_new("--junit", file, "<?xml", "JUnit report"))
+        if let Some(file) = &self.junit {
+            files::check_new("--junit", file, "<?xml", "JUnit report")?;
+        }
+        Ok(())
     }
 
-    /// Writes the JUnit report of some searches.
-    pub(super) fn write_junit(&self, tool: &str, summaries: &[Summary]) -> Result<(), Error> {
-        let write = |file: &PathBuf| files::write_new("--junit", file, junit::report(tool, summaries).as_bytes());
-        self.junit.as_ref().map(write).transpose().map(drop)
+    /// Writes the JUnit report of some searches, if the user wants one.
+    pub(super) fn write_junit(&self, tool_name: &str, summaries: &[Summary]) -> Result<(), Error> {
+        if let Some(file) = &self.junit {
+            files::write_new("--junit", file, junit::report(tool_name, summaries).as_bytes())?;
+        }
+        Ok(())
     }
 }
 
 impl Execution {
-    /// Finds the shard of this process, and checks before the build whether the files can be written.
+    /// Returns the options with the shard of this process, and checks before the build that the files can be written.
     pub(super) fn prepare(&self, seeds: &Range<u64>, err: &mut dyn Write) -> Result<Self, Error> {
         let shard = self.shard.unwrap_or_else(|| shard::of_this_process(seeds, err));
-        let mut own = Self { shard: Some(shard), ..self.clone() };
-        for file in [&mut own.ledger, &mut own.reports.junit].into_iter().flatten() {
+        let mut prepared = Self { shard: Some(shard), ..self.clone() };
+
+        // `{shard}` in a path gives each machine its own file.
+        for file in [&mut prepared.ledger, &mut prepared.reports.junit].into_iter().flatten() {
             *file = shard::fill(file, shard);
         }
-        own.reports.check_junit()?;
-        own.pack.as_deref().map_or(Ok(()), pack::check)?;
-        Ok(own)
+
+        prepared.reports.check_junit()?;
+        if let Some(file) = &prepared.pack {
+            pack::check(file)?;
+        }
+        Ok(prepared)
     }
 
-    /// Returns the number of its shard, from 1, and the number of shards.
+    /// Returns the number of this shard, from 1, and the number of shards.
     pub(super) fn shard(&self) -> (u64, u64) {
         self.shard.unwrap_or((1, 1))
     }
 
-    /// Returns the number of threads.
     pub(super) fn threads(&self) -> usize {
         self.jobs.threads()
     }
 
-    /// Whether this process must run the first seed: no ledger can skip it, and it belongs to this shard.
-    pub(super) fn is_plain(&self) -> bool {
-        self.ledger.is_none() && self.has_first_seed()
+    /// Whether this process runs the first seed exactly once: it belongs to this shard, and no ledger can skip it.
+    pub(super) fn runs_first_seed_once(&self) -> bool {
+        !self.twice && self.ledger.is_none() && self.has_first_seed()
     }
 
-    /// Whether this shard runs the first seed of its range.
+    /// Whether the first seed of the range belongs to this shard.
     pub(super) fn has_first_seed(&self) -> bool {
-        self.shard.is_none_or(|(index, _)| index == 1)
+        self.shard.is_none_or(|(shard, _)| shard == 1)
     }
 
     /// Returns the summary of a search that has no program to run, and adds it to the ledger.
-    pub(super) fn without_program(&self, about: About) -> Result<Summary, Error> {
+    pub(super) fn record_without_program(&self, about: About) -> Result<Summary, Error> {
         without_program(About { shard: self.shard(), ..about }, self.ledger.clone())
     }
 
-    /// Returns the shard and the threads, as the end of a title.
-    pub(super) fn describe(&self) -> String {
-        let ((shard, shards), jobs) = (self.shard(), self.threads());
-        let shard = if shards > 1 { format!(", shard {shard} of {shards}") } else { String::new() };
-        format!("{shard}, on {jobs} thread{}", if jobs == 1 { "" } else { "s" })
+    /// Returns the end of a title, such as `, shard 2 of 4, on 8 threads`.
+    pub(super) fn describe_shard_and_threads(&self) -> String {
+        let (shard, shard_count) = self.shard();
+        let shard = if shard_count > 1 { format!(", shard {shard} of {shard_count}") } else { String::new() };
+        match self.threads() {
+            1 => format!("{shard}, on 1 thread"),
+            threads => format!("{shard}, on {threads} threads"),
+        }
     }
 
-    /// Runs the seeds, and prints each failure. An error during the search, such as a failed write, is returned beside the summary.
+    /// Runs the seeds, and prints each failure.
+    ///
+    /// An error during the search, such as a failed write, is returned beside the summary of the seeds that ran.
     pub(super) fn search(
         &self,
-        subject: Searchable<'_>,
+        searchable: Searchable<'_>,
         seeds: Range<u64>,
         printer: &SearchPrinter<'_>,
         out: &mut DeferredErrors<'_>,
         err: &mut dyn Write,
     ) -> Result<(Summary, Result<(), Error>), Error> {
-        let (index, count) = self.shard();
-        let mut search = Search::new(Ok(subject), seeds).shard(index, count).jobs(self.threads());
-        search = if self.twice { search.twice() } else { search };
-        search = if self.fail_fast { search.fail_fast() } else { search };
-        search = self.budget.iter().fold(search, |search, budget| search.budget(Duration::from_micros(budget.0)));
-        search = self.ledger.iter().fold(search, Search::ledger);
-        let (bar, keeps_results) = (ProgressBar::hidden(), self.ledger.is_some() || self.reports.junit.is_some());
-        let mut progress = Progress { printer, bar, keeps_results, lines: PROGRESS_LINES, is_waiting: false, out, err };
-        let found = search.follow(&mut progress);
+        let (shard, shard_count) = self.shard();
+        let mut search = Search::new(Ok(searchable), seeds).shard(shard, shard_count).jobs(self.threads());
+        if self.twice {
+            search = search.twice();
+        }
+        if self.fail_fast {
+            search = search.fail_fast();
+        }
+        if let Some(Span(micros)) = self.budget {
+            search = search.budget(Duration::from_micros(micros));
+        }
+        if let Some(file) = &self.ledger {
+            search = search.ledger(file);
+        }
+
+        let mut progress = Progress {
+            printer,
+            bar: ProgressBar::hidden(),
+            has_result_file: self.ledger.is_some() || self.reports.junit.is_some(),
+            line_schedule: PROGRESS_LINES,
+            has_handled_wait: false,
+            out,
+            err,
+        };
+        let result = search.follow(&mut progress);
         progress.bar.finish_and_clear();
-        found.map(|(summary, errors)| (summary, files::all_written(errors.into_iter().map(Err))))
+
+        let (summary, errors) = result?;
+        Ok((summary, files::all_written(errors.into_iter().map(Err))))
     }
 }
 
-fn jobs(text: &str) -> Result<usize, String> {
-    let jobs = text.parse().ok().filter(|jobs| (1..=1024).contains(jobs));
-    jobs.ok_or_else(|| "expected a whole number from 1 to 1024".into())
+fn parse_jobs(text: &str) -> Result<usize, String> {
+    match text.parse() {
+        Ok(jobs @ 1..=1024) => Ok(jobs),
+        _ => Err("expected a whole number from 1 to 1024".into()),
+    }
 }
 
-fn shard(text: &str) -> Result<(u64, u64), String> {
-    let parts = text.split_once('/').and_then(|(one, of)| Some((one.parse().ok()?, of.parse().ok()?)));
-    parts.filter(|(one, of)| (1..=*of).contains(one)).ok_or_else(|| "expected I/N, for example 2/4".into())
+fn parse_shard(text: &str) -> Result<(u64, u64), String> {
+    if let Some((shard, shard_count)) = text.split_once('/')
+        && let Ok(shard) = shard.parse()
+        && let Ok(shard_count) = shard_count.parse()
+        && (1..=shard_count).contains(&shard)
+    {
+        return Ok((shard, shard_count));
+    }
+    Err("expected I/N, for example 2/4".into())
 }
 
-/// Some CI systems end a job that is silent for ten minutes.
+/// The first line comes after 30 s, and the pauses grow to 300 s. Some CI systems end a job after ten silent minutes.
 const PROGRESS_LINES: LineSchedule = LineSchedule::in_seconds(30, 300);
 
 /// Follows a search while it runs.
+///
+/// It ignores failed writes: `DeferredErrors` stores the first one, and reports it at the end.
 struct Progress<'a, 'b> {
     printer: &'a SearchPrinter<'a>,
     bar: ProgressBar,
-    /// Whether a file gets the results.
-    keeps_results: bool,
-    lines: LineSchedule,
-    /// Whether the user knows that the command waits for the running seeds.
-    is_waiting: bool,
+    /// Whether a file gets the results. The search is then useful even if nobody reads its output.
+    has_result_file: bool,
+    line_schedule: LineSchedule,
+    /// Whether `handle_wait` has run.
+    has_handled_wait: bool,
     out: &'a mut DeferredErrors<'b>,
     err: &'a mut dyn Write,
 }
 
-// Failed writes are ignored here: `DeferredErrors` stores the first one, and reports it at the end.
 impl Observer for Progress<'_, '_> {
-    fn begin(&mut self, before: &Before, wanted: u64) {
+    fn begin(&mut self, earlier_results: &Before, seed_count: u64) {
         // From here on, an interrupt prints the results.
-        interrupts::received();
-        drop(self.printer.title(before, self.out));
+        interrupts::start_handling();
+
+        drop(self.printer.print_title(earlier_results, self.out));
         if self.printer.environment.progress {
             let style = ProgressStyle::with_template("{bar:20} {pos} of {len} seeds, {msg}, {eta} left");
-            self.bar = ProgressBar::new(wanted).with_style(style.expect("the template is valid"));
+            self.bar = ProgressBar::new(seed_count).with_style(style.expect("the template is valid"));
         }
     }
 
     fn fail(&mut self, seed: u64, failures: &[Failure], _is_new: bool) {
-        drop(self.bar.suspend(|| self.printer.seed(seed, failures, self.out)));
+        drop(self.bar.suspend(|| self.printer.print_failed_seed(seed, failures, self.out)));
     }
 
     fn poll(&mut self, summary: &Summary, has_waited: bool) -> Option<Stop> {
-        let Summary { seeds, wanted, failed, wall, .. } = summary;
-        self.bar.set_position(*seeds);
-        let compiling = if raftbox_programs::is_optimizing() { ", compiling faster code" } else { "" };
-        // The short text has the causes only at the end. With this seed, a user need not wait for that.
-        let first = summary.first().map(|seed| format!(" (first: seed {seed})")).unwrap_or_default();
-        self.bar.set_message(format!("{} failed{first}{compiling}", failed.len()));
-        if self.lines.take_due(*wall) {
-            let SearchPrinter { reports, is_quiet, environment: Environment { progress, .. }, .. } = self.printer;
-            if reports.is_text() && !is_quiet && !progress && *wanted > 1 {
-                let (ran, wanted, failed) = (format_thousands(*seeds), format_seed_count(*wanted), failed.len());
-                drop(writeln!(
-                    self.err,
-                    "after {} s: {ran} of {wanted} ran, {failed} failed{first}{compiling}",
-                    wall.as_secs()
-                ));
-            }
-        }
-        // An interrupt during the trials of a failure must not discard that failure.
+        self.show_progress(summary);
+
+        // The only seed has run before the search. An interrupt while its failure was explained must not discard it.
         if self.printer.has_outcome {
             return None;
         }
-        if interrupts::received().is_none() {
-            return (self.out.has_failed() && !self.keeps_results).then_some(Stop::Unread);
-        }
-        // After an interrupt the command waits for the running seeds. A single seed ends at once.
-        if has_waited && summary.stopped.is_some() && !std::mem::replace(&mut self.is_waiting, true) {
-            if *wanted == 1 {
-                ENDS_SEEDS.store(true, Ordering::Relaxed);
-            } else if !ENDS_SEEDS.load(Ordering::Relaxed) {
-                let text = "interrupted; waiting for the running seeds (press Ctrl-C again to end them)";
-                self.bar.suspend(|| drop(writeln!(self.err, "{text}")));
+
+        if interrupts::received().is_some() {
+            if has_waited && summary.stopped.is_some() && !self.has_handled_wait {
+                self.handle_wait(summary);
             }
+            Some(Stop::Interrupted)
+        } else if self.out.has_failed() && !self.has_result_file {
+            Some(Stop::Unread)
+        } else {
+            None
         }
-        Some(Stop::Interrupted)
+    }
+}
+
+impl Progress<'_, '_> {
+    /// Updates the bar. Without a bar, it prints a line from time to time.
+    fn show_progress(&mut self, summary: &Summary) {
+        self.bar.set_position(summary.seeds);
+
+        // The short text has the causes only at the end. With the first failing seed, a user need not wait for that.
+        let mut status = format!("{} failed", summary.failed.len());
+        if let Some(seed) = summary.first() {
+            status += &format!(" (first: seed {seed})");
+        }
+        if raftbox_programs::is_optimizing() {
+            status += ", compiling faster code";
+        }
+        self.bar.set_message(status.clone());
+
+        let has_bar = self.printer.environment.progress;
+        let wants_lines = self.printer.reports.is_text() && !self.printer.is_quiet && !has_bar && summary.wanted > 1;
+        if self.line_schedule.take_due(summary.wall) && wants_lines {
+            let ran = format_thousands(summary.seeds);
+            let wanted = format_seed_count(summary.wanted);
+            drop(writeln!(self.err, "after {} s: {ran} of {wanted} ran, {status}", summary.wall.as_secs()));
+        }
+    }
+
+    /// After an interrupt, the search waits for the running seeds. This says so, or ends a single seed at once.
+    fn handle_wait(&mut self, summary: &Summary) {
+        self.has_handled_wait = true;
+        if summary.wanted == 1 {
+            ENDS_SEEDS.store(true, Ordering::Relaxed);
+        } else if !ENDS_SEEDS.load(Ordering::Relaxed) {
+            let text = "interrupted; waiting for the running seeds (press Ctrl-C again to end them)";
+            self.bar.suspend(|| drop(writeln!(self.err, "{text}")));
+        }
     }
 }
 
@@ -251,8 +318,8 @@ mod tests {
 
     #[test]
     fn shards_are_read() {
-        assert_eq!(shard("2/4"), Ok((2, 4)));
-        assert!(["0/4", "5/4", "2", "/"].into_iter().all(|text| shard(text).is_err()));
+        assert_eq!(parse_shard("2/4"), Ok((2, 4)));
+        assert!(["0/4", "5/4", "2", "/"].into_iter().all(|text| parse_shard(text).is_err()));
     }
 
     #[test]

@@ -4,8 +4,8 @@ use super::screen::{Detail, Screen};
 use crate::cli::Environment;
 use crate::cli::account::{self, SeedAccount};
 use crate::cli::bug_report::BugReport;
-use crate::cli::findings::{SearchPrinter, format_seed_count};
-use crate::cli::paint::{BAD, BOLD, DOUBT, FAINT};
+use crate::cli::findings::SearchPrinter;
+use crate::cli::paint::{BAD, BOLD, DOUBT, FAINT, format_seed_count};
 use crate::cluster::Built;
 use anstyle::Style;
 use raftbox_explain::failure::{BriefRow, Line, RowKind};
@@ -70,7 +70,7 @@ pub(super) fn heading(cause: &Cause, message: &str, environment: &Environment) -
 
 /// Returns a copy of an account that has the user's code. The original must stay without it, for `--no-source`.
 pub(super) fn with_code(seed_account: &SeedAccount, built: &Built) -> SeedAccount {
-    BugReport::default().complete(std::slice::from_ref(seed_account), built, &|_| None).remove(0)
+    BugReport::default().with_commands_and_code(std::slice::from_ref(seed_account), built, &|_| None).remove(0)
 }
 
 /// Returns an account in this height, if leaving out its details suffices.

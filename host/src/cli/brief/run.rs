@@ -35,7 +35,7 @@ pub(in crate::cli) fn explain(
 
     let mut accounts = Vec::new();
     for case in &cases {
-        let Some(seed_account) = explainer.account(case)? else { break };
+        let Some(seed_account) = explainer.build_account(case)? else { break };
         accounts.push(seed_account);
     }
     let with_code = Vec::from_iter(accounts.iter().map(|seed_account| causes::with_code(seed_account, built)));

@@ -5,9 +5,9 @@ use super::screen::{Detail, Screen};
 use super::{FAILURE_LINES, add_limits, walk};
 use crate::Summary;
 use crate::cli::account::{Explainer, Questions, SeedAccount, cases_of_search};
-use crate::cli::findings::{SearchPrinter, is_relevant, missing_notes};
+use crate::cli::findings::{SearchPrinter, hint_if_no_notes, is_relevant_gap};
 use crate::cli::paint::{DOUBT, FAINT, GOOD, format_thousands};
-use crate::cli::shrink::ShrunkRun;
+use crate::cli::shrink::{FailingWalk, ShrunkRun};
 use crate::cli::{Error, interrupts};
 use crate::cluster::Built;
 use raftbox_tools::hunt::causes::Cause;
@@ -63,7 +63,7 @@ pub(in crate::cli) fn explain_causes(
 
         let Some(case) = cases.iter().find(|case| case.has_cause(cause)) else { continue };
         if interrupts::received().is_none()
-            && let Some(seed_account) = explainer.account(case)?
+            && let Some(seed_account) = explainer.build_account(case)?
         {
             let height = room_for_cause(printer, summary).saturating_sub(heading.height() + TRIAL_LINES);
             causes::account(&causes::with_code(&seed_account, built), height, environment).print(out)?;
@@ -90,11 +90,12 @@ pub(in crate::cli) fn explain_walk(
     printer: &SearchPrinter<'_>,
     built: &Built,
     summary: &Summary,
-    (seed, property): (u64, &str),
+    failing_walk: FailingWalk<'_>,
     explainer: &mut Explainer<'_>,
     out: &mut dyn Write,
 ) -> Result<Option<ShrunkRun>, Error> {
-    let Some(reduced) = ShrunkRun::of_walk(built, (seed, property), explainer)? else {
+    let FailingWalk { seed, property } = failing_walk;
+    let Some(shrunk_run) = ShrunkRun::of_walk(built, failing_walk, explainer)? else {
         if let Some((first, others)) = summary.by_cause().split_first() {
             print_causes(printer, &[first], out)?;
             causes::short_list(others, printer).print(out)?;
@@ -109,10 +110,10 @@ pub(in crate::cli) fn explain_walk(
         let heading = causes::heading_in_search(&Cause { seed, ..cause.clone() }, property, printer);
         heading.print(out)?;
         let height = room_for_cause(printer, summary).saturating_sub(heading.height());
-        walk::print(&reduced, built, height, printer.environment, out)?;
+        walk::print(&shrunk_run, built, height, printer.environment, out)?;
     }
     causes::short_list(&others, printer).print(out)?;
-    Ok(Some(reduced))
+    Ok(Some(shrunk_run))
 }
 
 /// Prints the limits and the verdict. `remark` is part of the verdict.
@@ -146,8 +147,8 @@ fn ending(printer: &SearchPrinter<'_>, summary: &Summary, remark: &str) -> Scree
         let count = screen.marked('✓', GOOD, &format!("{} seeds failed before, and pass now", summary.mended.len()));
         screen.add_either(list, Detail::Statistics, count);
     }
-    add_limits(&mut screen, &scope, summary.failures.is_empty(), &|gap| is_relevant(gap, summary));
-    for note in missing_notes(summary).into_iter().chain(single_seed_note(summary)) {
+    add_limits(&mut screen, &scope, summary.failures.is_empty(), &|gap| is_relevant_gap(gap, summary));
+    for note in hint_if_no_notes(summary).into_iter().chain(single_seed_note(summary)) {
         screen.add(screen.marked('·', DOUBT, &note));
     }
 

@@ -14,13 +14,13 @@ use std::io::{self, Write};
 
 /// Prints it in this height, if leaving out the states after its first steps suffices.
 pub(super) fn print(
-    reduced: &ShrunkRun,
+    shrunk_run: &ShrunkRun,
     built: &Built,
     height: usize,
     environment: &Environment,
     out: &mut dyn Write,
 ) -> io::Result<()> {
-    let ShrunkRun { shrunk, seed, rows, seed_account, .. } = reduced;
+    let ShrunkRun { shrunk, seed, rows, seed_account, .. } = shrunk_run;
     let seed_account = &seed_account.as_ref().map(|seed_account| causes::with_code(seed_account, built));
     if let (true, Some(seed_account)) = (rows.is_empty(), seed_account) {
         let message = Screen::new(environment.width).marked(' ', BAD, &format!("in the shrunk run: {}", shrunk.what));
