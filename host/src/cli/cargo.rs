@@ -1,8 +1,10 @@
 //! `cargo test`: builds the tests of Rust packages with the user's cargo, and runs them.
 
 use super::deferred::DeferredErrors;
-use super::programs::{Options, Session};
+use super::programs::Options;
 use super::schedules::Shrink;
+use super::session::Session;
+use super::tool::Tool;
 use super::{EXIT_CODES, Environment, Error, code, output_if, tool_flags};
 use crate::environment::spaced;
 use crate::test::build::cargo_tests;
@@ -62,13 +64,15 @@ pub(super) fn run(
         return Ok(code::SUCCESS);
     };
     options.execution.reports.verbose |= args.verbose;
-    let (mut session, is_text) = (Session::new("cargo test", &options, &shrink, environment, err)?, options.is_text());
+
+    let mut session = Session::new(Tool::CargoTest, &options, &shrink, environment, err)?;
+    let is_text = options.is_text();
     let built = cargo_tests(Path::new("."), &words, environment, &mut output_if(is_text, out));
     let command = ["cargo test".into(), spaced(&words)];
     let binaries = match built {
         Ok(_) if no_run && options.execution.pack.is_none() => return Ok(code::SUCCESS),
         Err(Error::Build(messages)) => {
-            session.fail_build("cargo test", &command, messages, out)?;
+            session.report_failed_build("cargo test", &command, messages, out)?;
             Vec::new()
         }
         built => built?,

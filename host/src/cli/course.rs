@@ -1,9 +1,13 @@
 //! The flags and the output of `go test` for the Raft lab of a course.
+//!
+//! A *lab* is a student's Raft with the tester of its course. raftbox *watches* a lab: it checks the rules of Raft on
+//! its RPCs. With `--faults`, a seed draws numbered *steps*, such as crashes, which replace the tests.
+//! The *account* of a failure lists the few events that led to it.
 
 use super::bug_report::BugReport;
 use super::json::Line;
 use super::paint::{FAINT, format_thousands};
-use super::{Environment, Error, interrupts, output_if, wrong};
+use super::{Environment, Error, interrupts, wrong};
 use crate::checked_lesson::Checked;
 use crate::site::html::Page;
 use crate::test::{Fewest, Runner, Steps};
@@ -35,30 +39,42 @@ pub(super) struct Course {
 }
 
 impl Course {
-    pub(super) fn steps(&self) -> Option<Steps> {
-        self.faults.then(|| self.steps.clone().map_or(Steps::Drawn, Steps::Only))
+    /// Returns the steps that replace the tests, or `None` without `--faults`.
+    pub(super) fn fault_steps(&self) -> Option<Steps> {
+        if !self.faults {
+            return None;
+        }
+        match &self.steps {
+            Some(numbers) => Some(Steps::Only(numbers.clone())),
+            None => Some(Steps::Drawn),
+        }
     }
 
-    /// Checks before the build whether the page can be written.
-    pub(super) fn check(&self, environment: &Environment) -> Result<(), Error> {
+    /// Checks before the build whether the report and the page can be written.
+    pub(super) fn check_files(&self, environment: &Environment) -> Result<(), Error> {
         self.bug_report.check()?;
-        self.html.as_ref().map_or(Ok(()), |file| Page::find(file, environment).map(drop))
+        if let Some(file) = &self.html {
+            Page::find(file, environment)?;
+        }
+        Ok(())
     }
 
-    /// Refuses these flags for a program that is no lab.
-    pub(super) fn admit(&self, runner: &Runner) -> Result<(), Error> {
-        if runner.is_watched() || !self.faults && self.html.is_none() && self.bug_report.report.is_none() {
+    /// Returns an error if a flag needs a lab, and the program is none.
+    pub(super) fn check_is_lab(&self, runner: &Runner) -> Result<(), Error> {
+        let needs_lab = self.faults || self.html.is_some() || self.bug_report.report.is_some();
+        if runner.is_watched() || !needs_lab {
             return Ok(());
         }
-        let lab = "it needs ClientEnd.Call, and a function Make(peers, me, persister, applyCh)";
+
+        let requirements = "it needs ClientEnd.Call, and a function Make(peers, me, persister, applyCh)";
         Err(wrong(format!(
-            "--faults, --html and --report are for the Raft lab of a course, and {} is none: {lab}",
+            "--faults, --html and --report are for the Raft lab of a course, and {} is none: {requirements}",
             runner.binary.name
         )))
     }
 
-    /// Writes the report and the page of a seed, if the user wants that.
-    pub(super) fn write(
+    /// Writes the report and the page of a seed, if the user wants them.
+    pub(super) fn write_report_and_page(
         &self,
         runner: &Runner,
         seed: u64,
@@ -66,50 +82,70 @@ impl Course {
         environment: &Environment,
         out: &mut dyn Write,
     ) -> Result<(), Error> {
-        let is_wanted = self.html.is_some() || self.bug_report.is_wanted() && has_failed;
-        let run = if is_wanted && interrupts::received().is_none() { runner.film(seed)? } else { None };
-        let mut account = run.as_ref().and_then(|run| watched_run::account(&run.header(), &|| run.events()));
-        account.iter_mut().for_each(|account| account.command = Some(runner.repeating(seed)));
+        // Both files need the events of the seed, so it runs again to record them.
+        let needs_events = self.html.is_some() || (self.bug_report.is_wanted() && has_failed);
+        let recording = if needs_events && interrupts::received().is_none() { runner.film(seed)? } else { None };
+
+        let mut account = recording.as_ref().and_then(|run| watched_run::account(&run.header(), &|| run.events()));
+        if let Some(account) = &mut account {
+            account.command = Some(runner.repeating(seed));
+        }
         self.bug_report.write(account.iter(), out)?;
-        let Some(file) = self.html.as_ref().filter(|_| interrupts::received().is_none()) else { return Ok(()) };
-        let run = run.ok_or_else(|| wrong("--html: the test has started no Raft, so there is nothing to show"))?;
-        let lesson = account.as_ref().and_then(|account| account.lab.clone()).unwrap_or_default().lesson;
-        let lesson = (!lesson.is_empty()).then(|| Checked::read(&lesson, environment)).transpose()?;
-        Page::find(file, environment)?.write_recorded(&run, account.as_ref(), lesson.as_ref())?;
+
+        let Some(file) = &self.html else { return Ok(()) };
+        if interrupts::received().is_some() {
+            return Ok(());
+        }
+        let Some(recording) = recording else {
+            return Err(wrong("--html: the test has started no Raft, so there is nothing to show"));
+        };
+
+        // The page includes the lesson that the account recommends.
+        let lesson = match account.as_ref().and_then(|account| account.lab.as_ref()) {
+            Some(lab) if !lab.lesson.is_empty() => Some(Checked::read(&lab.lesson, environment)?),
+            _ => None,
+        };
+        Page::find(file, environment)?.write_recorded(&recording, account.as_ref(), lesson.as_ref())?;
         Ok(writeln!(out, "saved seed {seed} in {}; open it in a browser", file.display())?)
     }
 }
 
 /// Prints how many RPCs, leaders and committed entries raftbox has observed in the lab, over all seeds.
-pub(super) fn print_observations(report: &Report, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
-    let out = &mut output_if(is_text, out);
-    let [rpcs, leaders, entries] = [report.rpcs, report.leaders, report.committed].map(format_thousands);
+pub(super) fn print_observations(report: &Report, out: &mut dyn Write) -> Result<(), Error> {
+    let rpcs = format_thousands(report.rpcs);
+    let leaders = format_thousands(report.leaders);
+    let entries = format_thousands(report.committed);
     Ok(writeln!(out, "  {FAINT}watched: RPCs {rpcs}, leaders {leaders}, committed entries {entries}{FAINT:#}")?)
 }
 
-/// Prints the few steps that a seed of `--faults` needs.
+/// Prints the few steps that a failing seed of `--faults` needs, as text or as JSON.
 pub(super) fn print_steps(seed: u64, fewest: &Fewest, is_text: bool, out: &mut dyn Write) -> Result<(), Error> {
     let Fewest { runner, plan, before, runs, finding, failure } = fewest;
-    let (command, message) = (runner.repeating(seed), failure.as_ref().map_or("", |failure| &failure.what));
+    let after = plan.steps.len();
+    let command = runner.repeating(seed);
+    let message = failure.as_ref().map_or("", |failure| &failure.what);
+
     if !is_text {
-        let steps = Vec::from_iter(
-            plan.steps.iter().map(|step| json!({ "number": step.number, "at_us": step.at, "text": step.to_string() })),
-        );
-        let shrunk =
-            json!({ "name": "faults", "message": message, "before": before, "after": steps.len(), "steps": steps });
+        let mut steps = Vec::new();
+        for step in &plan.steps {
+            steps.push(json!({ "number": step.number, "at_us": step.at, "text": step.to_string() }));
+        }
+        let shrunk = json!({ "name": "faults", "message": message, "before": before, "after": after, "steps": steps });
         return Ok(Line::ShrunkTest { seed, command, shrunk }.print(out)?);
     }
-    let snapshots = if plan.snapshots == 0 {
-        "no snapshots".into()
-    } else {
-        format!("a snapshot every {} entries", plan.snapshots)
+
+    let cluster = match plan.snapshots {
+        0 => format!("{} servers and no snapshots", plan.servers),
+        interval => format!("{} servers and a snapshot every {interval} entries", plan.servers),
     };
-    let (count, servers) = (plan.steps.len(), plan.servers);
-    writeln!(
-        out,
-        "\nseed {seed} needs {count} of its {before} steps, with {servers} servers and {snapshots} (shrunk in {runs} runs)"
-    )?;
-    plan.steps.iter().try_for_each(|step| writeln!(out, "{:>10}    {step}", seconds(step.at)))?;
-    let account = finding.as_ref().map_or_else(|| format!("  ✗ {message}\n"), ToString::to_string);
-    Ok(writeln!(out, "\n{account}  {FAINT}{command}{FAINT:#}")?)
+    writeln!(out, "\nseed {seed} needs {after} of its {before} steps, with {cluster} (shrunk in {runs} runs)")?;
+    for step in &plan.steps {
+        writeln!(out, "{:>10}    {step}", seconds(step.at))?;
+    }
+
+    match finding {
+        Some(finding) => write!(out, "\n{finding}")?,
+        None => writeln!(out, "\n  ✗ {message}")?,
+    }
+    Ok(writeln!(out, "  {FAINT}{command}{FAINT:#}")?)
 }

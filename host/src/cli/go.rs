@@ -1,12 +1,21 @@
 //! `go test`: builds the tests of Go packages with the user's Go, and runs them.
+//!
+//! The command line mixes the flags of raftbox with those of Go. So [`Args`] takes all words, and [`Test`] then parses
+//! those of raftbox. A [`Session`] runs the seeds of each package as soon as it is built.
+//!
+//! The *schedule* is the set of rules by which a seed orders and interrupts goroutines. It has versions, so that the
+//! commands of earlier releases repeat. A *tap* is code that reports from inside a Raft library, for the rules of Raft.
 
 use super::course::Course;
 use super::deferred::DeferredErrors;
-use super::programs::{Options, Session};
+use super::programs::Options;
 use super::schedules::Shrink;
+use super::session::Session;
+use super::tool::Tool;
 use super::{EXIT_CODES, Environment, Error, code, json, output_if, tool_flags, wrong};
 use crate::environment::spaced;
 use crate::test::build::{go_package, toolchain};
+use raftbox_toolchain::compat::Quirks;
 use raftbox_toolchain::go::flags::Flags;
 use raftbox_toolchain::go::{SCHEDULE, Uncompiled, default_flags};
 use std::io::Write;
@@ -56,69 +65,90 @@ pub(super) struct Test {
     course: Course,
 }
 
-/// Runs the tests of Go packages.
+/// Runs the command, and returns its exit code.
 pub(super) fn run(
     args: &Args,
     environment: &Environment,
     out: &mut DeferredErrors<'_>,
     err: &mut dyn Write,
 ) -> Result<u8, Error> {
-    let Some((Test { mut options, schedule, no_tap, shrink, course, .. }, theirs)) =
-        tool_flags::parse(&args.words, out)?
-    else {
+    let Some((own_flags, go_words)) = tool_flags::parse(&args.words, out)? else {
+        // The parser has printed the help.
         return Ok(code::SUCCESS);
     };
+    let Test { mut options, schedule, no_tap, shrink, course, .. } = own_flags;
     options.execution.reports.verbose |= args.verbose;
-    let set = default_flags().map_err(|failure| wrong(failure.to_string()))?;
-    let mut flags = Flags::split(&[set, theirs].concat()).map_err(wrong)?;
-    options.seeds = options.seeds.or_else(|| flags.count.map(|count| 0..count.max(1)));
-    let mut session = Session::new("go test", &options, &shrink, environment, err)?;
-    course.check(environment)?;
-    (flags.is_unwatched, session.course) = (course.no_watch, course);
-    if schedule == 1 && (options.interrupt.is_some() || shrink.is_wanted()) {
+    let is_text = options.is_text();
+
+    let default_words = default_flags().map_err(|failure| wrong(failure.to_string()))?;
+    let mut flags = Flags::split(&[default_words, go_words].concat()).map_err(wrong)?;
+    flags.is_unwatched = course.no_watch;
+    flags.schedule = Some(schedule);
+    flags.tap = if no_tap { Some(false) } else { None };
+
+    // The same seed always gives the same run, so `-count N` stands for N seeds.
+    if options.seeds.is_none()
+        && let Some(count) = flags.count
+    {
+        options.seeds = Some(0..count.max(1));
+    }
+
+    // Refuse wrong flags, and warn of doubtful ones, before the first build.
+    let mut session = Session::new(Tool::GoTest, &options, &shrink, environment, err)?;
+    course.check_files(environment)?;
+    session.course = course;
+    if Quirks::for_tests(schedule).no_interruptions && (options.interrupt.is_some() || shrink.is_wanted()) {
         return Err(wrong("--schedule 1 has no interruptions; --interrupt and --shrink need a later one"));
     }
-    let is_text = options.is_text();
-    (flags.schedule, flags.tap) = (Some(schedule), no_tap.then_some(false));
     if options.strict_raft && !flags.has_taps() {
         return Err(wrong(format!("--schedule {schedule} has no taps; --strict-raft needs schedule 3 or a later one")));
     }
-    if flags.repeats() && options.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
-        writeln!(
-            output_if(is_text, out),
-            "note: -count runs the tests twice only in seed 0, which --seeds leaves out"
-        )?;
+    if is_text && flags.repeats() && options.seeds.as_ref().is_some_and(|seeds| !seeds.contains(&0)) {
+        writeln!(out, "note: -count runs the tests twice only in seed 0, which --seeds leaves out")?;
     }
-    if flags.has_benchmarks {
-        writeln!(output_if(is_text, out), "{BENCHMARKS}")?;
+    if is_text && flags.has_benchmarks {
+        writeln!(out, "{BENCHMARK_WARNING}")?;
     }
+
     let go = toolchain(&flags, environment, &mut output_if(is_text, out))?;
     let mut packages = go.packages(&flags).map_err(|failure| wrong(failure.0))?.into_iter().peekable();
     while let Some(package) = packages.next() {
-        session.next = packages.peek().map(|next| next.path.clone());
-        let name = &package.path;
-        if session.signal().is_some() {
+        session.next_program = packages.peek().map(|next| next.path.clone());
+        if session.received_signal().is_some() {
             break;
         }
-        let [watch, tap, count] =
-            [(flags.is_unwatched, " --no-watch"), (no_tap, " --no-tap"), (flags.repeats(), " -count=2")]
-                .map(|(is_set, flag)| if is_set { flag } else { "" });
-        let own = format!(" --schedule {schedule}{watch}{tap}{count}");
-        let command = [format!("go test{}", spaced(&package.patterns())), own + &spaced(&flags.words)];
-        let built = go_package(&go, &flags, &package, environment, &mut output_if(is_text, out));
-        match built {
+
+        let command = [format!("go test{}", spaced(&package.patterns())), flags_to_repeat(&flags, schedule)];
+        let build_result = go_package(&go, &flags, &package, environment, &mut output_if(is_text, out));
+        match build_result {
             Ok((binary, uncompiled)) => {
-                if let Some(Uncompiled { files, reason }) = uncompiled.filter(|_| !is_text) {
-                    json::Line::LeftOut { program: name.clone(), left_out: files, reason }.print(out)?;
+                if !is_text && let Some(Uncompiled { files, reason }) = uncompiled {
+                    json::Line::LeftOut { program: package.path.clone(), left_out: files, reason }.print(out)?;
                 }
                 session.run(binary, &command, out, err)?;
             }
-            Err(Error::Build(messages)) => session.fail_build(name, &command, messages, out)?,
+            // As in `go test`, the other packages still run.
+            Err(Error::Build(messages)) => session.report_failed_build(&package.path, &command, messages, out)?,
             Err(error) => return Err(error),
         }
     }
     session.finish(out)
 }
 
-const BENCHMARKS: &str =
+/// Returns the flags of the command that repeats a seed. With the schedule, it gives the same run in later releases.
+fn flags_to_repeat(flags: &Flags, schedule: u8) -> String {
+    let mut words = format!(" --schedule {schedule}");
+    if flags.is_unwatched {
+        words += " --no-watch";
+    }
+    if flags.tap == Some(false) {
+        words += " --no-tap";
+    }
+    if flags.repeats() {
+        words += " -count=2";
+    }
+    words + &spaced(&flags.words)
+}
+
+const BENCHMARK_WARNING: &str =
     "warning: time is virtual here, so the times of benchmarks mean nothing; run `go test -bench` for them";
