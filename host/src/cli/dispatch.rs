@@ -5,7 +5,7 @@ use super::last_failure::LastFailure;
 use super::paint::FAINT;
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, Run, Scenarios, Seeds, brief, code, outputs, project};
-use super::{cache, cargo, check, cluster, completions, conformance, go, help, hunt, lesson, lint, merge, new};
+use super::{cache, cargo, check, cluster, completions, conformance, diff, go, help, hunt, lesson, lint, merge, new};
 use super::{programs, replay, run, scenarios, serve, show, shrink, site};
 use clap::error::ErrorKind;
 use raftbox_scenario::GUIDE;
@@ -82,7 +82,7 @@ fn run_command(
             Some(file) => replay::replay(file, &args, environment, out),
             None => LastFailure::recall(environment)?.repeat(flags, environment, out, err),
         },
-        Command::Diff(diff) => replay::diff(&diff, environment, out),
+        Command::Diff(args) => diff::run(&args, environment, out),
         Command::Hunt(args) => hunt::hunt(&args, environment, out, err),
         Command::Merge(args) => merge::run(&args, environment, out, err),
         Command::Conformance(args) => conformance::run(&args, environment, out, err),

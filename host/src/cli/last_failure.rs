@@ -5,7 +5,7 @@
 
 use super::brief::print_next;
 use super::deferred::DeferredErrors;
-use super::plan::RunSource;
+use super::plan::{PreparedRun, RunSource};
 use super::words::Words;
 use super::{Cli, Command, Environment, Error, code, execute_in_place, help, wrong};
 use crate::Summary;
@@ -114,12 +114,12 @@ impl LastFailure {
         let command = Cli::try_parse_from(self.words().arguments()).ok().and_then(|cli| cli.command);
         match (self.kind, command) {
             (FailureKind::Violation, Some(Command::Run(args))) => {
-                let (built, header, _) = RunSource::of(&args)?.build(&args, environment, err)?;
+                let PreparedRun { built, header, .. } = RunSource::of(&args)?.build(&args, environment, err)?;
                 Ok((built, header))
             }
             (FailureKind::Violation, Some(Command::Cluster(args))) => {
                 let built = args.recipe()?.build(environment, err)?;
-                let header = built.header(args.options.single().unwrap_or(built.usual_seed()));
+                let header = built.header(args.options.single_seed().unwrap_or(built.usual_seed()));
                 Ok((built, header))
             }
             _ => Err(wrong(format!(

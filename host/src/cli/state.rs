@@ -18,20 +18,20 @@ use std::rc::Rc;
 /// The most lines of a state that are printed.
 const LINES_MAX: usize = 40;
 
-/// The nodes whose state a user may want, and a place in the run.
+/// The nodes whose state a user may want, and a point in the run.
 #[derive(Clone, Debug)]
 pub(super) struct InspectionPoint {
     pub(super) nodes: Vec<NodeId>,
-    /// The number of steps up to this place.
+    /// The number of steps up to this point.
     pub(super) steps: usize,
-    /// The last event before this place, and its time.
+    /// The last event before this point, and its time.
     pub(super) event: EventNumber,
     pub(super) at: Micros,
 }
 
 impl InspectionPoint {
-    /// Returns the node and the place of the first violation, if the last step of the run caused it. A node that is down has no state,
-    /// so its place is before that step.
+    /// Returns the node and the point of the first violation, if the last step of the run caused it. A node that is
+    /// down has no state, so its point is before that step.
     pub(super) fn of_violation<E: Engine<Turn>>(simulation: &mut Simulation<E>, steps: usize) -> Option<Self> {
         let record = simulation.record();
         let violation = record.checkers.first_breach()?;
@@ -39,8 +39,8 @@ impl InspectionPoint {
         let (event, world) = (violation.event, simulation.world());
         let step = world.step();
         let first = events - step.ends().len() as u64;
-        let place = usize::try_from(event.get().checked_sub(first)?).ok()?;
-        let node = Decoder::new(step.bytes(), 0).nth(place)?.ok()?.1.node()?;
+        let index_in_step = usize::try_from(event.get().checked_sub(first)?).ok()?;
+        let node = Decoder::new(step.bytes(), 0).nth(index_in_step)?.ok()?.1.node()?;
         let nodes = vec![node];
         if world.state(node) == Power::Down {
             Some(Self { nodes, steps: steps - 1, event: EventNumber::new(first.saturating_sub(1)), at })
@@ -49,7 +49,7 @@ impl InspectionPoint {
         }
     }
 
-    /// Runs the plan up to this place again, and returns the states of the nodes.
+    /// Runs the plan up to this point again, and returns the states of the nodes.
     pub(super) fn inspect_in_plan<E: Engine<Turn>>(
         &self,
         engine: Rc<E>,
@@ -63,7 +63,7 @@ impl InspectionPoint {
         Ok(self.states(simulation.world()))
     }
 
-    /// Replays recorded causes up to this place, and returns the states of the nodes.
+    /// Replays recorded causes up to this point, and returns the states of the nodes.
     pub(super) fn inspect_in_replay<E: Engine<Turn>>(
         &self,
         engine: Rc<E>,

@@ -1,4 +1,12 @@
-//! Prints the timeline or the events of a run while it runs, and collects the data for the report.
+//! Drives one run, prints its timeline or its events while it runs, and collects the data for its [`Report`].
+//!
+//! The *timeline* has an entry for each notable change, such as an election or a crash. Only `--verbose` prints it
+//! here. The short text keeps an *outline* of it, which is printed after the run. `--events` lists each event instead.
+//!
+//! `run` calls [`Watch::run`]. `replay` calls its three parts: `print_title`, one of the sources of events (`run_plan`,
+//! `replay` or `show_recorded_events`), and `finish`. Each source passes its events to `observe`.
+//!
+//! A *plan* is a scenario with a seed. A *guest* is a Raft node written for raftbox. A *turn* is one call of a node.
 
 use super::events::{self, List};
 use super::paint::{self, BOLD, FAINT};
@@ -25,12 +33,20 @@ use std::io::{self, Write};
 use std::rc::Rc;
 use std::time::Instant;
 
-/// Returns a function that describes datagrams. Only a guest can decode its messages, so this starts an extra node outside the run.
+/// Returns a function that describes datagrams.
+///
+/// Only a guest can decode its messages, so this starts an extra node outside the run.
 pub(super) fn datagram_describer<E: Engine<Turn>>(
     engine: &E,
 ) -> Result<impl FnMut(&[u8]) -> Option<String> + use<E>, Error> {
     let mut node = engine.node(0)?;
     Ok(move |datagram: &[u8]| node.describe(datagram))
+}
+
+/// A run that has ended.
+pub(super) struct FinishedRun {
+    record: Record,
+    turns: u64,
 }
 
 /// Prints a run while it runs, and collects the data for the report.
@@ -40,25 +56,27 @@ pub(super) struct Watch<'a, 'h> {
     subject: String,
     /// The scenario or its file, for the short title.
     name: String,
-    show: &'a OutputOptions,
+    output: &'a OutputOptions,
     environment: &'a Environment,
     out: &'a mut dyn Write,
+    /// Builds the timeline. Its `entries` wait there until they are printed.
     summary: Summary,
     started: Instant,
     /// The events so far, if the user asked for them as JSON.
-    list: Option<List>,
+    json_events: Option<List>,
     /// The remarks about steps. `None` in a replay, which performs no steps.
     remarks: Option<Vec<Remark>>,
+    /// The results of the scenario's steps and expectations. `None` in a replay.
     script: Option<ScriptResults>,
     counts: Tally,
-    /// The nodes in the event filter, and the last event in its range.
-    asked: InspectionPoint,
+    /// The nodes in the event filter, and the last event in its range. The report has their states after that event.
+    requested_inspection: InspectionPoint,
     /// Whether the user runs a guest of their own, and may want to know more about its failures.
     has_own_guest: bool,
     /// The states of nodes to print at the end.
     states: Vec<State>,
-    /// The error of a failed write.
-    failed: Option<io::Error>,
+    /// The first failed write. The callback for events cannot return an error, so it waits here.
+    write_error: Option<io::Error>,
 }
 
 impl<'a, 'h> Watch<'a, 'h> {
@@ -66,32 +84,39 @@ impl<'a, 'h> Watch<'a, 'h> {
     pub(super) fn new(
         nodes: &Nodes,
         header: &'h Header,
-        show: &'a OutputOptions,
+        output: &'a OutputOptions,
         environment: &'a Environment,
         out: &'a mut dyn Write,
     ) -> Self {
-        let kept = match (show.has_timeline(), show.is_brief()) {
-            (false, _) => KeptStory::Nothing,
-            (true, true) => KeptStory::Outline,
-            (true, false) => KeptStory::Whole,
+        let kept = if !output.has_timeline() {
+            KeptStory::Nothing
+        } else if output.is_brief() {
+            KeptStory::Outline
+        } else {
+            KeptStory::Whole
         };
         Self {
             header,
             name: header.plan.scenario.name.clone(),
             subject: nodes.describe(),
-            show,
+            output,
             environment,
             out,
             summary: Summary::keeping(&header.plan.scenario, kept),
             started: Instant::now(),
-            list: (show.lists_events() && show.format.is_json()).then(List::default),
+            json_events: if output.lists_events() && output.format.is_json() { Some(List::default()) } else { None },
             remarks: None,
             script: None,
             counts: Tally::for_plan(&header.plan),
-            asked: InspectionPoint { nodes: show.filter.nodes(), steps: 0, event: EventNumber::FIRST, at: 0 },
+            requested_inspection: InspectionPoint {
+                nodes: output.filter.nodes(),
+                steps: 0,
+                event: EventNumber::FIRST,
+                at: 0,
+            },
             has_own_guest: nodes.guests().is_some_and(Guests::has_own),
             states: Vec::new(),
-            failed: None,
+            write_error: None,
         }
     }
 
@@ -100,208 +125,246 @@ impl<'a, 'h> Watch<'a, 'h> {
         if name.is_empty() { self } else { Self { name: name.to_owned(), ..self } }
     }
 
-    /// Prints a title with the scenario, the seed and the nodes.
-    pub(super) fn title(&mut self) -> Result<(), Error> {
-        if !self.show.has_text() && !self.show.is_brief() {
-            return Ok(());
-        }
-        let Plan { scenario, seed, interventions } = &self.header.plan;
-        let (name, profile) = (printable(&scenario.name), printable(&scenario.profile));
-        let nodes = if scenario.nodes == 1 { "1 node".into() } else { format!("{} nodes", scenario.nodes) };
-        if self.show.is_brief() {
-            let title = format!("{} with {}, seed {seed}", self.subject, self.name);
-            return Ok(brief::print_title(&title, self.environment, self.out)?);
-        }
+    /// Prints a whole run, from its title to its end.
+    pub(super) fn run(mut self, engine: cluster::Engine, identity: &[u8], keep: Keep) -> Result<Report<'h>, Error> {
+        self.print_title()?;
 
-        let subject =
-            if scenario.has_programs() { String::new() } else { format!("; testing {}", printable(&self.subject)) };
-        let more =
-            if interventions.is_empty() { String::new() } else { format!(", {} interventions", interventions.len()) };
-        writeln!(
-            self.out,
-            "{BOLD}{name}{BOLD:#}: {nodes}, seed {seed}, profile {profile}, for {}{more}{subject}",
-            scenario.duration
-        )?;
+        // The short text prints nothing until the run ends, so it needs another sign of progress.
+        let phase = format!("running seed {}", self.header.plan.seed);
+        let progress = if self.output.is_brief() { Some(self.environment.show_progress(&phase)) } else { None };
+        let finished = with_engine!(engine, |engine| self.run_plan(engine, identity, keep))?;
+        drop(progress);
+
+        self.finish(finished)
+    }
+
+    /// Prints a title with the scenario, the seed and the nodes.
+    pub(super) fn print_title(&mut self) -> Result<(), Error> {
+        if self.output.is_brief() {
+            let title = format!("{} with {}, seed {}", self.subject, self.name, self.header.plan.seed);
+            brief::print_title(&title, self.environment, self.out)?;
+        } else if self.output.has_text() {
+            self.print_long_title()?;
+        }
+        Ok(())
+    }
+
+    fn print_long_title(&mut self) -> io::Result<()> {
+        let Plan { scenario, seed, interventions } = &self.header.plan;
+        let width = self.environment.width;
+
+        let nodes = if scenario.nodes == 1 { "1 node".into() } else { format!("{} nodes", scenario.nodes) };
+        let profile = printable(&scenario.profile);
+        let mut details = format!("{nodes}, seed {seed}, profile {profile}, for {}", scenario.duration);
+        if !interventions.is_empty() {
+            details += &format!(", {} interventions", interventions.len());
+        }
+        if !scenario.has_programs() {
+            details += &format!("; testing {}", printable(&self.subject));
+        }
+        writeln!(self.out, "{BOLD}{}{BOLD:#}: {details}", printable(&scenario.name))?;
+
         if !scenario.about.is_empty() {
-            writeln!(self.out, "{}", paint::wrap(&printable(&scenario.about), 0, self.environment.width))?;
+            writeln!(self.out, "{}", paint::wrap(&printable(&scenario.about), 0, width))?;
         }
         let builds = scenario.builds().clauses();
         if !builds.is_empty() {
-            writeln!(self.out, "{}", paint::wrap(&printable(&builds.join("; ")), 0, self.environment.width))?;
+            writeln!(self.out, "{}", paint::wrap(&printable(&builds.join("; ")), 0, width))?;
         }
-        let mix = swarm::told(scenario, *seed);
-        if !mix.is_empty() {
-            writeln!(self.out, "{FAINT}{}{FAINT:#}", paint::wrap(&format!("mix: {mix}"), 5, self.environment.width))?;
+        let fault_mix = swarm::told(scenario, *seed);
+        if !fault_mix.is_empty() {
+            writeln!(self.out, "{FAINT}{}{FAINT:#}", paint::wrap(&format!("mix: {fault_mix}"), "mix: ".len(), width))?;
         }
-        Ok(writeln!(self.out)?)
+        writeln!(self.out)
     }
 
-    /// Prints a whole run, from its title to its end.
-    pub(super) fn run(mut self, engine: cluster::Engine, identity: &[u8], keep: Keep) -> Result<Report<'h>, Error> {
-        self.title()?;
-        // A short story must know the end of its run, so it shows no progress by itself.
-        let phase = format!("running seed {}", self.header.plan.seed);
-        let shown = self.show.is_brief().then(|| self.environment.show_progress(&phase));
-        let (record, turns) = with_engine!(engine, |engine| self.live(engine, identity, keep))?;
-        drop(shown);
-        self.end(record, turns)
-    }
-
-    /// Runs a plan to its end. The digest starts with `identity`.
-    pub(super) fn live<E: Engine<Turn>>(
+    /// Runs the plan to its end. The digest, a hash of all events, starts with `identity`.
+    pub(super) fn run_plan<E: Engine<Turn>>(
         &mut self,
         engine: Rc<E>,
         identity: &[u8],
         keep: Keep,
-    ) -> Result<(Record, u64), Error> {
-        let mut text = Text::new(datagram_describer(&*engine)?);
+    ) -> Result<FinishedRun, Error> {
+        let mut formatter = Text::new(datagram_describer(&*engine)?);
         let mut simulation = Simulation::start_as(Rc::clone(&engine), self.header, identity, keep)?;
-        let mut violation = None;
+
+        // The author of a guest gets the state of the node that caused the first violation.
+        let mut awaits_violation = self.has_own_guest;
+        let mut violation_point = None;
         loop {
-            match simulation.step_with_log(|observed, lines| self.see(observed, lines, &mut text)) {
+            match simulation.step_with_log(|observed, lines| self.observe(observed, lines, &mut formatter)) {
                 Ok(true) => {}
                 Ok(false) => break,
                 Err(abort) => {
-                    self.print_entries();
+                    // There will be no report, so show how far the run came.
+                    self.print_waiting_entries();
                     let outline = Vec::from_iter(&self.summary.outline);
                     brief::run::print_end_of_story(&outline, usize::MAX, self.environment, self.out)?;
                     return Err(abort.into());
                 }
             }
+
             // Entries after the first violation wait, because later checks can add violations before them.
-            let wants_place = self.has_own_guest && violation.is_none();
-            if wants_place || !self.summary.entries.is_empty() {
+            if awaits_violation || !self.summary.entries.is_empty() {
                 if simulation.record().checkers.first_breach().is_none() {
-                    self.print_entries();
-                } else if wants_place {
-                    violation = Some(InspectionPoint::of_violation(&mut simulation, self.summary.steps));
+                    self.print_waiting_entries();
+                } else if awaits_violation {
+                    awaits_violation = false;
+                    violation_point = InspectionPoint::of_violation(&mut simulation, self.summary.steps);
                 }
             }
-            self.check()?;
+            self.take_write_error()?;
         }
+
         let turns = simulation.world().turns();
         self.remarks = Some(simulation.remarks().to_vec());
         self.script = Some(ScriptResults::of(&simulation));
-        let violation = violation.flatten().filter(|_| !self.show.quiet && !self.show.is_brief());
-        let place = if self.asked.nodes.is_empty() { violation.as_ref() } else { Some(&self.asked) };
-        if let Some(place) = place {
-            self.states = place.inspect_in_plan(engine, self.header, identity)?;
+
+        // The states need a second run, up to their event. Those that the user has asked for replace the others.
+        if !self.requested_inspection.nodes.is_empty() {
+            self.states = self.requested_inspection.inspect_in_plan(engine, self.header, identity)?;
+        } else if let Some(point) = violation_point
+            && !self.output.quiet
+            && !self.output.is_brief()
+        {
+            self.states = point.inspect_in_plan(engine, self.header, identity)?;
         }
-        Ok((simulation.record().clone(), turns))
+        Ok(FinishedRun { record: simulation.record().clone(), turns })
     }
 
-    /// Shows the events in a run file of programs, without running them.
-    pub(super) fn recorded(&mut self, file: &RunFile) -> Result<(Record, u64), Error> {
-        let (header, mut text) = (self.header, Text::new(|_: &[u8]| None));
-        let see = &mut |seen: &Observed<'_>| self.see(seen, &[], &mut text);
-        let record = Record::of_events(header, file.identity(), file.events(), see);
-        self.check().map(|()| (record, 0))
-    }
-
-    /// Runs a run file again. It replays the causes, or runs the plan if the file has no causes.
-    pub(super) fn again<E: Engine<Turn>>(&mut self, engine: Rc<E>, file: &RunFile) -> Result<(Record, u64), Error> {
+    /// Runs a run file again. It replays the causes (the nodes' inputs), or runs the plan if the file has none.
+    pub(super) fn replay<E: Engine<Turn>>(&mut self, engine: Rc<E>, file: &RunFile) -> Result<FinishedRun, Error> {
+        // The caller can compare the new events only with a file that has all of its own.
         let keep = match file.head.body {
-            Body::Plan => return self.live(engine, file.identity(), Keep::Nothing),
+            Body::Plan => return self.run_plan(engine, file.identity(), Keep::Nothing),
             Body::Causes => Keep::Nothing,
             Body::Events => Keep::All,
         };
-        let (header, causes) = (self.header, &trace::causes(file.events()));
-        let mut text = Text::new(datagram_describer(&*engine)?);
-        let see = |seen: &Observed<'_>, lines: &[LogLine]| self.see(seen, lines, &mut text);
-        let done = simulation::replay(Rc::clone(&engine), header, file.identity(), causes, keep, see)?;
-        if !self.asked.nodes.is_empty() {
-            self.states = self.asked.inspect_in_replay(engine, header, causes)?;
+
+        let header = self.header;
+        let causes = &trace::causes(file.events());
+        let mut formatter = Text::new(datagram_describer(&*engine)?);
+        let observe = |observed: &Observed<'_>, lines: &[LogLine]| self.observe(observed, lines, &mut formatter);
+        let (record, turns) = simulation::replay(Rc::clone(&engine), header, file.identity(), causes, keep, observe)?;
+
+        if !self.requested_inspection.nodes.is_empty() {
+            self.states = self.requested_inspection.inspect_in_replay(engine, header, causes)?;
         }
-        self.check()?;
-        Ok(done)
+        self.take_write_error()?;
+        Ok(FinishedRun { record, turns })
+    }
+
+    /// Shows the events in a run file of programs, without running them.
+    pub(super) fn show_recorded_events(&mut self, file: &RunFile) -> Result<FinishedRun, Error> {
+        let header = self.header;
+        let mut formatter = Text::new(|_datagram: &[u8]| None);
+        let observe = &mut |observed: &Observed<'_>| self.observe(observed, &[], &mut formatter);
+        let record = Record::of_events(header, file.identity(), file.events(), observe);
+
+        self.take_write_error()?;
+        Ok(FinishedRun { record, turns: 0 })
     }
 
     /// Handles an event, and the lines that nodes logged right after it.
-    fn see<D: FnMut(&[u8]) -> Option<String>>(
+    fn observe<D: FnMut(&[u8]) -> Option<String>>(
         &mut self,
         observed: &Observed<'_>,
-        lines: &[LogLine],
-        text: &mut Text<D>,
+        log_lines: &[LogLine],
+        formatter: &mut Text<D>,
     ) {
         self.summary.observe(observed);
         self.counts.count(observed);
-        for LogLine { node, level, line } in lines {
+        for LogLine { node, level, line } in log_lines {
             self.summary.log(*node, *level, line);
         }
-        if !self.show.lists_events() {
+        if !self.output.lists_events() {
             return;
         }
-        if self.show.filter.is_in_range(observed) {
-            (self.asked.steps, self.asked.event, self.asked.at) = (self.summary.steps, observed.number(), observed.at);
+
+        let filter = &self.output.filter;
+        if filter.is_in_range(observed) {
+            self.requested_inspection.steps = self.summary.steps;
+            self.requested_inspection.event = observed.number();
+            self.requested_inspection.at = observed.at;
         }
-        // `text` describes a message when a node sends it, so it must see every event.
-        let line = text.line(observed);
-        if self.show.filter.takes(observed) {
-            self.list(observed.number(), &line);
+
+        // The formatter describes a message when a node sends it, so it must see every event.
+        let line = formatter.line(observed);
+        if filter.takes(observed) {
+            self.print_event_line(observed.number(), &line);
         }
-        for LogLine { node, level, line } in lines {
-            if self.show.filter.takes_lines(observed, *node) {
-                self.list(observed.number(), &Line::logged(observed.at, *node, *level, line));
+        for LogLine { node, level, line } in log_lines {
+            if filter.takes_lines(observed, *node) {
+                self.print_event_line(observed.number(), &Line::logged(observed.at, *node, *level, line));
             }
         }
     }
 
-    /// Writes an event, or a log line after it.
-    fn list(&mut self, event: EventNumber, line: &Line) {
-        if self.failed.is_none() {
-            let written = match &mut self.list {
+    /// Prints an event, or a log line after it.
+    fn print_event_line(&mut self, event: EventNumber, line: &Line) {
+        if self.write_error.is_none() {
+            let result = match &mut self.json_events {
                 Some(list) => list.add(event, line, self.out),
                 None => events::print(event, line, self.environment, self.out),
             };
-            self.failed = written.err();
+            self.write_error = result.err();
         }
     }
 
-    /// Prints the waiting timeline entries.
-    fn print_entries(&mut self) {
+    fn prints_whole_timeline(&self) -> bool {
+        self.output.has_timeline() && !self.output.is_brief()
+    }
+
+    fn print_waiting_entries(&mut self) {
         for (_, entry) in std::mem::take(&mut self.summary.entries) {
-            self.print(&entry);
+            self.print_entry(&entry);
         }
     }
 
-    fn print(&mut self, entry: &Entry) {
-        if !self.show.has_timeline() || self.show.is_brief() {
+    fn print_entry(&mut self, entry: &Entry) {
+        /// The columns of the time and the mark.
+        const INDENT: usize = 14;
+
+        if !self.prints_whole_timeline() {
             return;
         }
         let Entry { at, mark, tone, text, .. } = entry;
         let style = paint::tone(*tone);
-        let text = paint::wrap(&printable(text), 14, self.environment.width);
-        let written = writeln!(self.out, "{FAINT}{:>10}{FAINT:#}  {style}{mark} {text}{style:#}", seconds(*at));
-        self.failed = self.failed.take().or(written.err());
+        let text = paint::wrap(&printable(text), INDENT, self.environment.width);
+        if let Err(error) = writeln!(self.out, "{FAINT}{:>10}{FAINT:#}  {style}{mark} {text}{style:#}", seconds(*at)) {
+            self.write_error.get_or_insert(error);
+        }
     }
 
-    /// Returns the error of a failed write, if there was one.
-    fn check(&mut self) -> Result<(), Error> {
-        self.failed.take().map_or(Ok(()), |error| Err(error.into()))
+    fn take_write_error(&mut self) -> Result<(), Error> {
+        match self.write_error.take() {
+            Some(error) => Err(error.into()),
+            None => Ok(()),
+        }
     }
 
-    /// Ends the output of a run, and returns its report.
-    pub(super) fn end(mut self, record: Record, turns: u64) -> Result<Report<'h>, Error> {
+    /// Judges the run, prints the rest of its timeline, and returns its report.
+    pub(super) fn finish(mut self, FinishedRun { record, turns }: FinishedRun) -> Result<Report<'h>, Error> {
         let rulings = record.rulings();
         let wall_us = u64::try_from(self.started.elapsed().as_micros()).unwrap_or(u64::MAX);
-        let last = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
         self.summary.finish();
         self.counts.conclude(&self.header.plan, &record.checkers, &rulings, self.script.as_ref());
+
+        // All violations are known, so they can be sorted in among the waiting entries.
+        let last_event = EventRef { event: record.trace.events().saturating_sub(1), at: record.trace.at() };
         let entries = std::mem::take(&mut self.summary.entries);
-        for entry in with_violations(entries, &record.checkers, &rulings, last) {
-            self.print(&entry);
+        for entry in with_violations(entries, &record.checkers, &rulings, last_event) {
+            self.print_entry(&entry);
         }
-        let hidden = self.summary.timeline.hidden_lines();
-        if hidden > 0 && self.has_own_guest && self.show.has_timeline() && !self.show.is_brief() {
-            let lines = if hidden == 1 { "log line" } else { "log lines" };
-            writeln!(
-                self.out,
-                "{FAINT}{:>12}{} more {lines}: --events prints them{FAINT:#}",
-                "",
-                paint::format_thousands(hidden)
-            )?;
+
+        let hidden_lines = self.summary.timeline.hidden_lines();
+        if hidden_lines > 0 && self.has_own_guest && self.prints_whole_timeline() {
+            let count = paint::format_thousands(hidden_lines);
+            let noun = if hidden_lines == 1 { "log line" } else { "log lines" };
+            writeln!(self.out, "{FAINT}{:>12}{count} more {noun}: --events prints them{FAINT:#}", "")?;
         }
-        self.check()?;
+        self.take_write_error()?;
+
         Ok(Report {
             header: self.header,
             record,
@@ -311,12 +374,12 @@ impl<'a, 'h> Watch<'a, 'h> {
             summary: self.summary,
             scope: self.counts.scope(),
             counts: self.counts,
-            is_test: false,
+            requires_scope: false,
             remarks: self.remarks,
             expectations: self.script.map(|script| script.expectations),
             has_own_guest: self.has_own_guest,
             states: self.states,
-            list: self.list,
+            json_events: self.json_events,
         })
     }
 }

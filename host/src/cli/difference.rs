@@ -1,0 +1,199 @@
+//! Finds and prints the first event in which two runs differ, for `replay`, `diff` and `run --link --current`.
+//!
+//! The exact event needs all events of both runs. A run file can leave out the *effects*, the nodes' responses to
+//! their inputs. Its *checkpoints*, the hashes after each block of events, then narrow the difference to one block.
+//!
+//! The functions take an engine, which runs the nodes' code, because only that code can describe its messages.
+
+use super::paint::{BOLD, FAINT, cut, format_thousands};
+use super::watch::datagram_describer;
+use super::{Environment, Error, wrong};
+use crate::cluster::guests::Guests;
+use crate::cluster::{Engine, Nodes, with_engine};
+use crate::environment::quoted;
+use raftbox_event::trace::{self, CHECKPOINT_EVENTS, Keep};
+use raftbox_event::{Event, EventNumber, Micros};
+use raftbox_explain::event_lines::{Line, Text, seconds};
+use raftbox_explain::view::note;
+use raftbox_observe::Observed;
+use raftbox_scenario::plan::Header;
+use raftbox_sim::simulation::Record;
+use raftbox_tools::run_file::{Body, RunFile};
+use raftbox_tools::share_link::Written;
+use serde_json::{Value, json};
+use std::collections::VecDeque;
+use std::io::Write;
+use std::path::Path;
+
+/// The text for two runs that do not differ.
+pub(super) const NO_DIFFERENCE: &str = "every event is the same";
+
+/// The number of events to print before a difference.
+const CONTEXT_EVENTS: usize = 3;
+
+/// The first difference between two runs.
+#[derive(Clone)]
+pub(super) struct FirstDifference {
+    /// The event that differs. If only a block is known, the first event of the block.
+    event: EventNumber,
+    /// The number of events in the block, or 1.
+    candidate_count: u64,
+    /// The last events that are equal in both runs.
+    context: Vec<Line>,
+    /// The event in each run, if the exact one is known. A run that has ended before it has `None`.
+    line_in_each_run: Option<[Option<Line>; 2]>,
+}
+
+impl FirstDifference {
+    /// Compares a run file with a new run. Both must have all their events.
+    pub(super) fn between(file: &RunFile, record: &Record, engine: &Engine) -> Result<Option<Self>, Error> {
+        let Some(event) = first_different_event(file.events(), record.trace.iter()) else { return Ok(None) };
+        Self::describe(event, file.events(), record.trace.iter(), engine).map(Some)
+    }
+
+    /// Runs a shared link with its own node, and compares that with a run of the same plan by other `nodes`.
+    pub(super) fn from_link(
+        written: &Written,
+        record: &Record,
+        nodes: &Nodes,
+        environment: &Environment,
+    ) -> Result<Option<Self>, Error> {
+        let plan = &written.link.plan.load();
+        let guests = Guests::linked(&written.link, environment)?;
+        let header = Header::by(plan.clone(), guests.sha256());
+        if !written.link.is_by(&header.guests[0]) {
+            return Err(wrong(
+                "--current: raftbox does not have the guest that made this run, so it cannot compare them",
+            ));
+        }
+
+        let shared_nodes = Nodes::of_guests(guests, &plan.scenario, environment)?;
+        let shared_run = shared_nodes.run(&header, &header.bytes(), &shared_nodes.disk(), Keep::All)?;
+        Self::between(&RunFile::of(header.store(), &shared_run.trace), record, &nodes.engine()?)
+    }
+
+    /// Locates the difference between a run file and a replay whose digest, the hash of all events, is another one.
+    pub(super) fn of_failed_replay(file: &RunFile, replay: &Record, engine: &Engine) -> Result<Self, Error> {
+        let trace = &replay.trace;
+        if file.head.body == Body::Events {
+            let event = first_different_event(file.events(), trace.iter()).unwrap_or(EventNumber::FIRST);
+            return Self::describe(event, file.events(), trace.iter(), engine);
+        }
+
+        // The difference is in the block after the last equal checkpoint. The last block of a run can be shorter.
+        let recorded_checkpoints = file.checkpoints();
+        let checkpoints = recorded_checkpoints.iter().zip(trace.checkpoints());
+        let equal_blocks = checkpoints.take_while(|(recorded, replayed)| recorded == replayed).count() as u64;
+        let equal_events = equal_blocks * CHECKPOINT_EVENTS;
+        let remaining_events = file.head.events.max(trace.events()).saturating_sub(equal_events);
+        Ok(Self {
+            event: EventNumber::new(equal_events),
+            candidate_count: remaining_events.clamp(1, CHECKPOINT_EVENTS),
+            context: Vec::new(),
+            line_in_each_run: None,
+        })
+    }
+
+    /// Describes the difference at a known event.
+    pub(super) fn describe<'a>(
+        event: EventNumber,
+        first_run: impl Iterator<Item = (Micros, Event<'a>)>,
+        second_run: impl Iterator<Item = (Micros, Event<'a>)>,
+        engine: &Engine,
+    ) -> Result<Self, Error> {
+        let (context, first_line) = context_and_line(first_run, event, engine)?;
+        let (_, second_line) = context_and_line(second_run, event, engine)?;
+        Ok(Self { event, candidate_count: 1, context, line_in_each_run: Some([first_line, second_line]) })
+    }
+
+    pub(super) fn json(&self) -> Value {
+        let to_text = |line: &Option<Line>| line.as_ref().map(|line| line.to_string().trim_start().to_owned());
+        let lines = self.line_in_each_run.as_ref().map(|lines| lines.each_ref().map(to_text));
+        json!({ "event": self.event, "among": self.candidate_count, "there": lines })
+    }
+
+    /// Prints the context, and then the event of each run behind the name of that run.
+    pub(super) fn print(
+        &self,
+        run_names: [&str; 2],
+        environment: &Environment,
+        out: &mut dyn Write,
+    ) -> Result<(), Error> {
+        let Some(lines) = &self.line_in_each_run else {
+            let block = format!("events {} to {}", self.event, self.event.get() + self.candidate_count - 1);
+            writeln!(out, "the first difference is in {block}; the file has no effects to find the exact event")?;
+            return Ok(());
+        };
+
+        let event = format_thousands(self.event.get());
+        let at = lines.iter().flatten().map(|line| line.at).min().unwrap_or(0);
+        writeln!(out, "the first difference is event {event}, at {} s:", seconds(at).trim())?;
+
+        let name_width = run_names.iter().map(|name| name.chars().count()).max().unwrap_or(0);
+        let line_width = environment.width.map(|columns| columns.saturating_sub(name_width + 2));
+        for line in &self.context {
+            writeln!(out, "{FAINT}{:name_width$}  {}{FAINT:#}", "", cut(&line.to_string(), line_width))?;
+        }
+        for (name, line) in run_names.iter().zip(lines) {
+            let text = match line {
+                Some(line) => line.to_string(),
+                None => "     (the run has ended)".into(),
+            };
+            writeln!(out, "{BOLD}{name:<name_width$}{BOLD:#}  {}", cut(&text, line_width))?;
+        }
+        Ok(())
+    }
+}
+
+pub(super) fn first_different_event<'a>(
+    first_run: impl Iterator<Item = (Micros, Event<'a>)>,
+    second_run: impl Iterator<Item = (Micros, Event<'a>)>,
+) -> Option<EventNumber> {
+    trace::difference(first_run, second_run).map(|difference| EventNumber::new(difference.event))
+}
+
+/// Returns the lines of a few events before the wanted one, and its own line, unless the run ends before it.
+fn context_and_line<'a>(
+    events: impl Iterator<Item = (Micros, Event<'a>)>,
+    wanted: EventNumber,
+    engine: &Engine,
+) -> Result<(Vec<Line>, Option<Line>), Error> {
+    type Describer = Box<dyn FnMut(&[u8]) -> Option<String>>;
+    let mut formatter = Text::new(with_engine!(engine, |engine| Box::new(datagram_describer(&**engine)?) as Describer));
+
+    // The formatter describes a message when a node sends it, so it must see every event.
+    let mut context = VecDeque::new();
+    for (number, (at, event)) in EventNumber::enumerate(events) {
+        let line = formatter.line(&Observed { index: number.get(), at, event: &event, note: note(&event).as_ref() });
+        if number == wanted {
+            return Ok((context.into(), Some(line)));
+        }
+        context.push_back(line);
+        if context.len() > CONTEXT_EVENTS {
+            context.pop_front();
+        }
+    }
+    Ok((context.into(), None))
+}
+
+/// Returns a run file with all events. If the file does not contain them, raftbox runs it again.
+pub(super) fn with_all_events(
+    path: &Path,
+    file: RunFile,
+    guest: Option<&Path>,
+    environment: &Environment,
+) -> Result<RunFile, Error> {
+    if file.head.body == Body::Events {
+        return Ok(file);
+    }
+
+    let record = Nodes::recorded(path, &file, guest, environment)?.replay(&file, Keep::All)?;
+    if file.head.digest.is_some_and(|digest| digest != record.trace.digest()) {
+        return Err(wrong(format!(
+            "{}: the replay of this file differs from the recorded run; see `raftbox replay {}`",
+            path.display(),
+            quoted(&path.to_string_lossy())
+        )));
+    }
+    Ok(RunFile::of(file.head.header, &record.trace))
+}
