@@ -1,11 +1,12 @@
-//! `serve`: serves the page on this machine only.
+//! `serve`: serves the page, which shows runs in a browser, on this machine only.
 //!
 //! [`Site`] answers requests, and [`Server`] listens for them. The page is static, so a response is a file of its
 //! folder. A browser asks for each file every time, and receives it only if it has changed. The content security policy
 //! forbids scripts from other servers.
 //!
-//! The page cannot run programs. So if it shows a cluster of programs, it sends the plan with the steps that the user added, and the
-//! server runs the cluster again. Only this one path accepts `POST`, and only from the page itself.
+//! The page runs *guests*, the Raft nodes written for raftbox, but it cannot run ordinary *programs*. For a cluster of
+//! programs, it sends the *plan*: the scenario, the seed, and the steps that the user added. The server then runs the
+//! cluster again. Only this one path accepts `POST`, and only from the page itself.
 //!
 //! The server is not made for other machines. It listens on the loopback address, and answers only requests to that
 //! address. So no other website can read a run through a host name of its own.
@@ -25,22 +26,23 @@ use raftbox_event::trace::Keep;
 use raftbox_scenario::lesson::LessonFile;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::hunt::{cores, judge};
+use raftbox_tools::run_file::RunFile;
 use std::collections::BTreeMap;
 use std::fmt;
 use std::fs;
 use std::io::{self, ErrorKind, Write};
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream};
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
 /// The path of the run in the arguments.
-const RUN: &str = "given.run";
+const RUN_PATH: &str = "given.run";
 
 /// The path of a run of programs that this server can run again. The page sends its plans there.
-const CLUSTER: &str = "cluster.run";
+const CLUSTER_PATH: &str = "cluster.run";
 
 /// The content security policy. The browser may load only files of this server, and may run WebAssembly.
 const POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; object-src 'none'; base-uri 'none'; \
@@ -50,12 +52,13 @@ const POLICY: &str = "default-src 'self'; script-src 'self' 'wasm-unsafe-eval'; 
 #[derive(Debug)]
 pub struct Site {
     folder: PathBuf,
+    /// The run file that the page opens.
     run: Option<Vec<u8>>,
     cluster: Option<Cluster>,
     /// The name of the user's lesson.
     lesson: Option<String>,
-    /// The files of a lesson or of findings. They hide those of the folder.
-    own: BTreeMap<String, Vec<u8>>,
+    /// The files of a lesson or the explanation of a failure. They hide those of the folder.
+    extra_files: BTreeMap<String, Vec<u8>>,
     /// The environment for running a built-in lesson on demand, if the folder lacks its JSON file.
     environment: Option<Environment>,
 }
@@ -74,35 +77,57 @@ impl fmt::Debug for Cluster {
 
 /// A response without the headers that all responses share.
 #[derive(Debug)]
-struct Answer {
+struct Content {
     status: u16,
-    kind: &'static str,
-    /// `None` if the file has no compressed copies. Otherwise the encoding of the body, if it is a compressed copy.
-    coded: Option<Option<&'static str>>,
+    content_type: &'static str,
+    /// Whether the response depends on the header `Accept-Encoding`.
+    has_compressed_copies: bool,
+    /// The encoding of the body, if it is a compressed copy.
+    encoding: Option<&'static str>,
     body: Vec<u8>,
 }
 
 /// Content encodings, and the file extension of the compressed copy for each. The smaller copy comes first.
-const COPIES: [(&str, &str); 2] = [("br", "br"), ("gzip", "gz")];
+const COMPRESSED_COPIES: [(&str, &str); 2] = [("br", "br"), ("gzip", "gz")];
 
-impl Answer {
-    fn told(status: u16, text: &str) -> Self {
-        Self { status, kind: "text/plain; charset=utf-8", coded: None, body: format!("{text}\n").into_bytes() }
+impl Content {
+    fn file(path: &str, body: Vec<u8>) -> Self {
+        Self { status: 200, content_type: content_type(path), has_compressed_copies: false, encoding: None, body }
+    }
+
+    fn error(status: u16, message: &str) -> Self {
+        let body = format!("{message}\n").into_bytes();
+        Self { status, content_type: "text/plain; charset=utf-8", has_compressed_copies: false, encoding: None, body }
+    }
+
+    fn not_found() -> Self {
+        Self::error(404, "there is no such file")
     }
 }
 
-/// Whether an `Accept-Encoding` header accepts an encoding.
-fn accepts(header: &str, coding: &str) -> bool {
-    header.split(',').any(|part| {
-        let (name, weight) = part.split_once(';').unwrap_or((part, ""));
-        let refused = weight.trim().strip_prefix("q=").is_some_and(|q| q.trim_matches(['0', '.']).is_empty());
-        name.trim().eq_ignore_ascii_case(coding) && !refused
+/// Whether an `Accept-Encoding` header accepts an encoding. A weight of zero refuses it, as in `br;q=0.0`.
+fn accepts(header: &str, encoding: &str) -> bool {
+    header.split(',').any(|item| {
+        let (name, weight) = item.split_once(';').unwrap_or((item, ""));
+        let is_refused = weight.trim().strip_prefix("q=").is_some_and(|q| q.trim_matches(['0', '.']).is_empty());
+        name.trim().eq_ignore_ascii_case(encoding) && !is_refused
     })
 }
 
+/// Whether a `Host` header names the server at this address.
+fn is_own_host(host: &str, address: SocketAddr) -> bool {
+    // The port can differ: browsers omit port 80, and a forwarded port is the port of the other machine. The name
+    // is enough to keep other websites out.
+    let name = match host.rsplit_once(':') {
+        Some((name, port)) if port.parse::<u16>().is_ok() => name,
+        _ => host,
+    };
+    name == "localhost" || name == address.ip().to_string()
+}
+
 /// Returns the content type of a file by its extension.
-fn kind(path: &str) -> &'static str {
-    match path.rsplit_once('.').map_or("", |(_, end)| end) {
+fn content_type(path: &str) -> &'static str {
+    match path.rsplit_once('.').map_or("", |(_, extension)| extension) {
         "html" => "text/html; charset=utf-8",
         "js" => "text/javascript; charset=utf-8",
         "css" => "text/css; charset=utf-8",
@@ -119,11 +144,11 @@ impl Site {
     /// Creates a site from the files of a folder, and a run.
     #[must_use]
     pub fn new(folder: PathBuf, run: Option<Vec<u8>>) -> Self {
-        Self { folder, run, cluster: None, lesson: None, own: BTreeMap::new(), environment: None }
+        Self { folder, run, cluster: None, lesson: None, extra_files: BTreeMap::new(), environment: None }
     }
 
-    /// Lets the page run the cluster of its run again. `run` takes a run file with a plan, and returns the one with all events,
-    /// or a message for people.
+    /// Lets the page run the cluster of its run again. `run` takes a run file with a plan, and returns the one with
+    /// all events, or a message for people.
     #[must_use]
     pub fn with_cluster(self, run: impl Fn(&[u8]) -> Result<Vec<u8>, String> + Send + Sync + 'static) -> Self {
         Self { cluster: Some(Cluster(Box::new(run))), ..self }
@@ -131,102 +156,123 @@ impl Site {
 
     /// Returns the path of the run.
     fn run_path(&self) -> &'static str {
-        if self.cluster.is_some() { CLUSTER } else { RUN }
-    }
-
-    /// Runs the cluster again for a request of the page. No other page may do that, so the browser must name this server as the
-    /// origin.
-    fn run_again(&self, Cluster(run): &Cluster, request: &Request) -> Answer {
-        if request.header("Origin") != format!("http://{}", request.header("Host")) {
-            return Answer::told(403, "only the page of this server can run the cluster");
-        }
-        match run(&request.body) {
-            Ok(body) => Answer { status: 200, kind: kind(self.run_path()), coded: None, body },
-            Err(what) => Answer::told(400, &what),
-        }
-    }
-
-    /// Returns a compressed copy of a file, if there is one that the browser accepts.
-    fn copy(&self, path: &str, accepted: &str) -> Option<(&'static str, Vec<u8>)> {
-        let mut accepted = COPIES.iter().filter(|(coding, _)| accepts(accepted, coding));
-        accepted.find_map(|(coding, end)| Some((*coding, fs::read(self.folder.join(format!("{path}.{end}"))).ok()?)))
-    }
-
-    /// Returns the file at a path, for a browser that accepts these encodings.
-    fn find(&self, path: &str, accepted: &str) -> Answer {
-        let nothing = || Answer::told(404, "there is no such file");
-        let Some(path) = path.strip_prefix('/') else { return nothing() };
-        let path = if path.is_empty() { "index.html" } else { path };
-        if !is_plain(path) {
-            return nothing();
-        }
-        if let Some(body) = self.own.get(path).or(self.run.as_ref().filter(|_| path == self.run_path())) {
-            return Answer { status: 200, kind: kind(path), coded: None, body: body.clone() };
-        }
-        let has_copies = COPIES.iter().any(|(_, end)| self.folder.join(format!("{path}.{end}")).is_file());
-        if let Some((coding, body)) = self.copy(path, accepted) {
-            return Answer { status: 200, kind: kind(path), coded: Some(Some(coding)), body };
-        }
-        match fs::read(self.folder.join(path)) {
-            Ok(body) => Answer { status: 200, kind: kind(path), coded: has_copies.then_some(None), body },
-            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::IsADirectory) => {
-                match self.environment.as_ref().and_then(|environment| site::lessons::built_in(path, environment)) {
-                    Some(Ok(body)) => Answer { status: 200, kind: kind(path), coded: None, body },
-                    Some(Err(error)) => Answer::told(500, &error.to_string()),
-                    None => nothing(),
-                }
-            }
-            Err(error) => Answer::told(500, &format!("cannot read this file: {error}")),
-        }
-    }
-
-    /// Returns the answer to a request that reached a server at `address`.
-    fn say(&self, request: &Request, address: SocketAddr) -> Answer {
-        // The port can differ: browsers omit port 80, and a forwarded port is the port of the other machine. The name
-        // is enough to keep other websites out.
-        let asked = request.header("Host");
-        let name =
-            asked.rsplit_once(':').map_or(asked, |(name, port)| if port.parse::<u16>().is_ok() { name } else { asked });
-        if name != "localhost" && name != address.ip().to_string() {
-            Answer::told(403, "this server does not answer to that host name; use its own address")
-        } else if let (Some(cluster), "POST", Some(CLUSTER)) =
-            (&self.cluster, request.method.as_str(), request.target.strip_prefix('/'))
-        {
-            self.run_again(cluster, request)
-        } else if !["GET", "HEAD"].contains(&request.method.as_str()) {
-            Answer::told(405, "this server accepts only GET and HEAD")
-        } else {
-            let path = request.target.split(['?', '#']).next().unwrap_or_default();
-            self.find(path, request.header("Accept-Encoding"))
-        }
+        if self.cluster.is_some() { CLUSTER_PATH } else { RUN_PATH }
     }
 
     /// Returns the response to a request that reached a server at `address`. `None` stands for an invalid request.
-    fn answer(&self, request: Option<&Request>, address: SocketAddr) -> Response {
-        let no_request = || Answer::told(400, "this is not a valid HTTP request");
-        let answer = request.map_or_else(no_request, |request| self.say(request, address));
-        let tag = format!("\"{:032x}\"", xxhash_rust::xxh3::xxh3_128(&answer.body));
-        let known = request.map_or("", |request| request.header("If-None-Match"));
-        let known = answer.status == 200 && known.split(',').any(|known| known.trim() == tag);
-        let (status, body) = if known { (304, Vec::new()) } else { (answer.status, answer.body) };
+    fn respond(&self, request: Option<&Request>, address: SocketAddr) -> Response {
+        let content = match request {
+            Some(request) => self.route(request, address),
+            None => Content::error(400, "this is not a valid HTTP request"),
+        };
+
         let mut headers = vec![
             ("Cache-Control", "no-cache".to_owned()),
             ("Content-Security-Policy", POLICY.to_owned()),
-            ("Content-Type", answer.kind.to_owned()),
+            ("Content-Type", content.content_type.to_owned()),
             ("Cross-Origin-Resource-Policy", "same-origin".to_owned()),
             ("Referrer-Policy", "no-referrer".to_owned()),
             ("X-Content-Type-Options", "nosniff".to_owned()),
         ];
-        if let Some(coding) = answer.coded {
+        if content.has_compressed_copies {
             headers.push(("Vary", "Accept-Encoding".to_owned()));
-            headers.extend(coding.map(|coding| ("Content-Encoding", coding.to_owned())));
         }
-        match answer.status {
-            200 => headers.push(("ETag", tag)),
-            405 => headers.push(("Allow", "GET, HEAD".to_owned())),
-            _ => {}
+        if let Some(encoding) = content.encoding {
+            headers.push(("Content-Encoding", encoding.to_owned()));
         }
-        Response { status, headers, body }
+        if content.status == 405 {
+            headers.push(("Allow", "GET, HEAD".to_owned()));
+        }
+
+        // The browser names the hashes of the copies in its cache. If it has this body, it gets "Not Modified".
+        if content.status == 200 {
+            let etag = format!("\"{:032x}\"", xxhash_rust::xxh3::xxh3_128(&content.body));
+            let cached_etags = request.map_or("", |request| request.header("If-None-Match"));
+            let is_cached = cached_etags.split(',').any(|cached| cached.trim() == etag);
+            headers.push(("ETag", etag));
+            if is_cached {
+                return Response { status: 304, headers, body: Vec::new() };
+            }
+        }
+        Response { status: content.status, headers, body: content.body }
+    }
+
+    /// Chooses the content by the host, the method and the path of a request.
+    fn route(&self, request: &Request, address: SocketAddr) -> Content {
+        if !is_own_host(request.header("Host"), address) {
+            return Content::error(403, "this server does not answer to that host name; use its own address");
+        }
+
+        let is_cluster_path = request.target.strip_prefix('/') == Some(CLUSTER_PATH);
+        match (request.method.as_str(), &self.cluster) {
+            ("POST", Some(cluster)) if is_cluster_path => self.run_again(cluster, request),
+            ("GET" | "HEAD", _) => {
+                let path = request.target.split(['?', '#']).next().unwrap_or_default();
+                self.find_file(path, request.header("Accept-Encoding"))
+            }
+            _ => Content::error(405, "this server accepts only GET and HEAD"),
+        }
+    }
+
+    /// Runs the cluster again for a request of the page.
+    fn run_again(&self, Cluster(run): &Cluster, request: &Request) -> Content {
+        // No other page may do that, so the browser must name this server as the origin.
+        if request.header("Origin") != format!("http://{}", request.header("Host")) {
+            return Content::error(403, "only the page of this server can run the cluster");
+        }
+        match run(&request.body) {
+            Ok(run_file) => Content::file(self.run_path(), run_file),
+            Err(message) => Content::error(400, &message),
+        }
+    }
+
+    /// Returns the file at a path, for a browser that accepts these encodings.
+    fn find_file(&self, path: &str, accepted_encodings: &str) -> Content {
+        // A plain path cannot leave the folder, or name a hidden file.
+        let Some(path) = path.strip_prefix('/') else { return Content::not_found() };
+        let path = if path.is_empty() { "index.html" } else { path };
+        if !is_plain(path) {
+            return Content::not_found();
+        }
+
+        // The files in memory hide those of the folder.
+        if let Some(body) = self.extra_files.get(path) {
+            return Content::file(path, body.clone());
+        }
+        if path == self.run_path()
+            && let Some(run_file) = &self.run
+        {
+            return Content::file(path, run_file.clone());
+        }
+
+        let mut has_compressed_copies = false;
+        for (encoding, extension) in COMPRESSED_COPIES {
+            let copy = self.folder.join(format!("{path}.{extension}"));
+            has_compressed_copies |= copy.is_file();
+            if accepts(accepted_encodings, encoding)
+                && let Ok(body) = fs::read(copy)
+            {
+                return Content { has_compressed_copies: true, encoding: Some(encoding), ..Content::file(path, body) };
+            }
+        }
+
+        match fs::read(self.folder.join(path)) {
+            Ok(body) => Content { has_compressed_copies, ..Content::file(path, body) },
+            Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::IsADirectory) => {
+                self.generate_lesson(path)
+            }
+            Err(error) => Content::error(500, &format!("cannot read this file: {error}")),
+        }
+    }
+
+    /// Generates a missing file, if it belongs to a built-in lesson.
+    fn generate_lesson(&self, path: &str) -> Content {
+        let Some(environment) = &self.environment else { return Content::not_found() };
+        match site::lessons::built_in(path, environment) {
+            Some(Ok(body)) => Content::file(path, body),
+            Some(Err(error)) => Content::error(500, &error.to_string()),
+            None => Content::not_found(),
+        }
     }
 }
 
@@ -278,8 +324,9 @@ impl Server {
                 thread::sleep(Duration::from_millis(10));
                 continue;
             };
+
             let server = Arc::clone(self);
-            let converse = move || http::converse(&stream, |request| server.site.answer(request, server.address));
+            let converse = move || http::converse(&stream, |request| server.site.respond(request, server.address));
             // The client may have gone, which is no error. If the system cannot start a thread, the client can try
             // again.
             drop(thread::Builder::new().spawn(converse));
@@ -294,83 +341,112 @@ impl Server {
     }
 }
 
-/// Measures when the failure of a plan became certain, and returns that as a file for the page.
-fn findings(
-    nodes: &Nodes,
-    header: &Header,
-    environment: &Environment,
-    out: &mut dyn Write,
-) -> Result<BTreeMap<String, Vec<u8>>, Error> {
-    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
-    let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
-    let found = explainer.explain(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
-    // From here on, Ctrl-C ends the server.
-    super::interrupts::reset();
-    let found = found.first().ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
-    Ok([(site::html::FINDINGS.to_owned(), found.findings())].into())
-}
-
-/// Returns the site with the run in the arguments, or with a run of the cluster that they name.
-fn site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
-    let Some(file) = &args.run else { return Ok(Site::new(site::page(environment, out)?, None)) };
-    let is_toml = file.extension().is_some_and(|extension| extension == "toml");
-    if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
-        let checked = Checked::read(&file.to_string_lossy(), environment)?;
-        let own = site::html::lesson_files(&checked, environment).into_iter().collect();
-        return Ok(Site { lesson: Some(checked.name), own, ..Site::new(site::page(environment, out)?, None) });
-    }
-    let (nodes, run) = if is_toml || pack::is_one(file) {
-        let built = Recipe::read(&file.to_string_lossy(), true, &Changes::default())?.build(environment, out)?;
-        writeln!(out, "Running the cluster with seed {}…", built.usual_seed())?;
-        out.flush()?;
-        // The page runs guests by itself.
-        let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
-        let run = built.nodes.record(&built.header(built.usual_seed()), keep)?;
-        (Some(built.nodes), run)
-    } else {
-        let run = files::read_run(file)?;
-        let has_programs = run.head.header.plan.scenario.has_programs();
-        (
-            (has_programs || args.questions.likelihood)
-                .then(|| Nodes::recorded(file, &run, None, environment))
-                .transpose()?,
-            run,
-        )
-    };
-    let asked = nodes.as_ref().filter(|_| args.questions.likelihood);
-    let own = asked.map(|nodes| findings(nodes, &run.header(), environment, out)).transpose()?.unwrap_or_default();
-    let nodes = nodes.filter(|nodes| nodes.guests().is_none());
-    if nodes.is_some() {
-        writeln!(
-            out,
-            "note: all users of this machine can download this run, with its programs, their variables and the files that they read"
-        )?;
-    }
-    let site = Site { own, ..Site::new(site::page(environment, out)?, Some(run.write())) };
-    Ok(match nodes.map(|nodes| Live::new(nodes, &run)) {
-        Some(live) => site.with_cluster(move |plan| live.answer(plan)),
-        None => site,
-    })
-}
-
-/// Serves the page.
+/// Runs the command. It ends only by a signal or an error.
 pub(super) fn serve(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<u8, Error> {
-    let site = Site { environment: Some(environment.clone()), ..site(args, environment, out)? };
-    let server = Server::listen(args.port, site).map(Arc::new).map_err(|error| {
-        let port = args.port;
-        wrong(match error.kind() {
-            ErrorKind::AddrInUse => {
-                format!("--port {port}: another program uses this port; use another port, or 0 for a free one")
-            }
-            ErrorKind::PermissionDenied => format!("--port {port}: you may not use this port; use one above 1023"),
-            _ => format!("--port {port}: cannot listen on this port: {error}"),
-        })
-    })?;
+    let mut site = build_site(args, environment, out)?;
+    site.environment = Some(environment.clone());
+    let server = Arc::new(Server::listen(args.port, site).map_err(|error| listen_error(args.port, &error))?);
+
     writeln!(out, "{}", server.url())?;
     writeln!(out, "Open this address in a browser. Press Ctrl-C to stop the server.")?;
     out.flush()?;
     server.serve();
     Ok(code::SUCCESS)
+}
+
+fn listen_error(port: u16, error: &io::Error) -> Error {
+    wrong(match error.kind() {
+        ErrorKind::AddrInUse => {
+            format!("--port {port}: another program uses this port; use another port, or 0 for a free one")
+        }
+        ErrorKind::PermissionDenied => format!("--port {port}: you may not use this port; use one above 1023"),
+        _ => format!("--port {port}: cannot listen on this port: {error}"),
+    })
+}
+
+/// Returns the site for the file in the arguments: a lesson, a scenario, a pack of built programs, or a run file.
+fn build_site(args: &Serve, environment: &Environment, out: &mut dyn Write) -> Result<Site, Error> {
+    let Some(file) = &args.run else { return Ok(Site::new(site::page(environment, out)?, None)) };
+
+    let is_toml = file.extension().is_some_and(|extension| extension == "toml");
+    if is_toml && LessonFile::is_one(&files::read_scenario(file)?) {
+        let lesson = Checked::read(&file.to_string_lossy(), environment)?;
+        let extra_files = site::html::lesson_files(&lesson, environment).into_iter().collect();
+        return Ok(Site { lesson: Some(lesson.name), extra_files, ..Site::new(site::page(environment, out)?, None) });
+    }
+
+    if is_toml || pack::is_one(file) {
+        let (nodes, run) = run_usual_seed(file, environment, out)?;
+        return site_with_nodes(nodes, &run, &args.questions, environment, out);
+    }
+
+    // The nodes of a run file are loaded only if this process must run them.
+    let run = files::read_run(file)?;
+    if run.head.header.plan.scenario.has_programs() || args.questions.likelihood {
+        let nodes = Nodes::recorded(file, &run, None, environment)?;
+        site_with_nodes(nodes, &run, &args.questions, environment, out)
+    } else {
+        Ok(Site::new(site::page(environment, out)?, Some(run.write())))
+    }
+}
+
+/// Builds the cluster of a scenario or a pack, and runs it once.
+fn run_usual_seed(file: &Path, environment: &Environment, out: &mut dyn Write) -> Result<(Nodes, RunFile), Error> {
+    let is_file = true;
+    let built = Recipe::read(&file.to_string_lossy(), is_file, &Changes::default())?.build(environment, out)?;
+    writeln!(out, "Running the cluster with seed {}…", built.usual_seed())?;
+    out.flush()?;
+
+    // The page runs guests by itself, so it needs only their plan.
+    let keep = if built.scenario.has_programs() { Keep::All } else { Keep::Nothing };
+    let run = built.nodes.record(&built.header(built.usual_seed()), keep)?;
+    Ok((built.nodes, run))
+}
+
+/// Returns the site for a run whose nodes can run again: for `--likelihood`, and for the page if they are programs.
+fn site_with_nodes(
+    nodes: Nodes,
+    run: &RunFile,
+    questions: &Questions,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<Site, Error> {
+    let mut extra_files = BTreeMap::new();
+    if questions.likelihood {
+        let findings = measure_likelihood(&nodes, &run.header(), environment, out)?;
+        extra_files.insert(site::html::FINDINGS.to_owned(), findings);
+    }
+
+    let has_programs = nodes.guests().is_none();
+    if has_programs {
+        let contents = "its programs, their variables and the files that they read";
+        writeln!(out, "note: all users of this machine can download this run, with {contents}")?;
+    }
+
+    let site = Site { extra_files, ..Site::new(site::page(environment, out)?, Some(run.write())) };
+    if !has_programs {
+        return Ok(site);
+    }
+    let live = Live::new(nodes, run);
+    Ok(site.with_cluster(move |plan| live.answer(plan)))
+}
+
+/// Measures when the failure of a plan became certain, and returns that as JSON for the page.
+fn measure_likelihood(
+    nodes: &Nodes,
+    header: &Header,
+    environment: &Environment,
+    out: &mut dyn Write,
+) -> Result<Vec<u8>, Error> {
+    let failures = with_engine!(nodes.engine()?, |engine| judge(engine, header))?.failures;
+    let mut explainer = Explainer { nodes, threads: cores(), environment, err: out };
+    let accounts = explainer.explain_run(header, &failures, &Questions { likelihood: true }, &mut io::sink())?;
+
+    // From here on, Ctrl-C ends the server.
+    super::interrupts::reset();
+
+    let account = accounts.first().ok_or_else(|| wrong("--likelihood: this run violates no property"))?;
+    Ok(account.to_findings_json())
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! The result of `raftbox check` as JSON. The comments on the fields become the tables of docs/histories.md.
 
-use super::{HistoryScope, Source};
+use super::{HistoryScope, LoadedHistory};
 use raftbox_check::LINEARIZABILITY;
 use raftbox_check::history::Operation;
 use raftbox_check::history::contrast::Contrast;
@@ -94,7 +94,7 @@ struct OperationJson {
 /// Returns the object of a history. `why` says why the result is inconclusive, if it is.
 pub(super) fn object(
     file: &Path,
-    source: &Source,
+    source: &LoadedHistory,
     judgement: &Judgement<'_>,
     why: Option<&str>,
     is_unknown: bool,
@@ -129,14 +129,16 @@ pub(super) fn object(
     match &report.verdict {
         Verdict::Not(found) => {
             let all =
-                |places: &[usize]| places.iter().map(|place| operation_json(source, &operations[*place])).collect();
+                |indices: &[usize]| indices.iter().map(|index| operation_json(source, &operations[*index])).collect();
             let contrast = Contrast::of(&source.recorded.history, found);
             let mut culprit = operation_json(source, &operations[found.culprit]);
             if operations[found.culprit].on_collection().is_none() {
                 culprit.answer = Some(contrast.wrong);
             }
             checked.violation = Some(Violation {
-                what: in_one_line(&explain(&source.recorded.history, found, |place| source.place(place))),
+                what: in_one_line(&explain(&source.recorded.history, found, |position| {
+                    source.describe_position(position)
+                })),
                 culprit,
                 possible: contrast.possible,
                 conflict: all(&found.conflict),
@@ -145,7 +147,7 @@ pub(super) fn object(
         }
         Verdict::Unknown(key) => {
             let reached = judgement.checked.reached;
-            let ordered_to = (reached > 0).then(|| source.place(reached));
+            let ordered_to = (reached > 0).then(|| source.describe_position(reached));
             checked.limit = Some(Limit { key: text(key), decided_keys: judgement.checked.decided, ordered_to });
         }
         Verdict::Linearizable => {}
@@ -157,16 +159,16 @@ fn text(bytes: &[u8]) -> String {
     String::from_utf8_lossy(bytes).into()
 }
 
-fn operation_json(source: &Source, operation: &Operation) -> OperationJson {
+fn operation_json(source: &LoadedHistory, operation: &Operation) -> OperationJson {
     let answered = operation.answered.as_ref();
     OperationJson {
         key: text(&operation.key),
         process: operation.process,
         operation: operation.call.to_string(),
         answer: answered.map(|(_, answer)| answer.to_string()),
-        from: source.place(operation.asked),
-        to: answered.map(|(place, _)| source.place(*place)),
+        from: source.describe_position(operation.asked),
+        to: answered.map(|(position, _)| source.describe_position(*position)),
         line: source.line(operation.asked),
-        answer_line: answered.and_then(|(place, _)| source.line(*place)),
+        answer_line: answered.and_then(|(position, _)| source.line(*position)),
     }
 }
