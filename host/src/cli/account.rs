@@ -1,4 +1,13 @@
-//! Builds and prints the accounts of failures. It runs a failing plan again to find the faults that it needs, and for `--likelihood`.
+//! Builds and prints the accounts of failures, for a single run and for a search of many seeds.
+//!
+//! The *account* of a violation (a [`Breach`]) lists the few events that led to it. Failures with the same *cause*
+//! differ only in details, so one example of each cause becomes a [`Case`]. The [`Explainer`] treats it in two phases:
+//!
+//! 1. It runs the failing *plan*, the scenario with its seed, once or twice more, and builds the account.
+//! 2. It runs *trials*: many changed plans, which show the faults that the failure needs. With `--likelihood`, they
+//!    also show the events between which the failure became certain.
+//!
+//! The trials take much longer, so the user gets all accounts before the first trial.
 
 use super::paint::{BAD, BOLD, FAINT, wrap};
 use super::waiting::Waiting;
@@ -59,7 +68,9 @@ pub(super) struct Case<'a> {
 impl Case<'_> {
     /// Whether its violation is an example of this cause.
     pub(super) fn has_cause(&self, cause: &Cause) -> bool {
-        self.failures.iter().any(|one| one.cause == cause.first.cause && one.breach.as_ref() == Some(self.breach))
+        self.failures
+            .iter()
+            .any(|failure| failure.cause == cause.first.cause && failure.breach.as_ref() == Some(self.breach))
     }
 }
 
@@ -75,10 +86,10 @@ pub(super) fn cases_of_run<'a>(header: &Header, failures: &'a [Failure], questio
 
 /// Returns the cases of the commonest causes of a search. `--likelihood` applies only to its first failing seed.
 pub(super) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions: &Questions) -> Vec<Case<'a>> {
-    let asked = if questions.likelihood { summary.first() } else { None };
+    let likelihood_seed = if questions.likelihood { summary.first() } else { None };
     let mut cases = Vec::new();
-    for (seed, breach) in examples::to_explain(summary, asked) {
-        let wants_likelihood = asked == Some(seed) && cases.is_empty();
+    for (seed, breach) in examples::to_explain(summary, likelihood_seed) {
+        let wants_likelihood = likelihood_seed == Some(seed) && cases.is_empty();
         cases.push(Case { header: built.header(seed), breach, failures: &summary.failures[&seed], wants_likelihood });
     }
     cases
@@ -86,7 +97,7 @@ pub(super) fn cases_of_search<'a>(built: &Built, summary: &'a Summary, questions
 
 impl Explainer<'_> {
     /// Prints and returns an account for each cause of a plan's failures.
-    pub(super) fn explain(
+    pub(super) fn explain_run(
         &mut self,
         header: &Header,
         failures: &[Failure],
@@ -97,13 +108,14 @@ impl Explainer<'_> {
     }
 
     /// Explains one of the violations of a plan, and prints nothing. Returns `None` after an interrupt.
-    pub(super) fn explain_one(
+    pub(super) fn explain_violation(
         &mut self,
         header: Header,
         breach: &Breach,
         failures: &[Failure],
     ) -> Result<Option<SeedAccount>, Error> {
-        Ok(self.explain_cases(&[Case { header, breach, failures, wants_likelihood: false }], &mut io::sink())?.pop())
+        let case = Case { header, breach, failures, wants_likelihood: false };
+        Ok(self.explain_cases(&[case], &mut io::sink())?.pop())
     }
 
     /// Prints and returns the accounts of the commonest causes of a search.
@@ -121,33 +133,34 @@ impl Explainer<'_> {
     }
 
     /// Returns the account of a case, without its trials. Returns `None` after an interrupt.
-    pub(super) fn account(&self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
+    pub(super) fn build_account(&self, case: &Case<'_>) -> Result<Option<SeedAccount>, Error> {
         let Case { header, breach, failures, .. } = case;
-        let _shown = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
+        let _progress = self.environment.show_progress(&format!("explaining seed {}", header.plan.seed));
         let account = self.nodes.account(header, breach, failures, self.environment)?;
         Ok(account.map(|account| SeedAccount::new(header, account)))
     }
 
-    /// An account needs one or two runs, and its trials need many. So the user gets all accounts before the first trial.
+    /// Prints all accounts, and then the results of their trials. An interrupt leaves out the remaining accounts.
     fn explain_cases(&mut self, cases: &[Case<'_>], out: &mut dyn Write) -> Result<Vec<SeedAccount>, Error> {
         out.flush()?;
-        let mut all = Vec::new();
+
+        let mut accounts = Vec::new();
         for case in cases {
-            let Some(seed_account) = self.account(case)? else { break };
+            let Some(seed_account) = self.build_account(case)? else { break };
             writeln!(out, "\n{BOLD}{}{BOLD:#}", title(seed_account.seed))?;
             print_rows(seed_account.account.rows_of_run(), self.environment, out)?;
-            all.push(seed_account);
+            accounts.push(seed_account);
             if interrupts::received().is_some() {
                 break;
             }
         }
 
         // The trials of a single account continue it. Those of several need to name their failures.
-        let has_several = all.len() > 1;
+        let has_several = accounts.len() > 1;
         if has_several {
             writeln!(out, "\n{BOLD}Trials{BOLD:#}")?;
         }
-        for (seed_account, case) in all.iter_mut().zip(cases) {
+        for (seed_account, case) in accounts.iter_mut().zip(cases) {
             self.run_trials(seed_account, case)?;
             let mut rows = seed_account.account.rows_of_trials();
             if has_several {
@@ -157,22 +170,24 @@ impl Explainer<'_> {
             }
             print_rows(rows, self.environment, out)?;
         }
-        Ok(all)
+        Ok(accounts)
     }
 
     /// Runs changed plans, to find the faults that a failure needs, and the events between which it became certain.
     pub(super) fn run_trials(&mut self, seed_account: &mut SeedAccount, case: &Case<'_>) -> Result<(), Error> {
         let Case { header, breach, .. } = case;
-        let ends = interrupts::stop_flag();
-        let shown = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
-        let faults = self.nodes.try_suspects(header, &seed_account.account, self.threads, ends)?;
-        seed_account.account.needed = self.nodes.try_usual_choices(header, faults, ends)?;
-        drop(shown);
+        let stop = interrupts::stop_flag();
+
+        // First leave out the suspected faults, and then the unusual choices of the seed.
+        let progress = self.environment.show_progress(&format!("trying seed {} with fewer faults", header.plan.seed));
+        let needed_faults = self.nodes.try_suspects(header, &seed_account.account, self.threads, stop)?;
+        seed_account.account.needed = self.nodes.try_usual_choices(header, needed_faults, stop)?;
+        drop(progress);
 
         if case.wants_likelihood {
             let mut waiting = Waiting::new(self.environment, self.err);
             let progress = &mut |runs| waiting.update(|| format!("measuring the likelihood: {runs} runs"));
-            seed_account.likelihood = self.nodes.likelihood(header, breach, self.threads, progress, ends)?;
+            seed_account.likelihood = self.nodes.likelihood(header, breach, self.threads, progress, stop)?;
             seed_account.account.certain = seed_account.likelihood.as_ref().map(Likelihood::words);
         }
         Ok(())
@@ -185,11 +200,11 @@ impl SeedAccount {
     }
 
     /// Returns the account as the content of `findings.json`, which the page reads.
-    pub(super) fn findings(&self) -> Vec<u8> {
+    pub(super) fn to_findings_json(&self) -> Vec<u8> {
         serde_json::to_vec(self).expect("it has no maps")
     }
 
-    /// Prints it after an empty line.
+    /// Prints the account with its trials, after an empty line.
     pub(super) fn print(&self, title: &str, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
         writeln!(out, "\n{BOLD}{title}{BOLD:#}")?;
         print_rows(self.account.rows(), environment, out)
@@ -201,16 +216,17 @@ pub(super) fn title(seed: u64) -> String {
     format!("Account of seed {seed}")
 }
 
-/// Prints rows of an account, and flushes them.
+/// Prints rows of an account, and flushes them. A row has a label, such as a time, a mark and a sentence.
 fn print_rows(rows: Vec<(String, char, String)>, environment: &Environment, out: &mut dyn Write) -> io::Result<()> {
-    for (word, mark, text) in rows {
-        let style = match (mark, word.as_str()) {
+    for (label, mark, text) in rows {
+        let style = match (mark, label.as_str()) {
+            // The wrong step and the broken rule stand out. A row without a label adds to the one above it.
             (WRONG, _) => BAD,
             (_, "broken") => BOLD,
             (_, "") => FAINT,
             _ => anstyle::Style::new(),
         };
-        writeln!(out, "{FAINT}{word:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
+        writeln!(out, "{FAINT}{label:>10}{FAINT:#}  {style}{mark} {}{style:#}", wrap(&text, 14, environment.width))?;
     }
     out.flush()
 }

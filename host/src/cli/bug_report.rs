@@ -112,7 +112,7 @@ impl BugReport {
     }
 
     /// Returns accounts with the parts that only the files have: the command of their seed, and the user's code.
-    pub(super) fn complete(
+    pub(super) fn with_commands_and_code(
         &self,
         accounts: &[SeedAccount],
         built: &Built,

@@ -6,8 +6,8 @@ use super::account::{Explainer, SeedAccount};
 use super::bug_report::BugReport;
 use super::deferred::DeferredErrors;
 use super::last_failure::{FailureKind, LastFailure, PASSES_NOW, folder_hash};
-use super::run::{OutputFiles, OutputPaths};
-use super::shrink::ShrunkRun;
+use super::run_files::{OutputFiles, OutputPaths};
+use super::shrink::{FailingWalk, ShrunkExample, ShrunkRun};
 use super::words::Words;
 use super::{Environment, Error, code, execute, files, wrong};
 use crate::cluster::{Built, with_engine};
@@ -105,7 +105,8 @@ fn draw_cluster(
     let (built, header) = failure.build(environment, err)?;
     let explainer = &mut Explainer { nodes: &built.nodes, threads: cores(), environment, err };
     let (header, seed_account) = explain(&built, header, &failure.property, explainer)?;
-    let accounts = BugReport::default().complete(&[seed_account], &built, &|_| Some(failure.command.clone()));
+    let accounts =
+        BugReport::default().with_commands_and_code(&[seed_account], &built, &|_| Some(failure.command.clone()));
 
     if has_page {
         let paths = OutputPaths::of_page(file);
@@ -126,12 +127,13 @@ fn explain(
     let breach = breaches.find(|breach| breach.property == property).ok_or_else(|| wrong(PASSES_NOW))?;
 
     if built.scenario.faults.walk
-        && let Some(reduced) = ShrunkRun::of_walk(built, (header.plan.seed, property), explainer)?
-        && let (shrunk_header, Some(seed_account)) = reduced.into_example(built)
+        && let Some(shrunk_run) =
+            ShrunkRun::of_walk(built, FailingWalk { seed: header.plan.seed, property }, explainer)?
+        && let ShrunkExample { header: shrunk_header, account: Some(seed_account) } = shrunk_run.into_example(built)
     {
         return Ok((shrunk_header, seed_account));
     }
-    let seed_account = explainer.explain_one(header.clone(), breach, &failures)?;
+    let seed_account = explainer.explain_violation(header.clone(), breach, &failures)?;
     Ok((header, seed_account.ok_or_else(|| Error::File("interrupted before the picture was drawn".into()))?))
 }
 
