@@ -138,7 +138,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let rust =
             Rust { folder: folder.path().into(), rustlib: folder.path().into(), version: "rustc 1.99.0\nx".into() };
-        let Failure(text) = rust.prepare(folder.path(), false).unwrap_err();
+        let Failure(text) = rust.prepare_std(folder.path(), false).unwrap_err();
         assert!(text.starts_with("raftbox cannot use rustc 1.99.0: core/src/sync/atomic.rs of"), "{text}");
         assert!(text.ends_with("RUSTUP_TOOLCHAIN=1.95.0"), "{text}");
     }
