@@ -388,6 +388,11 @@ impl Programs {
         if !self.clients.has_built_in {
             self.recovery.add_entry(self.last_event.at, &entry);
         }
+        if let Some(majority) = &mut self.majority
+            && self.last_event.at < self.clients.faults_end
+        {
+            majority.add_entry(&entry);
+        }
         self.history.add(self.last_event, &entry);
         true
     }

@@ -14,8 +14,8 @@
 //! 13 s   an operation fails                  violation: S1 and S3 are a connected majority
 //! ```
 
+use super::LIVENESS;
 use super::history::entry_type;
-use super::{LIVENESS, is_entry};
 use crate::facts::QuietTime;
 use crate::history::entry::EntryType;
 use crate::{Breach, BreachKind};
@@ -91,9 +91,7 @@ impl Majority {
     /// Processes the next event. `roster` has the members after it.
     pub(super) fn observe(&mut self, observed: &Observed<'_>, roster: &Roster) {
         self.last_event = observed.moment();
-        if let Event::Effect(Effect::Printed { line, .. }) = *observed.event {
-            self.check_progress(observed, &String::from_utf8_lossy(line));
-        } else if self.apply_change(observed, roster) {
+        if self.apply_change(observed, roster) {
             self.last_change_at = observed.at;
         }
     }
@@ -154,14 +152,11 @@ impl Majority {
         self.rosters.push(PossibleRoster { roster: *roster, replaced_at: None });
     }
 
-    /// Processes a printed line, if it is an entry of the history.
-    fn check_progress(&mut self, observed: &Observed<'_>, line: &str) {
-        if !is_entry(line) {
-            return;
-        }
-        let Some(kind) = entry_type(line) else { return };
+    /// Processes the entry of the history that the last event has printed.
+    pub(super) fn add_entry(&mut self, entry: &str) {
+        let Some(kind) = entry_type(entry) else { return };
 
-        let now = observed.at;
+        let now = self.last_event.at;
         if kind == EntryType::Ok {
             self.last_success_at = Some(now);
             self.rosters.retain(|roster| roster.replaced_at.is_none_or(|at| now < at + MEMBERSHIP_SPREAD_TIME));
@@ -178,7 +173,7 @@ impl Majority {
             let servers = names(majority.iter().copied().map(Endpoint::Node));
             let sentence =
                 format!("no operation has succeeded for {time}, although {servers} are a connected majority");
-            let breach = Breach::new(LIVENESS, observed.moment(), sentence);
+            let breach = Breach::new(LIVENESS, self.last_event, sentence);
             self.breach = Some(breach.kind(BreachKind::Standstill).with(majority));
         }
     }
@@ -246,6 +241,9 @@ mod tests {
             boots.chain([(1, first)]).chain(cuts.iter().map(|link| (2, Event::Cause(cut(link))))).chain([(at, last)])
         {
             majority.observe(&Observed { index: at, at, event: &event, note: None }, &Roster::default());
+            if let Event::Effect(Effect::Printed { line, .. }) = event {
+                majority.add_entry(str::from_utf8(line).unwrap());
+            }
         }
         majority.breach().is_some()
     }

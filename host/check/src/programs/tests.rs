@@ -175,3 +175,32 @@ fn a_check_of_the_client_counts_unless_an_answer_is_wrong() {
     assert_eq!(violated(&[&line]), [property]);
     assert_eq!(violated(&[&line, WRITE, &WRITE.replace("invoke", "ok"), READ, &read(2)]), [crate::LINEARIZABILITY]);
 }
+
+/// Whether a server with a patience of 10 µs stands still, if its client prints these lines 20 µs apart.
+fn stands_still(lines: &[String]) -> bool {
+    let mut programs = Programs::new(vec![0], Logs::new(1, Vec::new()), None);
+    programs.majority = Some(Majority::new(10, vec![0]));
+    programs.clients.faults_end = Micros::MAX;
+
+    let client = SERVERS_MAX + 1;
+    let boots = [1, client].map(|node| Event::Cause(Cause::Boot { node, survivors: Vec::new() }));
+    let printed = lines.iter().map(|line| Event::Effect(Effect::Printed { node: client, line: line.as_bytes() }));
+    for (index, event) in (0..).zip(boots.into_iter().chain(printed)) {
+        programs.observe(&Observed { index, at: index * 20, event: &event, note: None });
+    }
+    programs.majority.unwrap().breach().is_some()
+}
+
+#[test]
+fn a_standstill_during_the_faults_is_found_in_each_form_of_history() {
+    let forms = [
+        r#"{"process": 0, "type": "TYPE", "f": "read"}"#,
+        r#"{"client": 0, "type": "TYPE", "op": "read"}"#,
+        "\x1b[32m{\"process\": 0, \"type\": \"TYPE\", \"f\": \"read\"}\x1b[0m",
+        r#"{"level": "INFO", "msg": "{\"process\": 0, \"type\": \"TYPE\", \"f\": \"read\"}"}"#,
+    ];
+    for form in forms {
+        assert!(stands_still(&["ok", "fail"].map(|kind| form.replace("TYPE", kind))), "{form}");
+        assert!(!stands_still(&["ok", "ok"].map(|kind| form.replace("TYPE", kind))), "{form}");
+    }
+}
