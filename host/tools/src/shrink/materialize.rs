@@ -10,7 +10,7 @@ use raftbox_scenario::plan::{Header, Plan};
 use raftbox_scenario::step::{Act, When};
 use raftbox_scenario::{Faults, Scenario};
 use raftbox_sim::engine::{Abort, Engine};
-use raftbox_sim::scheduler::{faults, swarm};
+use raftbox_sim::scheduler::{fault_schedule, swarm};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;
@@ -44,7 +44,7 @@ fn materialize_with_delay(plan: &Plan, delay: Micros) -> Plan {
 
     // The initial clocks are set aside, or they would become steps too.
     let clock = std::mem::take(&mut scenario.clock);
-    for mut step in faults::draw(&scenario, plan.seed) {
+    for mut step in fault_schedule::draw(&scenario, plan.seed) {
         if let When::At(at) = &mut step.when {
             at.0 += delay;
             let is_delayed_past_end = delay > 0 && *at >= scenario.duration;
