@@ -1,23 +1,40 @@
 //! Derives the files of programs from events: their paths, their sizes, and what each of them loses in a crash.
+//!
+//! A *program* is an ordinary server on a simulated machine. The events of its disk name files by number, like inodes,
+//! and [`FileName`] notes give their paths. [`Files`] follows both, so that the report of a run can say:
+//!
+//! ```text
+//! /a lost its last 158 bytes (first unsynced write at 2.000 s; its sync had not ended)
+//! ```
+//!
+//! It finds such losses by comparing the files before and after a restart:
+//!
+//! 1. At the boot, it sets aside the files that the last program saw.
+//! 2. Right after the boot, one `FileName::Found` note lists each file that the disk has.
+//! 3. The first other event ends that list, and [`Files::observe`] returns the differences as a [`Restart`].
+//!
+//! [`Unsynced`] knows the writes that are *in doubt*, because no sync of them has ended. This module adds the bytes
+//! whose sync has failed. They stay in the page cache, so the program still reads them, but a crash loses them.
 
 use crate::unsynced::{self, Unsynced};
 use crate::{EventRef, Observed};
 use raftbox_event::units::seconds;
 use raftbox_event::{
-    Cause, DiskFault, Effect, Event, EventNumber, FileName, Micros, NAMES_FILE, NodeId, SyncScope, names, node_index,
+    Cause, DiskFault, Effect, Event, EventNumber, FileName, Micros, NAMES_FILE, NodeId, Survivor, SyncScope, names,
+    node_index,
 };
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 /// The most files that a sentence names.
-const NAMED_MAX: usize = 3;
+const NAMED_FILES_MAX: usize = 3;
 /// The size of a page of the cache.
-const PAGE: u64 = 4_096;
+const PAGE_SIZE: u64 = 4_096;
 /// The highest number of a machine.
 const MACHINES_MAX: usize = 128;
 
-/// A file with its name.
+/// An entry in the list of a machine's files.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Listed {
@@ -27,7 +44,7 @@ pub struct Listed {
     pub file: u32,
     /// Its size in bytes.
     pub size: u64,
-    /// The written bytes that are not on the disk yet.
+    /// The number of written bytes that are not on the disk yet.
     pub unsynced: u64,
 }
 
@@ -37,19 +54,20 @@ pub struct Listed {
 pub struct Restart {
     /// Its machine.
     pub node: NodeId,
-    /// The event of the boot, and its time.
+    /// The number and the time of the boot event.
     pub event: (u64, Micros),
     /// The files that the last program saw.
     pub before: Vec<Listed>,
     /// The files that the new one finds.
     pub after: Vec<Listed>,
-    /// Each path that lost something, with a clause that follows it.
+    /// Each path that lost something, with a clause that follows it, such as "lost its last 158 bytes".
     pub losses: Vec<(String, String)>,
     /// The first change of each such path that was not durable, if it is known.
     #[doc(hidden)]
-    pub undone: Vec<(String, Change)>,
+    pub lost_changes: Vec<(String, Change)>,
     /// The written bytes of each file that have not reached the disk.
     #[doc(hidden)]
+    // RENAME: lost_ranges
     pub lost: Vec<(u32, Range<u64>)>,
 }
 
@@ -65,8 +83,9 @@ impl Restart {
     /// Returns the first change of a path that was not durable.
     #[doc(hidden)]
     #[must_use]
+    // RENAME: first_lost_change
     pub fn undone(&self, path: &str) -> Option<&Change> {
-        self.undone.iter().find(|(own, _)| own == path).map(|(_, change)| change)
+        self.lost_changes.iter().find(|(changed_path, _)| changed_path == path).map(|(_, change)| change)
     }
 
     /// Describes the losses, as clauses that each begin with `; `.
@@ -79,12 +98,12 @@ impl Restart {
     #[doc(hidden)]
     #[must_use]
     pub fn clauses(&self) -> Vec<String> {
-        let named = self.losses.iter().take(NAMED_MAX).map(|(path, loss)| format!("{path} {loss}"));
+        let named = self.losses.iter().take(NAMED_FILES_MAX).map(|(path, loss)| format!("{path} {loss}"));
         match self.losses.len() {
             0 if self.before.is_empty() => Vec::new(),
             0 => vec!["its files lost nothing".into()],
-            1..=NAMED_MAX => named.collect(),
-            count => named.chain([format!("other files with a loss: {}", count - NAMED_MAX)]).collect(),
+            1..=NAMED_FILES_MAX => named.collect(),
+            count => named.chain([format!("other files with a loss: {}", count - NAMED_FILES_MAX)]).collect(),
         }
     }
 }
@@ -92,81 +111,125 @@ impl Restart {
 /// A change of a file.
 #[doc(hidden)]
 #[derive(Clone, Debug, PartialEq, Eq)]
+// RENAME: FileChange
 pub struct Change {
+    /// The event in which the program made it.
     pub moment: EventRef,
     /// The path of the file right after it.
     pub path: String,
     pub kind: ChangeKind,
 }
 
+/// The way in which a program has changed a file.
 #[doc(hidden)]
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ChangeKind {
     Write,
+    /// It set a smaller size.
     Truncate,
+    /// It set a greater size.
     Extend,
+    /// It created the file, or another hard link to it.
     Create,
     Rename,
 }
 
+/// A file as its program sees it, with the changes that could explain a loss.
 #[derive(Clone, Debug, Default)]
-struct File {
+struct TrackedFile {
+    /// The path that it has, or had last. It is empty until a note gives one.
     path: String,
     size: u64,
     /// The change that has given it this path, if that was since the last crash.
-    named: Option<Change>,
-    /// The first change since its last sync began.
-    changed: Option<Change>,
-    /// While a sync has not succeeded: the number of the latest sync, the first change that is still not durable, and whether one failed.
-    syncing: Option<(u64, Change, bool)>,
+    path_change: Option<Change>,
+    /// The first change of its data since its last sync began.
+    first_change_since_sync: Option<Change>,
+    unconfirmed_sync: Option<UnconfirmedSync>,
 }
 
-impl File {
+/// The syncs of a changed file that are under way, or have failed.
+#[derive(Clone, Debug)]
+struct UnconfirmedSync {
+    /// The number of the latest of these syncs.
+    latest: u64,
+    /// The first change that is still not durable.
+    first_change: Change,
+    /// Whether any of these syncs has failed.
+    has_failed: bool,
+}
+
+impl TrackedFile {
     /// Returns its first change that is not durable, with the reason.
-    fn unsynced(&self) -> Option<(&Change, &'static str)> {
-        match (&self.syncing, &self.changed) {
-            (Some((_, change, true)), _) => Some((change, "its sync failed")),
-            (Some((_, change, false)), _) => Some((change, "its sync had not ended")),
-            (None, change) => Some((change.as_ref()?, "no sync of it followed")),
+    fn first_unsynced_change(&self) -> Option<(&Change, &'static str)> {
+        match &self.unconfirmed_sync {
+            Some(sync) if sync.has_failed => Some((&sync.first_change, "its sync failed")),
+            Some(sync) => Some((&sync.first_change, "its sync had not ended")),
+            None => Some((self.first_change_since_sync.as_ref()?, "no sync of it followed")),
         }
     }
 
     /// Says why its last changes were not durable, as a clause in parentheses.
-    fn reason(&self) -> String {
-        let Some((change, why)) = self.unsynced() else { return String::new() };
-        let name = if change.path == self.path { String::new() } else { format!(" as {}", change.path) };
-        let how = if change.kind == ChangeKind::Truncate { "truncated" } else { "first unsynced write" };
-        format!(" ({how}{name} at {}; {why})", seconds(change.moment.at))
+    fn explain_loss(&self) -> String {
+        let Some((change, reason)) = self.first_unsynced_change() else { return String::new() };
+        let earlier_path = if change.path == self.path { String::new() } else { format!(" as {}", change.path) };
+        let action = if change.kind == ChangeKind::Truncate { "truncated" } else { "first unsynced write" };
+        format!(" ({action}{earlier_path} at {}; {reason})", seconds(change.moment.at))
+    }
+
+    /// Records the start of a sync of the whole file. If an earlier sync is unconfirmed, its change remains the first.
+    fn start_sync(&mut self, number: u64) {
+        let change = self.first_change_since_sync.take();
+        if let Some(sync) = &mut self.unconfirmed_sync {
+            sync.latest = number;
+        } else if let Some(first_change) = change {
+            self.unconfirmed_sync = Some(UnconfirmedSync { latest: number, first_change, has_failed: false });
+        }
+    }
+
+    /// Records the end of a sync. A success alone does not make up for a failure: see [`Machine::finish_sync`].
+    fn finish_sync(&mut self, number: u64, succeeds: bool) {
+        let Some(sync) = &mut self.unconfirmed_sync else { return };
+        if !succeeds {
+            sync.has_failed = true;
+        } else if sync.latest == number && !sync.has_failed {
+            self.unconfirmed_sync = None;
+        }
     }
 }
 
+/// The files of one node.
 #[derive(Clone, Debug, Default)]
 struct Machine {
-    names: BTreeMap<String, u32>,
-    files: BTreeMap<u32, File>,
+    /// The number of the file at each path.
+    paths: BTreeMap<String, u32>,
+    /// The files by number, including those that have lost their path.
+    files: BTreeMap<u32, TrackedFile>,
     disk: Unsynced,
-    /// The bytes whose sync has failed. The cache keeps them until the power fails.
-    failed: Vec<(u32, Range<u64>)>,
+    /// The bytes whose sync has failed, each with its file. The cache keeps them until the power fails.
+    failed_ranges: Vec<(u32, Range<u64>)>,
     /// The files whose next sync saves such bytes, because the program has started again.
-    retried: BTreeSet<u32>,
+    files_to_retry: BTreeSet<u32>,
     /// How its whole disk was replaced since its last start, such as "wiped".
-    replaced: Option<&'static str>,
+    disk_replacement: Option<&'static str>,
 }
 
 /// A restart whose files are being listed.
 #[derive(Clone, Debug)]
-struct Booting {
+struct PendingRestart {
+    /// The result so far. It lacks the new files, and their comparison with the old ones.
     restart: Restart,
-    files: BTreeMap<u32, File>,
-    lost: Vec<(u32, Range<u64>)>,
-    replaced: Option<&'static str>,
+    /// The machine's files before the boot.
+    old_files: BTreeMap<u32, TrackedFile>,
+    disk_replacement: Option<&'static str>,
 }
 
 /// The files of all machines.
 #[derive(Clone, Debug, Default)]
 pub struct Files {
+    /// The machines from S1 on. The list grows when an event names a higher node.
     machines: Vec<Machine>,
-    booting: Option<Booting>,
+    pending_restart: Option<PendingRestart>,
+    /// Whether the bytes of a failed sync stay unsaved even after a restart of the program, as on ext4.
     stale_cache: bool,
 }
 
@@ -178,17 +241,23 @@ impl Files {
         Self { stale_cache, ..Self::default() }
     }
 
+    fn machine(&self, node: NodeId) -> Option<&Machine> {
+        self.machines.get(node_index(node))
+    }
+
     /// Returns the change that has given a file its path, if that was since the last crash.
     #[doc(hidden)]
     #[must_use]
+    // RENAME: last_path_change
     pub fn naming(&self, node: NodeId, file: u32) -> Option<&Change> {
-        self.machines.get(node_index(node))?.files.get(&file)?.named.as_ref()
+        self.machine(node)?.files.get(&file)?.path_change.as_ref()
     }
 
     /// Returns the path that a file has, or had last.
     #[must_use]
     pub fn path(&self, node: NodeId, file: u32) -> Option<&str> {
-        Some(&*self.machines.get(node_index(node))?.files.get(&file)?.path).filter(|path| !path.is_empty())
+        let path = &self.machine(node)?.files.get(&file)?.path;
+        if path.is_empty() { None } else { Some(path) }
     }
 
     /// Names a file for people.
@@ -206,257 +275,401 @@ impl Files {
     /// Returns the files of a machine, in the order of their paths.
     #[must_use]
     pub fn list(&self, node: NodeId) -> Vec<Listed> {
-        let Some(Machine { names, files, disk, .. }) = self.machines.get(node_index(node)) else { return Vec::new() };
-        let mut unsynced = BTreeMap::<u32, u64>::new();
-        disk.in_doubt().for_each(|(file, bytes)| *unsynced.entry(file).or_default() += bytes);
-        let listed = |(path, file): (&String, &u32)| {
-            let (size, unsynced) =
-                (files.get(file).map_or(0, |file| file.size), unsynced.get(file).map_or(0, |bytes| *bytes));
-            Listed { path: path.clone(), file: *file, size, unsynced }
-        };
-        names.iter().map(listed).collect()
+        let Some(machine) = self.machine(node) else { return Vec::new() };
+
+        let mut unsynced_bytes = BTreeMap::<u32, u64>::new();
+        for (file, bytes) in machine.disk.in_doubt() {
+            *unsynced_bytes.entry(file).or_default() += bytes;
+        }
+
+        let entries = machine.paths.iter().map(|(path, file)| Listed {
+            path: path.clone(),
+            file: *file,
+            size: machine.files.get(file).map_or(0, |file| file.size),
+            unsynced: unsynced_bytes.get(file).copied().unwrap_or(0),
+        });
+        entries.collect()
     }
 
-    /// Names the files with changes that are not on the disk, as a clause that begins with `: `. Empty if there are none.
+    /// Names the files with changes that are not on the disk, as a clause that begins with `: `.
+    /// The text is empty if there are none.
     #[must_use]
     pub fn in_doubt(&self, node: NodeId) -> String {
-        let operations = self.machines.get(node_index(node)).into_iter().flat_map(|machine| machine.disk.in_doubt());
-        let files: BTreeSet<u32> = operations.map(|(file, _)| file).collect();
-        // A file that has replaced another one has the same path.
-        let mut known = BTreeSet::new();
-        let paths = files.iter().rev().map(|file| self.name(node, *file));
-        let paths = Vec::from_iter(paths.filter(|path| known.insert(path.clone())));
-        let more = (paths.len() > NAMED_MAX).then(|| format!("{} more", paths.len() - NAMED_MAX));
+        let Some(machine) = self.machine(node) else { return String::new() };
+        let files: BTreeSet<u32> = machine.disk.in_doubt().map(|(file, _)| file).collect();
         if files.is_empty() {
-            String::new()
-        } else {
-            format!(": {}", names(paths.into_iter().take(NAMED_MAX).chain(more)))
+            return String::new();
         }
+
+        // A file that has replaced another one has the same path. Name that path once.
+        let mut labels = Vec::from_iter(files.iter().rev().map(|file| self.name(node, *file)));
+        let mut distinct = BTreeSet::new();
+        labels.retain(|label| distinct.insert(label.clone()));
+
+        if labels.len() > NAMED_FILES_MAX {
+            let omitted = labels.len() - NAMED_FILES_MAX;
+            labels.truncate(NAMED_FILES_MAX);
+            labels.push(format!("{omitted} more"));
+        }
+        format!(": {}", names(labels))
     }
 
     /// Describes what the oldest pending sync of a machine is for.
     #[must_use]
     pub fn syncing(&self, node: NodeId) -> Option<String> {
-        Some(self.machines.get(node_index(node))?.disk.syncing()?.describe(&|file| self.name(node, file)))
+        let scope = self.machine(node)?.disk.oldest_sync_scope()?;
+        Some(scope.describe(&|file| self.name(node, file)))
     }
 
-    /// Takes the next event into account. Returns the restart whose files were listed up to the event before.
+    /// Processes the next event. Returns a restart if this is the first event after the list of its files.
     pub fn observe(&mut self, observed: &Observed<'_>) -> Option<Restart> {
-        let name = if let Event::Effect(effect) = observed.event { FileName::of(effect) } else { None };
-        let is_listing = matches!(name, Some((_, FileName::Found { .. })));
-        let is_ignored = matches!(observed.event, Event::Effect(Effect::Moot { .. }));
-        let booting = self.booting.take_if(|_| !is_listing);
-        let restart =
-            booting.and_then(|booting| if is_ignored { self.undo(booting) } else { Some(self.compare(booting)) });
-        if let Some(node) = observed.event.node().filter(|node| node_index(*node) < MACHINES_MAX) {
-            self.machines.resize_with(self.machines.len().max(node_index(node) + 1), Machine::default);
-            if let Event::Cause(Cause::Boot { survivors, .. }) = observed.event {
-                self.boot(node, (observed.index, observed.at), survivors);
-            }
-            self.machines[node_index(node)].observe(observed, name.map(|(_, name)| name));
-        }
-        if let Event::Cause(Cause::Disk { node, fault }) = *observed.event {
-            self.replace(node, fault);
-        }
-        if let Event::Cause(Cause::Synced { node, boot, sync, status }) = *observed.event
-            && let Some(machine) = self.machines.get_mut(node_index(node))
-            && machine.disk.awaits(boot, sync)
-            && (status != 0 || !machine.failed.is_empty() && !machine.disk.lies)
+        let event = observed.event;
+        let path_note = match event {
+            Event::Effect(effect) => FileName::of(effect).map(|(_, note)| note),
+            Event::Cause(_) => None,
+        };
+
+        // Compare the files of a restart before this event can change them.
+        let is_listing = matches!(path_note, Some(FileName::Found { .. }));
+        let restart = if is_listing { None } else { self.finish_restart(event) };
+
+        if let Some(node) = event.node()
+            && node_index(node) < MACHINES_MAX
         {
-            machine.answer(status == 0);
-        } else {
-            unsynced::follow(&mut self.machines, |machine| &mut machine.disk, observed.event);
+            let index = node_index(node);
+            if index >= self.machines.len() {
+                self.machines.resize_with(index + 1, Machine::default);
+            }
+            if let Event::Cause(Cause::Boot { survivors, .. }) = event {
+                self.begin_restart(node, observed.moment(), survivors);
+            }
+            self.machines[index].observe(observed, path_note);
         }
+        if let Event::Cause(Cause::Disk { node, fault }) = *event {
+            self.record_disk_replacement(node, fault);
+        }
+
+        // This comes last, because the steps above read the disks as they were before the event.
+        self.update_disks(event);
         restart
     }
 
-    fn replace(&mut self, node: NodeId, fault: DiskFault) {
-        let (how, other) = match fault {
-            DiskFault::Wiped => ("wiped", node),
-            DiskFault::Restored { .. } => ("restored from a backup", node),
-            DiskFault::Swapped { with } => ("swapped", with),
-            DiskFault::Rot { .. } | DiskFault::Lies { .. } | DiskFault::BackedUp => return,
-        };
-        for node in [node, other] {
-            if let Some(machine) = self.machines.get_mut(node_index(node)).filter(|machine| !machine.disk.is_up()) {
-                machine.replaced = Some(how);
-            }
+    /// Passes an event to the disks. The end of a sync needs more work if it fails, or can save bytes that have failed.
+    fn update_disks(&mut self, event: &Event<'_>) {
+        if let Event::Cause(Cause::Synced { node, boot, sync, status }) = *event
+            && let Some(machine) = self.machines.get_mut(node_index(node))
+            && machine.disk.awaits(boot, sync)
+            && (status != 0 || machine.can_save_failed_ranges())
+        {
+            machine.finish_sync(status == 0);
+        } else {
+            unsynced::follow(&mut self.machines, |machine| &mut machine.disk, event);
         }
     }
 
-    fn boot(&mut self, node: NodeId, event: (u64, Micros), survivors: &[raftbox_event::Survivor]) {
-        let (before, machine) = (self.list(node), &mut self.machines[node_index(node)]);
-        if machine.disk.boot() > 0 {
-            let lost = if machine.disk.is_up() {
-                Vec::new()
-            } else {
-                [std::mem::take(&mut machine.failed), machine.disk.lost(survivors)].concat()
-            };
-            let restart = Restart { node, event, before, ..Restart::default() };
-            self.booting =
-                Some(Booting { restart, files: machine.files.clone(), lost, replaced: machine.replaced.take() });
-            machine.names.clear();
-            if !self.stale_cache {
-                machine.retried = machine.failed.iter().map(|(file, _)| *file).collect();
-            }
-            if !machine.disk.is_up() {
-                machine.files.clear();
-            }
-        }
-    }
-
-    /// Restores the files after a boot that the world ignored, because the machine was already up.
-    fn undo(&mut self, Booting { restart, files, .. }: Booting) -> Option<Restart> {
-        let machine = &mut self.machines[node_index(restart.node)];
-        (machine.names, machine.files) = (restart.before.into_iter().map(|one| (one.path, one.file)).collect(), files);
-        None
-    }
-
-    fn compare(&self, Booting { mut restart, files, lost, replaced }: Booting) -> Restart {
-        restart.after = self.list(restart.node);
-        let by_path: BTreeMap<&str, &Listed> = restart.after.iter().map(|one| (&*one.path, one)).collect();
-        let by_file: BTreeMap<u32, &Listed> = restart.after.iter().map(|one| (one.file, one)).collect();
-        let loss = |old: &Listed| {
-            if let Some(how) = replaced {
-                let fate = if by_path.contains_key(&*old.path) { "is replaced" } else { "is gone" };
-                return Some(format!("{fate}: the disk was {how}"));
-            }
-            let reason = files.get(&old.file).map(File::reason).unwrap_or_default();
-            Some(match (by_path.get(&*old.path), by_file.get(&old.file)) {
-                (Some(new), _) if new.file == old.file => data_loss(old, new, &lost)? + &reason,
-                (Some(new), _) => {
-                    let lost = match files.get(&old.file).and_then(|file| file.named.as_ref()) {
-                        Some(Change { kind: ChangeKind::Create, .. }) => "the removal of that one",
-                        _ => "the rename onto it",
-                    };
-                    format!("is an older file again, with {} bytes: {lost} was lost", new.size)
-                }
-                (None, Some(new)) => format!("is {} again: its rename was lost", new.path),
-                (None, None) => format!("is gone, with its {} bytes: its name was lost", old.size),
-            })
-        };
-        for old in &restart.before {
-            let Some(loss) = loss(old) else { continue };
-            restart.losses.push((old.path.clone(), loss));
-            if replaced.is_none()
-                && let Some(file) = files.get(&old.file)
+    /// Remembers a fault that replaces a whole disk, for the next restart. A machine that is up keeps its disk.
+    fn record_disk_replacement(&mut self, node: NodeId, fault: DiskFault) {
+        let mut record = |node, replacement| {
+            if let Some(machine) = self.machines.get_mut(node_index(node))
+                && !machine.disk.is_up()
             {
-                let has_name = by_path.get(&*old.path).is_some_and(|new| new.file == old.file);
-                let change = if has_name { file.unsynced().map(|(change, _)| change) } else { file.named.as_ref() };
-                restart.undone.extend(change.map(|change| (old.path.clone(), change.clone())));
+                machine.disk_replacement = Some(replacement);
+            }
+        };
+        match fault {
+            DiskFault::Wiped => record(node, "wiped"),
+            DiskFault::Restored { .. } => record(node, "restored from a backup"),
+            DiskFault::Swapped { with } => {
+                record(node, "swapped");
+                record(with, "swapped");
+            }
+            DiskFault::Rot { .. } | DiskFault::Lies { .. } | DiskFault::BackedUp => {}
+        }
+    }
+
+    /// Sets the files of a booting machine aside. `survivors` are the sectors in doubt that have reached its disk.
+    fn begin_restart(&mut self, node: NodeId, boot: EventRef, survivors: &[Survivor]) {
+        let before = self.list(node);
+        let machine = &mut self.machines[node_index(node)];
+        let is_first_boot = machine.disk.boot() == 0;
+        if is_first_boot {
+            return;
+        }
+
+        // If only the program has ended, the page cache still has all bytes.
+        let has_lost_power = !machine.disk.is_up();
+        let lost = if has_lost_power {
+            [std::mem::take(&mut machine.failed_ranges), machine.disk.lost_ranges(survivors)].concat()
+        } else {
+            Vec::new()
+        };
+        self.pending_restart = Some(PendingRestart {
+            restart: Restart { node, event: (boot.event, boot.at), before, lost, ..Restart::default() },
+            old_files: machine.files.clone(),
+            disk_replacement: machine.disk_replacement.take(),
+        });
+
+        if !self.stale_cache {
+            machine.files_to_retry = machine.failed_ranges.iter().map(|(file, _)| *file).collect();
+        }
+
+        // The notes after the boot fill these again.
+        machine.paths.clear();
+        if has_lost_power {
+            machine.files.clear();
+        }
+    }
+
+    /// Ends the pending restart, if there is one. `next_event` is the first event after the list of its files.
+    fn finish_restart(&mut self, next_event: &Event<'_>) -> Option<Restart> {
+        let pending = self.pending_restart.take()?;
+        let node = pending.restart.node;
+
+        // The simulation has ignored the boot, because the machine was already up. Put its files back.
+        if let Event::Effect(Effect::Moot { .. }) = next_event {
+            let machine = &mut self.machines[node_index(node)];
+            machine.paths = pending.restart.before.into_iter().map(|old| (old.path, old.file)).collect();
+            machine.files = pending.old_files;
+            return None;
+        }
+        Some(pending.compare_with(self.list(node)))
+    }
+}
+
+impl PendingRestart {
+    /// Finds the losses, given the files that the new program finds.
+    fn compare_with(self, after: Vec<Listed>) -> Restart {
+        let Self { mut restart, old_files, disk_replacement } = self;
+        restart.after = after;
+        let new_by_path: BTreeMap<&str, &Listed> = restart.after.iter().map(|new| (&*new.path, new)).collect();
+        let new_by_number: BTreeMap<u32, &Listed> = restart.after.iter().map(|new| (new.file, new)).collect();
+
+        // With another disk, all files are affected, and no change of the program is to blame.
+        if let Some(replacement) = disk_replacement {
+            for old in &restart.before {
+                let fate = if new_by_path.contains_key(&*old.path) { "is replaced" } else { "is gone" };
+                restart.losses.push((old.path.clone(), format!("{fate}: the disk was {replacement}")));
+            }
+            return restart;
+        }
+
+        // A path that still leads to its file can have lost data. Any other path has lost a change of its directory.
+        for old in &restart.before {
+            let history = old_files.get(&old.file);
+            let at_same_path = new_by_path.get(&*old.path).copied();
+            let loss;
+            let lost_change;
+            if let Some(new) = at_same_path
+                && new.file == old.file
+            {
+                let Some(data_loss) = describe_data_loss(old, new, &restart.lost) else { continue };
+                loss = data_loss + &history.map(TrackedFile::explain_loss).unwrap_or_default();
+                lost_change = history.and_then(TrackedFile::first_unsynced_change).map(|(change, _)| change);
+            } else {
+                let same_file = new_by_number.get(&old.file).copied();
+                lost_change = history.and_then(|file| file.path_change.as_ref());
+                loss = describe_path_loss(old, at_same_path, same_file, lost_change);
+            }
+
+            restart.losses.push((old.path.clone(), loss));
+            if let Some(change) = lost_change {
+                restart.lost_changes.push((old.path.clone(), change.clone()));
             }
         }
+
+        // If the last program saw neither a file nor its path, then it had removed that file.
         let old_paths = BTreeSet::from_iter(restart.before.iter().map(|old| &old.path));
-        let old_files = BTreeSet::from_iter(restart.before.iter().map(|old| old.file));
+        let old_numbers = BTreeSet::from_iter(restart.before.iter().map(|old| old.file));
         for new in &restart.after {
-            if replaced.is_none() && !old_paths.contains(&new.path) && !old_files.contains(&new.file) {
+            if !old_paths.contains(&new.path) && !old_numbers.contains(&new.file) {
                 restart.losses.push((new.path.clone(), "is back: its removal was lost".into()));
             }
         }
-        Restart { lost, ..restart }
+        restart
     }
 }
 
-/// Describes the data that a file has lost, if any.
-fn data_loss(old: &Listed, new: &Listed, lost: &[(u32, Range<u64>)]) -> Option<String> {
-    let inner = lost.iter().filter(|(file, bytes)| *file == old.file && bytes.start < new.size);
-    let count: u64 = inner.clone().map(|(_, bytes)| bytes.end.min(new.size) - bytes.start).sum();
-    let inner = inner.map(|(_, bytes)| bytes.start).min().map(|first| format!("{count} bytes from offset {first} on"));
-    Some(match (old.size.checked_sub(new.size), inner) {
-        (None, _) => format!("has its earlier size again, {} bytes instead of {}", new.size, old.size),
-        (Some(0), inner) => format!("lost {}", inner?),
-        (Some(bytes), _) if new.size == 0 => format!("lost all its {bytes} bytes"),
-        (Some(bytes), None) => format!("lost its last {bytes} bytes"),
-        (Some(bytes), Some(inner)) => format!("lost its last {bytes} bytes, and {inner}"),
-    })
+/// Describes a path that does not lead to its file after a restart.
+///
+/// `at_same_path` is the file that has the path instead, and `same_file` is the old file under another path.
+fn describe_path_loss(
+    old: &Listed,
+    at_same_path: Option<&Listed>,
+    same_file: Option<&Listed>,
+    path_change: Option<&Change>,
+) -> String {
+    match (at_same_path, same_file) {
+        (Some(older), _) => {
+            let lost_step = match path_change {
+                Some(Change { kind: ChangeKind::Create, .. }) => "the removal of that one",
+                _ => "the rename onto it",
+            };
+            format!("is an older file again, with {} bytes: {lost_step} was lost", older.size)
+        }
+        (None, Some(moved)) => format!("is {} again: its rename was lost", moved.path),
+        (None, None) => format!("is gone, with its {} bytes: its name was lost", old.size),
+    }
+}
+
+/// Describes the data that a file has lost, if any: its tail, and *holes*, which are lost ranges within its new size.
+fn describe_data_loss(old: &Listed, new: &Listed, lost_ranges: &[(u32, Range<u64>)]) -> Option<String> {
+    let Some(tail_len) = old.size.checked_sub(new.size) else {
+        return Some(format!("has its earlier size again, {} bytes instead of {}", new.size, old.size));
+    };
+
+    let holes = lost_ranges.iter().filter(|(file, bytes)| *file == old.file && bytes.start < new.size);
+    let hole_bytes: u64 = holes.clone().map(|(_, bytes)| bytes.end.min(new.size) - bytes.start).sum();
+    let first_hole = holes.map(|(_, bytes)| bytes.start).min();
+    let holes_text = first_hole.map(|offset| format!("{hole_bytes} bytes from offset {offset} on"));
+
+    match holes_text {
+        None if tail_len == 0 => None,
+        None if new.size == 0 => Some(format!("lost all its {tail_len} bytes")),
+        None => Some(format!("lost its last {tail_len} bytes")),
+        Some(holes) if tail_len == 0 => Some(format!("lost {holes}")),
+        Some(holes) => Some(format!("lost its last {tail_len} bytes, and {holes}")),
+    }
 }
 
 impl Machine {
-    fn observe(&mut self, observed: &Observed<'_>, name: Option<FileName<'_>>) {
-        match (observed.event, name) {
-            (_, Some(name @ (FileName::Found { file, size, path } | FileName::Given { file, size, path }))) => {
-                let has_name = self.files.get(&file).is_some_and(|old| self.names.get(&old.path) == Some(&file));
-                self.names.insert(path.to_owned(), file);
-                let file = self.files.entry(file).or_default();
-                if matches!(name, FileName::Given { .. }) {
-                    let kind = if file.path.is_empty() || has_name { ChangeKind::Create } else { ChangeKind::Rename };
-                    file.named = Some(Change { moment: observed.moment(), path: path.to_owned(), kind });
-                }
-                (file.path, file.size) = (path.to_owned(), size);
+    /// Updates the paths and files, but not `disk`. `path_note` is the decoded event, if that is a note about a path.
+    fn observe(&mut self, observed: &Observed<'_>, path_note: Option<FileName<'_>>) {
+        if let Some(note) = path_note {
+            self.observe_path_note(note, observed.moment());
+            return;
+        }
+
+        match *observed.event {
+            Event::Effect(Effect::Write { file, offset, len, .. }) => {
+                let end = offset.saturating_add(len.into());
+                self.clear_failed_range(file, &(offset..end));
+                let file = self.record_data_change(file, observed.moment(), ChangeKind::Write);
+                file.size = file.size.max(end);
             }
-            (_, Some(FileName::Removed { path })) => {
-                self.names.remove(path);
-                // Remove all paths below it. `0` is the character after `/`, so the range has exactly those that start with `path/`.
-                self.names.extract_if(format!("{path}/")..format!("{path}0"), |_, _| true).for_each(drop);
-            }
-            (&Event::Effect(Effect::Write { file, offset, len, .. }), _) => {
-                self.replace(file, &(offset..offset.saturating_add(len.into())));
-                let file = self.change(file, observed.moment(), ChangeKind::Write);
-                file.size = file.size.max(offset.saturating_add(len.into()));
-            }
-            (&Event::Effect(Effect::Truncate { file, len, .. }), _) => {
-                self.replace(file, &(len..u64::MAX));
-                let kind = match len.cmp(&self.files.get(&file).map_or(0, |file| file.size)) {
+            Event::Effect(Effect::Truncate { file, len, .. }) => {
+                self.clear_failed_range(file, &(len..u64::MAX));
+                let old_size = self.files.get(&file).map_or(0, |file| file.size);
+                let kind = match len.cmp(&old_size) {
                     Ordering::Less => ChangeKind::Truncate,
                     Ordering::Greater => ChangeKind::Extend,
                     Ordering::Equal => return,
                 };
-                self.change(file, observed.moment(), kind).size = len;
+                self.record_data_change(file, observed.moment(), kind).size = len;
             }
-            (&Event::Effect(effect @ Effect::SyncFile { sync, .. }), _) if let Some(scope) = effect.sync_scope() => {
-                if let Some(file) = self.files.get_mut(&scope.file()).filter(|_| !scope.is_part()) {
-                    let earlier = file.syncing.take().map(|(_, change, has_failed)| (change, has_failed));
-                    let first = earlier.or(file.changed.take().map(|change| (change, false)));
-                    file.syncing = first.map(|(change, has_failed)| (sync, change, has_failed));
+            Event::Effect(effect @ Effect::SyncFile { sync, .. }) => {
+                // A sync of a part of the file does not count, because it leaves other changes in doubt.
+                if let Some(scope) = effect.sync_scope()
+                    && !scope.is_part()
+                    && let Some(file) = self.files.get_mut(&scope.file())
+                {
+                    file.start_sync(sync);
                 }
             }
-            (&Event::Cause(Cause::Synced { sync, status, .. }), _) => {
-                let file = self.disk.syncing().and_then(|scope| self.files.get_mut(&scope.file()));
-                match file.map(|file| &mut file.syncing) {
-                    Some(Some((_, _, has_failed))) if status != 0 => *has_failed = true,
-                    Some(syncing) => drop(syncing.take_if(|(last, _, has_failed)| *last == sync && !*has_failed)),
-                    None => {}
+            Event::Cause(Cause::Synced { sync, status, .. }) => {
+                if let Some(scope) = self.disk.oldest_sync_scope()
+                    && let Some(file) = self.files.get_mut(&scope.file())
+                {
+                    file.finish_sync(sync, status == 0);
                 }
             }
             _ => {}
         }
     }
 
-    /// The disk answers a sync. One that succeeds also saves the bytes of failed ones, in the pages that it writes.
-    fn answer(&mut self, succeeds: bool) {
-        let (file, mut covered) = (self.disk.syncing().map_or(NAMES_FILE, SyncScope::file), self.disk.lost(&[]));
-        self.disk.answer(succeeds);
-        let mut after = self.disk.lost(&[]).into_iter().peekable();
-        covered.retain(|bytes| after.next_if_eq(bytes).is_none());
-        if !succeeds {
-            return self.failed.extend(covered);
+    fn observe_path_note(&mut self, note: FileName<'_>, moment: EventRef) {
+        match note {
+            FileName::Found { file: number, size, path } | FileName::Given { file: number, size, path } => {
+                let file = self.files.entry(number).or_default();
+                if let FileName::Given { .. } = note {
+                    // A rename removes the old path first. If that path still leads to the file, this is a hard link.
+                    let keeps_old_path = self.paths.get(&file.path) == Some(&number);
+                    let kind =
+                        if file.path.is_empty() || keeps_old_path { ChangeKind::Create } else { ChangeKind::Rename };
+                    file.path_change = Some(Change { moment, path: path.to_owned(), kind });
+                }
+
+                path.clone_into(&mut file.path);
+                file.size = size;
+                self.paths.insert(path.to_owned(), number);
+            }
+            FileName::Removed { path } => {
+                self.paths.remove(path);
+
+                // `0` is the character after `/`, so this range has exactly the paths that start with `path/`.
+                let descendants = format!("{path}/")..format!("{path}0");
+                self.paths.extract_if(descendants, |_, _| true).for_each(drop);
+            }
+            _ => {}
         }
-        if self.retried.remove(&file) {
-            self.replace(file, &(0..u64::MAX));
+    }
+
+    /// Whether a successful sync may save bytes whose sync has failed. A lying disk reports success, but saves nothing.
+    fn can_save_failed_ranges(&self) -> bool {
+        !self.failed_ranges.is_empty() && !self.disk.lies
+    }
+
+    /// Ends the oldest pending sync of the disk, and updates the failed ranges.
+    ///
+    /// A sync writes whole pages. So one that succeeds also saves the bytes of failed ones, but only in its own pages:
+    ///
+    /// ```text
+    /// write 0..9 and 4100..4105, the sync fails     failed: 0..9, 4100..4105
+    /// write 20..25, the sync succeeds               failed: 4100..4105, as only the page 0..4096 was written
+    /// ```
+    fn finish_sync(&mut self, succeeds: bool) {
+        let synced_file = self.disk.oldest_sync_scope().map_or(NAMES_FILE, SyncScope::file);
+
+        // The sync covers the ranges that are in doubt before its end, but not after it.
+        // Both lists have the same order.
+        let mut covered = self.disk.ranges_in_doubt();
+        self.disk.answer(succeeds);
+        let mut still_in_doubt = self.disk.ranges_in_doubt().into_iter().peekable();
+        covered.retain(|range| still_in_doubt.next_if_eq(range).is_none());
+
+        if !succeeds {
+            self.failed_ranges.extend(covered);
+            return;
+        }
+
+        if self.files_to_retry.remove(&synced_file) {
+            self.clear_failed_range(synced_file, &(0..u64::MAX));
         }
         for (file, Range { start, end }) in covered {
-            self.replace(file, &(start / PAGE * PAGE..end.div_ceil(PAGE).saturating_mul(PAGE)));
+            let whole_pages = start / PAGE_SIZE * PAGE_SIZE..end.div_ceil(PAGE_SIZE).saturating_mul(PAGE_SIZE);
+            self.clear_failed_range(file, &whole_pages);
         }
-        if let Some(own) = self.files.get_mut(&file)
-            && self.failed.iter().all(|(other, _)| *other != file)
+
+        // Once all failed bytes of the file are saved, that failure cannot explain a later loss.
+        if let Some(file) = self.files.get_mut(&synced_file)
+            && self.failed_ranges.iter().all(|(failed_file, _)| *failed_file != synced_file)
         {
-            own.syncing.take_if(|(.., has_failed)| *has_failed);
+            file.unconfirmed_sync.take_if(|sync| sync.has_failed);
         }
     }
 
-    /// Some bytes of a file get new content, so an earlier failure of their sync no longer counts.
-    fn replace(&mut self, file: u32, new: &Range<u64>) {
-        let rest = |(own, old): (u32, Range<u64>)| {
-            let new = if own == file { new.clone() } else { 0..0 };
-            [(own, old.start..old.end.min(new.start)), (own, old.start.max(new.end)..old.end)]
-        };
-        self.failed = self.failed.drain(..).flat_map(rest).filter(|(_, bytes)| !bytes.is_empty()).collect();
+    /// Removes bytes of a file from the failed ranges, because they were overwritten, cut off or saved.
+    fn clear_failed_range(&mut self, file: u32, cleared: &Range<u64>) {
+        let mut remaining = Vec::new();
+        for (failed_file, failed) in self.failed_ranges.drain(..) {
+            if failed_file == file {
+                let part_before = failed.start..failed.end.min(cleared.start);
+                let part_after = failed.start.max(cleared.end)..failed.end;
+                remaining.extend([(file, part_before), (file, part_after)]);
+            } else {
+                remaining.push((failed_file, failed));
+            }
+        }
+        remaining.retain(|(_, bytes)| !bytes.is_empty());
+        self.failed_ranges = remaining;
     }
 
-    fn change(&mut self, number: u32, moment: EventRef, kind: ChangeKind) -> &mut File {
+    /// Remembers a change if it is the first since the file's last sync began, and returns the file.
+    ///
+    /// [`NAMES_FILE`] stores the directory entries, whose changes are followed as paths instead.
+    fn record_data_change(&mut self, number: u32, moment: EventRef, kind: ChangeKind) -> &mut TrackedFile {
         let file = self.files.entry(number).or_default();
-        if number != NAMES_FILE && file.changed.is_none() {
-            file.changed = Some(Change { moment, path: file.path.clone(), kind });
+        if number != NAMES_FILE && file.first_change_since_sync.is_none() {
+            file.first_change_since_sync = Some(Change { moment, path: file.path.clone(), kind });
         }
         file
     }
@@ -465,7 +678,6 @@ impl Machine {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox_event::Survivor;
 
     /// The number of a sync that fails. Higher ones succeed.
     const FAILS: u64 = 7;

@@ -1,8 +1,23 @@
 //! The writes of each node that a crash could lose.
 //!
-//! A write or a truncate is *in doubt* until the disk confirms a later sync. If that sync fails, the write is lost. The scheduler,
-//! the story, the page and the checkers all use this fold. It sees only events: the world has the
-//! real content of the disks, and `tests/sim/disks.rs` compares the two.
+//! An *operation* is a write or a truncate. It is *in doubt* until the disk answers a later sync that covers it, and is
+//! then *settled*. If the sync succeeds, the operation is durable. If the sync fails, the operation is not saved.
+//! After a crash, the next boot lists the *survivors*: the sectors in doubt that have reached the disk all the same.
+//!
+//! ```text
+//! event               in doubt   settled
+//! write A, write B    A B        0
+//! sync 0 starts       A B        0         it covers the first 2 operations
+//! write C             A B C      0
+//! sync 0 succeeds     C          2         a crash can now save, tear or lose only C
+//! ```
+//!
+//! A *guest*, a Raft node written for raftbox, syncs all its files at once. A *program*, an ordinary server, syncs one
+//! file at a time, so its operations can settle out of order. A disk that *lies* reports success, and saves nothing.
+//!
+//! The scheduler, the views of a run and the checkers keep an [`Unsynced`] for each node, and pass events to
+//! [`follow`]. This module sees only events. The simulated world has the real content of the disks, and
+//! `tests/sim/disks.rs` compares the two.
 
 use crate::backlog::{Backlog, OnFile};
 use raftbox_abi::boundary::SECTOR;
@@ -13,21 +28,41 @@ use raftbox_event::{
 use std::collections::VecDeque;
 use std::ops::Range;
 
+/// Only a damaged run file has a write at this offset or beyond it.
+const OFFSET_LIMIT: u64 = 1 << 40;
+
 /// A write or a truncate that is in doubt.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Operation {
+struct DiskOperation {
+    /// The number of written bytes; 0 for a truncate.
     bytes: u64,
+    /// The number of sectors that it touches; 1 for a truncate.
     sectors: u32,
     file: u32,
-    /// The end of the write, or the length of the file after the truncate.
+    /// The offset after the last written byte, or the length of the file after the truncate.
     end: u64,
-    truncates: bool,
-    /// The durable length of the file when the operation was issued, and the number of its durable truncates then.
-    durable: u64,
-    cuts: u32,
+    is_truncate: bool,
+    /// The file's [`DurableFile::len`] when the operation was issued.
+    durable_len_at_issue: u64,
+    /// The file's [`DurableFile::truncate_count`] when the operation was issued.
+    truncate_count_at_issue: u32,
 }
 
-impl OnFile for Operation {
+impl DiskOperation {
+    /// Returns the offset of the first written byte.
+    #[inline]
+    fn start(&self) -> u64 {
+        self.end - self.bytes
+    }
+
+    /// Returns the offset in the file at which the write's sector with this index begins, or at most the write's end.
+    fn sector_offset(&self, sector: u32) -> u64 {
+        let first_sector = self.start() / SECTOR;
+        (first_sector + u64::from(sector)).saturating_mul(SECTOR).min(self.end)
+    }
+}
+
+impl OnFile for DiskOperation {
     fn file(&self) -> u32 {
         self.file
     }
@@ -35,94 +70,110 @@ impl OnFile for Operation {
 
 /// The durable part of a file.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-struct Durable {
-    end: u64,
-    /// The length that was already durable when a later durable write was issued. That write lets the node detect a loss in this part.
-    provable: u64,
+struct DurableFile {
+    len: u64,
+    /// The length that was already durable when a later durable write was issued. See [`Unsynced::provable`].
+    provable_len: u64,
     /// The number of its durable truncates.
-    cuts: u32,
+    truncate_count: u32,
 }
 
 /// A sync that the disk has not answered.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-struct Pending {
+struct PendingSync {
+    /// Its number within the node's boot.
     number: u64,
-    /// The number of operations since the boot that it covers.
-    covers: u64,
-    /// `None` for all files.
+    /// The number of operations before it, including the settled ones. It covers no later operation.
+    issued_before: u64,
+    /// The file that a program syncs. A guest's sync has `None`, for all files.
     scope: Option<SyncScope>,
+    /// The range of that file that it covers.
     bytes: SyncedBytes,
 }
 
-impl Pending {
+impl PendingSync {
     /// Whether an earlier operation is no longer in doubt after the answer.
-    fn settles(&self, operation: &Operation, succeeds: bool) -> bool {
-        let Operation { file, truncates, end, bytes, .. } = *operation;
-        self.scope.is_none_or(|scope| scope.settles(file, truncates, succeeds))
-            && (truncates || !self.bytes.leaves_out(file, end - bytes))
+    fn settles(&self, operation: &DiskOperation, succeeds: bool) -> bool {
+        let DiskOperation { file, is_truncate, .. } = *operation;
+        let is_in_scope = self.scope.is_none_or(|scope| scope.settles(file, is_truncate, succeeds));
+        is_in_scope && (is_truncate || !self.bytes.leaves_out(file, operation.start()))
     }
 }
 
-/// Whether the node runs, and the copy of its disk. These do not move to another node with the disk.
+/// The state that stays with a node when its disk is swapped, wiped or restored.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-struct Power {
-    up: bool,
-    paused: bool,
+struct NodeState {
+    /// Whether the machine has power.
+    is_up: bool,
+    is_paused: bool,
     /// Whether its program has ended, while the machine goes on.
     has_exited: bool,
+    /// The number of its boots so far.
     boot: u32,
     backup: Option<Backup>,
 }
 
-/// The copy of a disk.
+/// A copy of the durable data of a disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 struct Backup {
-    files: Map<u32, Durable>,
+    files: Map<u32, DurableFile>,
+    /// The disk's [`Unsynced::changes`] at the time of the copy.
     changes: u64,
 }
 
 /// The fate of the unsynced writes in a crash, in numbers of operations.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Fate {
-    /// They are on the disk.
+    /// The operations that are wholly on the disk.
     pub saved: u64,
-    /// A part of each is on the disk.
+    /// The writes of which only some sectors are on the disk.
     pub torn: u64,
-    /// Nothing of them is on the disk.
+    /// The operations of which nothing is on the disk.
     pub lost: u64,
 }
 
 /// The writes of a node that may not be on its disk yet.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Unsynced {
-    run: Power,
-    operations: Backlog<Operation>,
+    node: NodeState,
+
+    /// The operations in doubt, oldest first.
+    operations: Backlog<DiskOperation>,
     /// The number of operations since the boot that are no longer in doubt.
     settled: u64,
-    /// The number of operations since the boot that the disk has confirmed, even if it lied.
+    /// The number of operations since the boot that the disk has confirmed to a guest, even if it lied.
     confirmed: u64,
-    /// The operations whose sync failed in this boot, and their bytes. Those of a guest never become durable.
+
+    /// The number of operations whose sync failed in this boot. Those of a guest never become durable.
     failed: u64,
+    /// The number of bytes in those operations.
     failed_bytes: u64,
-    /// Whether they are in the page cache of a program, from which a later sync can save them. `files` follows that.
-    are_cached: bool,
-    pending: VecDeque<Pending>,
-    /// The bytes that the next sync covers, if a note has limited it.
-    next_bytes: Option<SyncedBytes>,
-    files: Map<u32, Durable>,
-    /// How often the durable data has changed.
+    /// Whether they are in a program's page cache, from which a later sync can save them.
+    /// [`crate::files`] follows that.
+    failed_writes_are_cached: bool,
+
+    /// The syncs under way. The disk answers them in this order.
+    pending: VecDeque<PendingSync>,
+    /// The bytes that the next sync covers, if a note has limited it to a part of its file.
+    next_sync_bytes: Option<SyncedBytes>,
+
+    /// The durable part of each file, by its number.
+    files: Map<u32, DurableFile>,
+    /// Counts the changes of the durable data, which shows whether a backup is up to date.
     changes: u64,
     /// Whether the disk reports syncs as done, and saves nothing.
     pub lies: bool,
 }
 
-/// Follows an event on the disks of all nodes. `disk` returns the disk of an element of `nodes`, which begin with S1. Events that
-/// the world ignores change nothing.
+/// Applies an event to the disks of all nodes. Events that the world ignores change nothing.
+///
+/// `nodes` begins with S1, and `disk` returns the disk of one element. This runs for each event, so only the frequent
+/// cases are inline.
 #[cfg_attr(not(target_family = "wasm"), inline(always))]
 pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
     match event {
         Event::Effect(note @ Effect::Note { .. }) if SyncedBytes::of(note).is_some() => {
-            follow_disks(nodes, disk, event);
+            follow_rare_event(nodes, disk, event);
         }
         // The most frequent events, which are not about disks.
         Event::Cause(Cause::Deliver { .. } | Cause::Lose { .. } | Cause::Wake { .. })
@@ -134,114 +185,149 @@ pub fn follow<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event:
             }
         }
         Event::Cause(Cause::Synced { node, boot, sync, status }) => {
-            if let Some(disk) = nodes.get_mut(node_index(*node)).map(disk).filter(|disk| disk.awaits(*boot, *sync)) {
+            if let Some(disk) = nodes.get_mut(node_index(*node)).map(disk)
+                && disk.awaits(*boot, *sync)
+            {
                 disk.answer(*status == 0);
             }
         }
+        // A client's request is frequent too.
         Event::Cause(cause) if let Input::Request { .. } = cause.input() => {}
-        _ => follow_disks(nodes, disk, event),
+        _ => follow_rare_event(nodes, disk, event),
     }
 }
 
+/// The slow path of [`follow`]. A swap and a restore involve two nodes, and any other event at most one.
 #[cold]
-fn follow_disks<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
-    if let Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) = event {
-        if let Ok([one, other]) = nodes.get_disjoint_mut([node_index(*node), node_index(*with)]) {
-            disk(one).swap(disk(other));
+fn follow_rare_event<T>(nodes: &mut [T], disk: impl Fn(&mut T) -> &mut Unsynced, event: &Event<'_>) {
+    match event {
+        Event::Cause(Cause::Disk { node, fault: DiskFault::Swapped { with } }) => {
+            if let Ok([first, second]) = nodes.get_disjoint_mut([node_index(*node), node_index(*with)]) {
+                disk(first).swap_disks(disk(second));
+            }
         }
-    } else if let Event::Cause(Cause::Disk { node, fault: DiskFault::Restored { from } }) = event {
-        let backup = nodes.get_mut(node_index(*from)).and_then(|from| disk(from).run.backup.clone());
-        if let (Some(backup), Some(node)) = (backup, nodes.get_mut(node_index(*node))) {
-            disk(node).restore(backup);
+        Event::Cause(Cause::Disk { node, fault: DiskFault::Restored { from } }) => {
+            if let Some(source) = nodes.get_mut(node_index(*from))
+                && let Some(backup) = disk(source).node.backup.clone()
+                && let Some(target) = nodes.get_mut(node_index(*node))
+            {
+                disk(target).replace_disk(backup);
+            }
         }
-    } else if let Some(node) = event.node().and_then(|node| nodes.get_mut(node_index(node))) {
-        disk(node).event(event);
+        _ => {
+            if let Some(id) = event.node()
+                && let Some(node) = nodes.get_mut(node_index(id))
+            {
+                disk(node).observe_event(event);
+            }
+        }
     }
 }
 
 impl Unsynced {
-    /// Two nodes that are down exchange their disks.
-    fn swap(&mut self, other: &mut Self) {
-        if !self.run.up && !other.run.up {
+    /// Exchanges the disks of two nodes, if both are down.
+    fn swap_disks(&mut self, other: &mut Self) {
+        if !self.node.is_up && !other.node.is_up {
+            // Swap everything, and then swap back the part that is not the disk's.
             std::mem::swap(self, other);
-            std::mem::swap(&mut self.run, &mut other.run);
+            std::mem::swap(&mut self.node, &mut other.node);
         }
     }
 
-    /// A copy replaces the data of a node that is down.
-    fn restore(&mut self, Backup { files, changes }: Backup) {
-        if !self.run.up {
-            *self = Self { run: std::mem::take(&mut self.run), lies: self.lies, files, changes, ..Self::default() };
+    /// Replaces all data of the disk, if the node is down.
+    fn replace_disk(&mut self, Backup { files, changes }: Backup) {
+        if !self.node.is_up {
+            let node = std::mem::take(&mut self.node);
+            *self = Self { node, lies: self.lies, files, changes, ..Self::default() };
         }
     }
 
     /// Whether there is a copy of the node's disk.
     #[must_use]
     pub fn has_backup(&self) -> bool {
-        self.run.backup.is_some()
+        self.node.backup.is_some()
     }
 
     /// Whether the disk still has the data that was copied last.
     #[must_use]
     pub fn is_backed_up(&self) -> bool {
-        self.run.backup.as_ref().is_some_and(|backup| backup.changes == self.changes)
+        self.node.backup.as_ref().is_some_and(|backup| backup.changes == self.changes)
     }
 
-    fn event(&mut self, event: &Event<'_>) {
+    fn observe_event(&mut self, event: &Event<'_>) {
         match event {
-            Event::Cause(cause) => self.cause(cause),
-            Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. }) => self.run.up = false,
-            Event::Effect(Effect::Exited { .. }) => self.run.has_exited = true,
+            Event::Cause(cause) => self.observe_cause(cause),
+            Event::Effect(Effect::Halted { .. } | Effect::Trapped { .. }) => self.node.is_up = false,
+            Event::Effect(Effect::Exited { .. }) => self.node.has_exited = true,
             Event::Effect(effect) => self.observe(effect),
         }
     }
 
-    fn cause(&mut self, cause: &Cause) {
+    fn observe_cause(&mut self, cause: &Cause) {
         match *cause {
-            Cause::Boot { ref survivors, .. } if !self.run.up || self.run.has_exited => {
-                let keeps_cache = self.run.up && survivors.is_empty();
-                (self.run.up, self.run.paused, self.run.has_exited) = (true, false, false);
-                self.run.boot += 1;
-                self.changes += u64::from(!survivors.is_empty());
-                self.shorten(survivors);
-                if keeps_cache { self.pending.clear() } else { self.forget() }
+            Cause::Boot { ref survivors, .. } if !self.node.is_up || self.node.has_exited => {
+                self.start_boot(survivors);
             }
-            Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => self.run.up = false,
-            Cause::Pause { .. } => self.run.paused = self.run.up,
-            Cause::Resume { .. } => self.run.paused = false,
-            Cause::Disk { fault: DiskFault::Wiped, .. } if !self.run.up => {
-                let (run, changes) = (std::mem::take(&mut self.run), self.changes + 1);
-                *self = Self { run, lies: self.lies, changes, ..Self::default() };
+            Cause::Crash { .. } | Cause::Decide { decision: Decision::Crash, .. } => self.node.is_up = false,
+            Cause::Pause { .. } => self.node.is_paused = self.node.is_up,
+            Cause::Resume { .. } => self.node.is_paused = false,
+            Cause::Disk { fault: DiskFault::Wiped, .. } if !self.node.is_up => {
+                self.replace_disk(Backup { files: Map::default(), changes: self.changes + 1 });
             }
             Cause::Disk { fault: DiskFault::Rot { .. }, .. } => self.changes += 1,
             Cause::Disk { fault: DiskFault::BackedUp, .. } => {
-                self.run.backup = Some(Backup { files: self.files.clone(), changes: self.changes });
+                self.node.backup = Some(Backup { files: self.files.clone(), changes: self.changes });
             }
             Cause::Disk { fault: DiskFault::Lies { lies }, .. } => self.lies = lies,
             _ => {}
         }
     }
 
-    /// Applies the truncates that survive a crash. Surviving writes can have gaps, so they do not extend the durable or provable part.
-    fn shorten(&mut self, survivors: &[Survivor]) {
+    /// Starts the node: for the first time, after a crash, or after its program has exited.
+    fn start_boot(&mut self, survivors: &[Survivor]) {
+        // A machine that has kept its power still has its page cache, so its operations stay in doubt.
+        let keeps_cache = self.node.is_up && survivors.is_empty();
+
+        self.node.is_up = true;
+        self.node.is_paused = false;
+        self.node.has_exited = false;
+        self.node.boot += 1;
+
+        if !survivors.is_empty() {
+            self.changes += 1;
+            self.apply_surviving_truncates(survivors);
+        }
+        if keeps_cache {
+            self.pending.clear();
+        } else {
+            self.forget();
+        }
+    }
+
+    /// Shortens the files whose truncates survive a crash.
+    ///
+    /// Surviving writes can have gaps, so they do not extend the durable or the provable part.
+    fn apply_surviving_truncates(&mut self, survivors: &[Survivor]) {
         for survivor in survivors {
-            let operation = self.operations.get(survivor.operation as usize).filter(|operation| operation.truncates);
-            if let Some(&Operation { file, end, .. }) = operation {
-                let file = self.files.or_default(file);
-                (file.end, file.provable) = (file.end.min(end), file.provable.min(end));
+            if let Some(operation) = self.operations.get(survivor.operation as usize)
+                && operation.is_truncate
+            {
+                let file = self.files.or_default(operation.file);
+                file.len = file.len.min(operation.end);
+                file.provable_len = file.provable_len.min(operation.end);
             }
         }
     }
 
     /// Whether the machine has power.
     pub(crate) fn is_up(&self) -> bool {
-        self.run.up
+        self.node.is_up
     }
 
     /// The number of the node's boots so far.
     #[must_use]
     pub fn boot(&self) -> u32 {
-        self.run.boot
+        self.node.boot
     }
 
     /// Whether the node waits for the answer to this sync, and can get it.
@@ -249,80 +335,107 @@ impl Unsynced {
     #[inline]
     pub fn awaits(&self, boot: u32, sync: u64) -> bool {
         let is_next = self.pending.front().is_some_and(|pending| pending.number == sync);
-        is_next && self.run.boot == boot && self.run.up && !self.run.paused
+        is_next && self.node.boot == boot && self.node.is_up && !self.node.is_paused
     }
 
-    /// Takes an effect of the node into account.
+    /// Records a write, a truncate or the start of a sync. The effect must be this node's.
     pub fn observe(&mut self, effect: &Effect<'_>) {
-        let (bytes, sectors, file, end, truncates) = match *effect {
+        match *effect {
             Effect::Write { file, offset, len, .. } => {
                 let bytes = u64::from(len);
                 // A damaged run file can have any offset, which could overflow in `sectors_of`.
-                let sectors = if offset < 1 << 40 { sectors_of(offset, bytes) } else { 1 };
-                (bytes, sectors, file, offset.saturating_add(bytes), false)
+                let sectors = if offset < OFFSET_LIMIT { sectors_of(offset, bytes) } else { 1 };
+                let end = offset.saturating_add(bytes);
+                self.operations.push_back(DiskOperation { bytes, sectors, ..self.new_operation(file, end) });
             }
-            Effect::Truncate { file, len, .. } => (0, 1, file, len, true),
-            Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. } => return self.ask(sync, effect.sync_scope()),
-            Effect::Note { .. } if let Some(bytes) = SyncedBytes::of(effect) => return self.next_bytes = Some(bytes),
-            _ => return,
-        };
-        let Durable { end: durable, cuts, .. } = self.files.get(&file).copied().unwrap_or_default();
-        self.operations.push_back(Operation { bytes, sectors, file, end, truncates, durable, cuts });
+            Effect::Truncate { file, len, .. } => {
+                self.operations.push_back(DiskOperation { is_truncate: true, ..self.new_operation(file, len) });
+            }
+            Effect::Sync { sync, .. } | Effect::SyncFile { sync, .. } => self.start_sync(sync, effect.sync_scope()),
+            Effect::Note { .. } if let Some(bytes) = SyncedBytes::of(effect) => self.next_sync_bytes = Some(bytes),
+            _ => {}
+        }
+    }
+
+    /// Returns an operation without bytes, which remembers the present durable state of its file.
+    #[inline]
+    fn new_operation(&self, file: u32, end: u64) -> DiskOperation {
+        let durable = self.files.get(&file).copied().unwrap_or_default();
+        DiskOperation {
+            bytes: 0,
+            sectors: 1,
+            file,
+            end,
+            is_truncate: false,
+            durable_len_at_issue: durable.len,
+            truncate_count_at_issue: durable.truncate_count,
+        }
     }
 
     #[inline]
-    fn ask(&mut self, number: u64, scope: Option<SyncScope>) {
-        let covers = self.settled + self.operations.len() as u64;
-        let bytes = self.next_bytes.take().unwrap_or(SyncedBytes::ALL);
-        self.pending.push_back(Pending { number, covers, scope, bytes });
+    fn start_sync(&mut self, number: u64, scope: Option<SyncScope>) {
+        let issued_before = self.settled + self.operations.len() as u64;
+        let bytes = self.next_sync_bytes.take().unwrap_or(SyncedBytes::ALL);
+        self.pending.push_back(PendingSync { number, issued_before, scope, bytes });
     }
 
-    /// The disk confirms the oldest sync.
+    /// Converts a count of operations since the boot to an index into `operations`, which lacks the settled ones.
+    fn queue_index(&self, count_since_boot: u64) -> usize {
+        usize::try_from(count_since_boot.saturating_sub(self.settled)).unwrap_or(usize::MAX)
+    }
+
+    /// Ends the oldest pending sync with success.
     pub fn synced(&mut self) {
         self.answer(true);
     }
 
-    /// The disk answers the oldest sync, and its writes stay in doubt.
+    /// Ends the oldest pending sync, but leaves its writes in doubt.
     #[doc(hidden)]
     pub fn skip_sync(&mut self) {
         self.pending.pop_front();
     }
 
-    /// Forgets the unsynced operations and the pending syncs, as a new boot does.
+    /// Forgets the unsynced operations and the pending syncs, as a boot after a crash does.
     #[doc(hidden)]
+    // RENAME: forget_unsynced
     pub fn forget(&mut self) {
-        let (run, files) = (std::mem::take(&mut self.run), std::mem::take(&mut self.files));
-        *self = Self { run, files, changes: self.changes, lies: self.lies, ..Self::default() };
+        let node = std::mem::take(&mut self.node);
+        let files = std::mem::take(&mut self.files);
+        *self = Self { node, files, changes: self.changes, lies: self.lies, ..Self::default() };
     }
 
-    /// The disk answers the oldest sync.
+    /// Ends the oldest pending sync, and settles the operations that it covers.
     #[doc(hidden)]
+    // RENAME: finish_sync
     pub fn answer(&mut self, succeeds: bool) {
-        let Some(sync @ Pending { covers, .. }) = self.pending.pop_front() else { return };
-        if let Some(scope) = sync.scope {
-            if !(succeeds && self.lies) {
-                self.answer_file(scope, &sync, succeeds);
-            }
+        let Some(sync) = self.pending.pop_front() else { return };
+        if succeeds && sync.scope.is_none() {
+            self.confirmed = sync.issued_before;
+        }
+
+        // After a lie, the node believes that the operations are durable, but a crash can still lose them.
+        if succeeds && self.lies {
             return;
         }
-        if succeeds {
-            self.confirmed = covers;
-            if self.lies {
-                return;
-            }
+
+        if let Some(scope) = sync.scope {
+            self.settle_file(scope, &sync, succeeds);
+            return;
         }
-        while self.settled < covers {
+        while self.settled < sync.issued_before {
             let Some(operation) = self.operations.pop_front() else { return };
             self.settle(operation, succeeds);
         }
     }
 
-    /// The disk answers a sync of one file. Operations on other files stay in doubt.
-    fn answer_file(&mut self, scope: SyncScope, sync: &Pending, succeeds: bool) {
-        let issued = usize::try_from(sync.covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
-        self.are_cached = true;
-        for (place, operation) in self.operations.take_for(scope) {
-            if place < issued && sync.settles(&operation, succeeds) {
+    /// Settles the operations that a program's sync of one file covers. The others stay in doubt, in their order.
+    fn settle_file(&mut self, scope: SyncScope, sync: &PendingSync, succeeds: bool) {
+        let first_after_sync = self.queue_index(sync.issued_before);
+        self.failed_writes_are_cached = true;
+
+        // `take_for` removes the tail of the queue, from the first operation that the sync can cover.
+        for (index, operation) in self.operations.take_for(scope) {
+            if index < first_after_sync && sync.settles(&operation, succeeds) {
                 self.settle(operation, succeeds);
             } else {
                 self.operations.push_back(operation);
@@ -330,39 +443,50 @@ impl Unsynced {
         }
     }
 
-    /// An operation is no longer in doubt.
+    /// Counts an operation that has left the queue as durable, or as failed.
     #[inline]
-    fn settle(&mut self, operation: Operation, succeeds: bool) {
+    fn settle(&mut self, operation: DiskOperation, succeeds: bool) {
         self.settled += 1;
         if succeeds {
-            self.save(operation);
+            self.make_durable(operation);
         } else {
             self.failed += 1;
             self.failed_bytes += operation.bytes;
         }
     }
 
-    /// An operation becomes durable.
     #[inline]
-    fn save(&mut self, operation: Operation) {
+    fn make_durable(&mut self, operation: DiskOperation) {
         self.changes += 1;
         let file = self.files.or_default(operation.file);
-        if operation.truncates {
-            (file.end, file.provable) = (operation.end, file.provable.min(operation.end));
-            file.cuts = file.cuts.wrapping_add(1);
+        if operation.is_truncate {
+            file.len = operation.end;
+            file.provable_len = file.provable_len.min(operation.end);
+            file.truncate_count = file.truncate_count.wrapping_add(1);
         } else {
-            file.end = file.end.max(operation.end);
-            // Unless a truncate has become durable since the write was issued: it may have cut the bytes that were durable then.
-            if operation.cuts == file.cuts {
-                file.provable = file.provable.max(operation.durable.min(file.end));
+            file.len = file.len.max(operation.end);
+
+            // The write proves the bytes that were durable when it was issued, unless a truncate may have cut them
+            // since.
+            if operation.truncate_count_at_issue == file.truncate_count {
+                file.provable_len = file.provable_len.max(operation.durable_len_at_issue.min(file.len));
             }
         }
     }
 
-    /// Each file with the number of its bytes whose loss the node can detect, because a later durable write proves them.
+    /// Returns each file with the number of its first bytes whose loss the node can detect, if there are any.
+    ///
+    /// Damage at the end of a log looks like a torn write.
+    /// Only a later durable write proves that the bytes were synced:
+    ///
+    /// ```text
+    /// write 0..100, sync      100 bytes are durable, none is provable
+    /// write 100..109, sync    109 bytes are durable, 100 are provable
+    /// ```
     #[must_use]
     pub fn provable(&self) -> Vec<(u32, u64)> {
-        self.files.iter().map(|(file, durable)| (*file, durable.provable)).filter(|(_, bytes)| *bytes > 0).collect()
+        let lengths = self.files.iter().map(|(file, durable)| (*file, durable.provable_len));
+        lengths.filter(|(_, len)| *len > 0).collect()
     }
 
     /// The number of sectors of each operation in doubt, oldest first.
@@ -383,20 +507,23 @@ impl Unsynced {
         self.operations.len()
     }
 
-    /// The writes that are lost if the oldest pending sync fails, as a clause that begins with `; `. Empty if there are none.
+    /// Describes the writes that are lost if the oldest pending sync fails, as a clause that begins with `; `.
+    /// The text is empty if there are none.
     #[must_use]
     pub fn failing(&self) -> String {
         self.failing_clause().map_or_else(String::new, |clause| format!("; {clause}"))
     }
 
-    /// The same without the separator; `None` if the failure loses nothing.
+    /// Returns the clause of [`Self::failing`] without the separator, or `None` if the failure loses nothing.
     #[doc(hidden)]
     #[must_use]
     pub fn failing_clause(&self) -> Option<String> {
-        let sync @ Pending { covers, .. } = self.pending.front()?;
-        let issued = usize::try_from(covers.saturating_sub(self.settled)).unwrap_or(usize::MAX);
-        let lost = self.operations.iter().take(issued).filter(|operation| sync.settles(operation, false));
+        let sync = self.pending.front()?;
+        let before_sync = self.operations.iter().take(self.queue_index(sync.issued_before));
+        let lost = before_sync.filter(|operation| sync.settles(operation, false));
         let bytes: u64 = lost.clone().map(|operation| operation.bytes).sum();
+
+        // A program's writes stay in its page cache, so they are not lost yet.
         let fate = if sync.scope.is_some() { "not saved" } else { "lost" };
         match lost.count() {
             0 => None,
@@ -405,87 +532,108 @@ impl Unsynced {
         }
     }
 
-    /// The writes that are not on the disk, as a clause after the node's name.
+    /// Describes the writes that are not on the disk, as a clause after the node's name.
     #[must_use]
     pub fn words(&self) -> String {
         let bytes = self.bytes();
         let in_doubt = match self.operations.len() {
             0 if self.failed == 0 => "all its writes are on disk".into(),
             0 => String::new(),
-            _ if self.operations.iter().all(|operation| operation.truncates) => {
+            _ if self.operations.iter().all(|operation| operation.is_truncate) => {
                 "a new size of a file is not on disk yet".into()
             }
             1 => format!("its last write ({bytes} bytes) is not on disk yet"),
             count => format!("its last {count} writes ({bytes} bytes) are not on disk yet"),
         };
+
         let failed = match (self.failed, self.failed_bytes) {
             (0, _) => return in_doubt,
-            (_, bytes) if self.are_cached => format!("an earlier sync of {bytes} bytes has failed"),
+            (_, bytes) if self.failed_writes_are_cached => format!("an earlier sync of {bytes} bytes has failed"),
             (1, bytes) => format!("a write ({bytes} bytes) is lost, because its sync failed"),
             (count, bytes) => format!("{count} writes ({bytes} bytes) are lost, because their sync failed"),
         };
         if in_doubt.is_empty() { failed } else { format!("{failed}; {in_doubt}") }
     }
 
-    /// How much of an operation in doubt survives: nothing, a part or all of it.
-    fn each<'a>(&'a self, survivors: &'a [Survivor]) -> impl Iterator<Item = Fate> + 'a {
-        let mut sectors = vec![0; self.operations.len()];
+    /// Returns the fate of each operation in doubt, oldest first. Each has a 1 in exactly one of its counts.
+    fn fate_of_each<'a>(&'a self, survivors: &'a [Survivor]) -> impl Iterator<Item = Fate> + 'a {
+        let mut surviving_sectors = vec![0; self.operations.len()];
         for survivor in survivors {
-            sectors.get_mut(survivor.operation as usize).into_iter().for_each(|sum| *sum += u64::from(survivor.count));
+            if let Some(count) = surviving_sectors.get_mut(survivor.operation as usize) {
+                *count += u64::from(survivor.count);
+            }
         }
-        sectors.into_iter().zip(self.operations.iter()).map(|(sectors, operation)| match sectors {
+
+        surviving_sectors.into_iter().zip(self.operations.iter()).map(|(count, operation)| match count {
             0 => Fate { lost: 1, ..Fate::default() },
-            some if some >= u64::from(operation.sectors) => Fate { saved: 1, ..Fate::default() },
+            _ if count >= u64::from(operation.sectors) => Fate { saved: 1, ..Fate::default() },
             _ => Fate { torn: 1, ..Fate::default() },
         })
     }
 
-    /// The fate of all writes that were not on the disk before a crash, if these survive it.
+    /// Returns the fate of all writes that were not on the disk before a crash with these survivors.
     #[must_use]
     pub fn fate(&self, survivors: &[Survivor]) -> Fate {
-        let failed = Fate { lost: if self.are_cached { 0 } else { self.failed }, ..Fate::default() };
-        self.each(survivors).fold(failed, |all, one| Fate {
-            saved: all.saved + one.saved,
-            torn: all.torn + one.torn,
-            lost: all.lost + one.lost,
-        })
+        let mut total = Fate::default();
+        if !self.failed_writes_are_cached {
+            total.lost = self.failed;
+        }
+        for fate in self.fate_of_each(survivors) {
+            total.saved += fate.saved;
+            total.torn += fate.torn;
+            total.lost += fate.lost;
+        }
+        total
     }
 
-    /// Whether a crash loses writes that the disk had confirmed, if these survive it.
+    /// Whether a crash with these survivors loses or tears a write that a lying disk had confirmed.
     #[must_use]
     pub fn loses_confirmed(&self, survivors: &[Survivor]) -> bool {
-        let confirmed = usize::try_from(self.confirmed.saturating_sub(self.settled)).unwrap_or(usize::MAX);
-        self.each(survivors).take(confirmed).any(|fate| fate.saved == 0)
+        let confirmed_in_doubt = self.queue_index(self.confirmed);
+        self.fate_of_each(survivors).take(confirmed_in_doubt).any(|fate| fate.saved == 0)
     }
 
-    /// The file and the number of bytes of each operation in doubt.
+    /// Returns the file and the number of bytes of each operation in doubt.
     pub(crate) fn in_doubt(&self) -> impl Iterator<Item = (u32, u64)> {
         self.operations.iter().map(|operation| (operation.file, operation.bytes))
     }
 
-    /// The scope of the oldest pending sync of a program.
-    pub(crate) fn syncing(&self) -> Option<SyncScope> {
+    /// Returns the scope of the oldest pending sync of a program.
+    pub(crate) fn oldest_sync_scope(&self) -> Option<SyncScope> {
         self.pending.front()?.scope
     }
 
-    /// The bytes of each file that a crash loses, if these survive it.
-    pub(crate) fn lost(&self, survivors: &[Survivor]) -> Vec<(u32, Range<u64>)> {
+    /// Returns the file and the bytes of each write in doubt, oldest first.
+    pub(crate) fn ranges_in_doubt(&self) -> Vec<(u32, Range<u64>)> {
+        self.lost_ranges(&[])
+    }
+
+    /// Returns the ranges of bytes that a crash loses, each with its file. These are the gaps between the survivors,
+    /// which must be sorted.
+    ///
+    /// ```text
+    /// write       500..1100, which touches 3 sectors
+    /// survivor    its sector 1, which is 512..1024
+    /// lost        500..512 and 1024..1100
+    /// ```
+    pub(crate) fn lost_ranges(&self, survivors: &[Survivor]) -> Vec<(u32, Range<u64>)> {
         let mut lost = Vec::new();
-        for (number, write) in (0..).zip(self.operations.iter()).filter(|(_, operation)| !operation.truncates) {
-            let (mut from, base) = (write.end - write.bytes, (write.end - write.bytes) / SECTOR);
-            let first = survivors.partition_point(|survivor| survivor.operation < number);
-            for survivor in survivors[first..].iter().take_while(|survivor| survivor.operation == number) {
-                let place = |sector: u32| (base + u64::from(sector)).saturating_mul(SECTOR).min(write.end);
-                lost.push((write.file, from..place(survivor.sector)));
-                from = place(survivor.sector.saturating_add(survivor.count));
+        let writes = (0..).zip(self.operations.iter()).filter(|(_, operation)| !operation.is_truncate);
+        for (index, write) in writes {
+            let first_survivor = survivors.partition_point(|survivor| survivor.operation < index);
+            let mut gap_start = write.start();
+            for survivor in survivors[first_survivor..].iter().take_while(|survivor| survivor.operation == index) {
+                lost.push((write.file, gap_start..write.sector_offset(survivor.sector)));
+                gap_start = write.sector_offset(survivor.sector.saturating_add(survivor.count));
             }
-            lost.push((write.file, from..write.end));
+            lost.push((write.file, gap_start..write.end));
         }
+
         lost.retain(|(_, bytes)| !bytes.is_empty());
         lost
     }
 
-    /// The fate of these writes after a crash, as a clause.
+    /// Describes the [fate](Self::fate) of the writes after a crash with these survivors, as a clause.
     #[must_use]
     pub fn after(&self, survivors: &[Survivor]) -> Option<String> {
         self.fate(survivors).words()
@@ -493,20 +641,23 @@ impl Unsynced {
 }
 
 impl Fate {
-    /// The fate, as a clause; `None` if there were no such writes.
+    /// Describes the fate, as in "3 unsynced writes: 1 saved, 2 lost". Returns `None` if there were no such writes.
     #[must_use]
     pub fn words(self) -> Option<String> {
         let Self { saved, torn, lost } = self;
-        let count = saved + torn + lost;
-        let parts: Vec<String> = [(saved, "saved"), (torn, "torn"), (lost, "lost")]
-            .into_iter()
-            .filter(|(count, _)| *count > 0)
-            .map(|(some, what)| if count == 1 { what.to_owned() } else { format!("{some} {what}") })
-            .collect();
-        match count {
+        let total = saved + torn + lost;
+
+        let mut parts = Vec::new();
+        for (count, outcome) in [(saved, "saved"), (torn, "torn"), (lost, "lost")] {
+            if count > 0 {
+                parts.push(if total == 1 { outcome.to_owned() } else { format!("{count} {outcome}") });
+            }
+        }
+
+        match total {
             0 => None,
             1 => Some(format!("its unsynced write is {}", parts.concat())),
-            count => Some(format!("{count} unsynced writes: {}", parts.join(", "))),
+            _ => Some(format!("{total} unsynced writes: {}", parts.join(", "))),
         }
     }
 }
