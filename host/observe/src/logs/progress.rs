@@ -1,8 +1,23 @@
 //! The progress of replicas, as their logs report it: applied entries, terms and installed snapshots.
 //!
-//! The built-in client can ask each server for its state. It prints the replies, and the rule `applied` sees them as lines of that server.
+//! A *log* here is the text that a server prints. The user's *cluster file* has *rules* for it: patterns with a key,
+//! such as `applied = "applied entry {index}"`. [`Progress::observe`] turns each matching line into a [`Report`].
+//!
+//! raftbox's built-in client can also ask each server for its state. It prints the replies, and the rule `applied` sees
+//! them as lines of that server.
+//!
+//! To check that all replicas catch up, a caller takes a [`Goal`], and later asks which servers lag behind it:
+//!
+//! ```text
+//! S1 prints "applied entry 5", S2 prints "applied entry 4", and S3 prints nothing
+//! goal   index 5
+//! lags   S2 has 4; S3 has none, if it is among the servers that must report
+//! ```
+//!
+//! Each Raft *group* has its own indexes. The cluster file can put a server into a group, and a line can name one with
+//! `{group}`. With both, the group's name is `configured/printed`. With neither, it is "".
 
-use super::rule::find;
+use super::rule::{Values, find_in_line};
 use crate::client_line::ClientLine;
 use crate::log_line::LogLine;
 use raftbox_event::{Cause, Effect, Event, NodeId, Operation, SERVERS_MAX, Standing, is_server, node_index};
@@ -23,7 +38,7 @@ const SNAPSHOT: &str = "snapshot";
 /// The key of the rule for terms.
 pub const TERM: &str = "term";
 
-/// The keys of the rules for changes of the members, each with the place that its line reports.
+/// The keys of the rules for changes of the members, each with the kind of membership that its line reports.
 #[doc(hidden)]
 pub const STANDINGS: [(&str, Standing); 3] = [
     // `{node}` has become a voter. Without `{node}`, this rule and the next two are about the server that prints the line.
@@ -33,16 +48,22 @@ pub const STANDINGS: [(&str, Standing); 3] = [
     // `{node}` has been removed.
     ("removed", Standing::Removed),
 ];
-/// Both kinds of keys.
+/// The keys of [`KEYS`] and of [`STANDINGS`].
 #[doc(hidden)]
 pub const ALL_KEYS: [&str; 6] = [APPLIED, SNAPSHOT, TERM, STANDINGS[0].0, STANDINGS[1].0, STANDINGS[2].0];
 
 /// The lines with which etcd, raft-rs and hashicorp/raft report a snapshot from the leader.
-const INSTALLS: [&str; 2] = ["restored snapshot", "Installed remote snapshot"];
+const SNAPSHOT_TEXTS: [&str; 2] = ["restored snapshot", "Installed remote snapshot"];
 /// etcd and raft-rs print two such lines for each snapshot. Only the first has one of these fields.
-const REPEATS: [&str; 2] = ["lastterm", "last_term"];
+const DUPLICATE_SNAPSHOT_FIELDS: [&str; 2] = ["lastterm", "last_term"];
 
-/// The highest applied index of each group.
+/// Whether a well-known library reports a snapshot from the leader in this line. It holds once for each snapshot.
+fn reports_installed_snapshot(line: &str) -> bool {
+    SNAPSHOT_TEXTS.iter().any(|text| line.contains(text))
+        && !DUPLICATE_SNAPSHOT_FIELDS.iter().any(|field| line.contains(field))
+}
+
+/// The index that all servers of a group must reach, by the name of the group.
 pub type Goal = BTreeMap<String, u64>;
 
 /// The meaning of a line.
@@ -51,12 +72,14 @@ pub type Goal = BTreeMap<String, u64>;
 #[allow(missing_docs, reason = "the fields are the placeholders of the rule")]
 pub enum Report {
     /// The server has applied the entries up to an index.
+    ///
+    /// `after_hash` is the text between `{hash}` and the next space, which may belong to the hash.
     Applied { group: String, index: u64, hash: Option<String>, after_hash: String },
     /// The server has this term now.
     Term { group: String, term: u64 },
     /// The server has installed a snapshot of another one.
     Snapshot,
-    /// The server with this name has this place now. Without a name, the line is about the server that prints it.
+    /// A server has become a voter or a learner, or was removed. Without a name, it is the server that prints the line.
     #[doc(hidden)]
     Member { name: Option<String>, standing: Standing },
 }
@@ -76,32 +99,56 @@ pub struct Lag {
 
 /// The applied entries of a server in one group.
 #[derive(Clone, Copy, Debug, Default)]
-struct Applied {
+struct AppliedIndexes {
+    /// The highest index in the whole run. It counts for the goal.
     highest: u64,
-    /// The highest index in the last boot that reported one. A server with a durable state may report nothing after a restart.
+    /// The highest index in the last boot that reported one. It must reach the goal.
+    ///
+    /// A restart alone does not reset it, because a server with a durable state may report nothing afterwards.
     current: u64,
+    /// Whether the server has restarted since its last report.
     has_restarted: bool,
+}
+
+impl AppliedIndexes {
+    fn record(&mut self, index: u64) {
+        self.highest = self.highest.max(index);
+        self.current = if self.has_restarted { index } else { self.current.max(index) };
+        self.has_restarted = false;
+    }
+}
+
+/// A rule of the cluster file.
+#[derive(Clone, Debug)]
+struct ProgressRule {
+    /// One of [`ALL_KEYS`].
+    key: &'static str,
+    pattern: String,
+    /// Whether any line has matched it.
+    has_matched: bool,
 }
 
 /// Follows the progress of all servers.
 #[derive(Clone, Debug, Default)]
 pub struct Progress {
-    /// The rules of the cluster file, each with its key, and whether a line has matched it.
-    rules: Vec<(&'static str, String, bool)>,
+    rules: Vec<ProgressRule>,
+    /// Whether the snapshots of well-known libraries count without a rule.
     has_built_in_rules: bool,
     /// The servers that must report their progress. Others must do so only in the groups that they have named.
     members: Vec<NodeId>,
-    /// The key `group` of each server, or "".
+    /// The key `group` of each server in the cluster file, or "".
     groups: Vec<String>,
-    applied: BTreeMap<(String, NodeId), Applied>,
+    /// The progress by group and server. An entry exists from the first report on.
+    applied: BTreeMap<(String, NodeId), AppliedIndexes>,
+    /// The last reply of each server to the request for its state.
     states: BTreeMap<NodeId, String>,
 }
 
 impl Progress {
-    /// Creates the state before the first line.
+    /// Creates the state before the first line. Each rule is a key and a pattern. `members` must report their progress.
     #[must_use]
     pub fn new(rules: Vec<(&'static str, String)>, has_built_in_rules: bool, members: Vec<NodeId>) -> Self {
-        let rules = rules.into_iter().map(|(key, rule)| (key, rule, false)).collect();
+        let rules = rules.into_iter().map(|(key, pattern)| ProgressRule { key, pattern, has_matched: false }).collect();
         Self { rules, has_built_in_rules, members, ..Self::default() }
     }
 
@@ -111,52 +158,55 @@ impl Progress {
         Self { groups, ..self }
     }
 
-    fn group_of(&self, node: NodeId) -> &str {
+    fn configured_group(&self, node: NodeId) -> &str {
         self.groups.get(node_index(node)).map_or("", String::as_str)
     }
 
     /// Returns the other servers in the Raft group of a server.
     pub fn peers(&self, node: NodeId) -> impl Iterator<Item = NodeId> {
-        let all = (1..).zip(&self.groups).map(|(other, _)| other);
-        all.filter(move |other| *other != node && self.are_peers(node, *other))
+        let servers = (1..).take(self.groups.len());
+        servers.filter(move |other| *other != node && self.are_peers(node, *other))
     }
 
     /// Whether the cluster file has two servers in one Raft group.
     #[must_use]
-    pub fn are_peers(&self, one: NodeId, other: NodeId) -> bool {
-        self.group_of(one) == self.group_of(other)
+    pub fn are_peers(&self, node: NodeId, other: NodeId) -> bool {
+        self.configured_group(node) == self.configured_group(other)
     }
 
     /// Whether a server without a rule of its own has printed no applied entry, although others in its group have.
+    ///
+    /// It is false once any server has replied to a request for its state.
     #[must_use]
     pub fn is_silent(&self, node: NodeId) -> bool {
         self.states.is_empty()
             && !self.members.contains(&node)
-            && self.applied.keys().any(|(group, _)| group == self.group_of(node))
+            && self.applied.keys().any(|(group, _)| group == self.configured_group(node))
             && self.applied.keys().all(|(_, server)| *server != node)
     }
 
     /// Returns the rules of the cluster file.
     pub fn own_rules(&self) -> impl Iterator<Item = &str> {
-        self.rules.iter().map(|(_, rule, _)| rule.as_str())
+        self.rules.iter().map(|rule| rule.pattern.as_str())
     }
 
     /// Whether the cluster file has a rule with this key.
     #[must_use]
     pub fn has_rule(&self, key: &str) -> bool {
-        self.rules.iter().any(|(own, ..)| *own == key)
+        self.rules.iter().any(|rule| rule.key == key)
     }
 
     /// Returns the keys of the cluster file's rules that no line has matched.
     pub fn unmatched(&self) -> impl Iterator<Item = &'static str> {
-        let matches = |key| self.rules.iter().filter(move |(own, ..)| *own == key).map(|(.., has)| *has);
-        ALL_KEYS.into_iter().filter(move |key| matches(*key).max() == Some(false))
+        let has_matched = |key| self.rules.iter().any(|rule| rule.key == key && rule.has_matched);
+        ALL_KEYS.into_iter().filter(move |key| self.has_rule(key) && !has_matched(*key))
     }
 
     /// Returns each rule of the cluster file with its key, and whether a line has matched it.
     #[doc(hidden)]
+    // RENAME: rule_usage
     pub fn matches(&self) -> impl Iterator<Item = (&'static str, &str, bool)> {
-        self.rules.iter().map(|(key, rule, has)| (*key, rule.as_str(), *has))
+        self.rules.iter().map(|rule| (rule.key, rule.pattern.as_str(), rule.has_matched))
     }
 
     /// Returns the servers that must report their progress.
@@ -178,99 +228,149 @@ impl Progress {
         } else if let Some((node, Operation::Installs { .. })) = Operation::of(event) {
             self.forget(node);
         }
+
         let Event::Effect(Effect::Printed { node, line }) = *event else { return None };
         let line = String::from_utf8_lossy(line);
         if is_server(node) {
-            let has = |texts: [&str; 2]| texts.iter().any(|text| line.contains(text));
-            let installs = self.has_built_in_rules && has(INSTALLS) && !has(REPEATS);
-            return Some((node, self.read(node, &line, &ALL_KEYS).or(installs.then_some(Report::Snapshot))?));
+            let report = self.read_server_line(node, &line)?;
+            return Some((node, report));
         }
+
+        // A client's line counts only if it has the reply of a member.
         let Ok(ClientLine::State { server, state }) = line.parse() else { return None };
-        let server = self.members.contains(&server).then_some(server)?;
-        Some((server, self.read_state(server, &state)?))
+        if !self.members.contains(&server) {
+            return None;
+        }
+        let report = self.read_state(server, &state)?;
+        Some((server, report))
     }
 
-    /// Lets the next report of a server count also if its index is lower.
+    /// Records the restart of a server. Its next report counts even if the index is lower than before.
     #[doc(hidden)]
     pub fn restart(&mut self, node: NodeId) {
-        let own = self.applied.iter_mut().filter(|((_, server), _)| *server == node);
-        own.for_each(|(_, applied)| applied.has_restarted = true);
+        for applied in self.applied_in_each_group(node) {
+            applied.has_restarted = true;
+        }
     }
 
-    /// Forgets the reports of a server, because a new one has its machine.
+    /// Forgets the progress of a server, because a new one is installed on its machine. The goal stays.
     #[doc(hidden)]
     pub fn forget(&mut self, node: NodeId) {
         self.states.remove(&node);
-        self.applied.iter_mut().filter(|((_, server), _)| *server == node).for_each(|(_, applied)| applied.current = 0);
+        for applied in self.applied_in_each_group(node) {
+            applied.current = 0;
+        }
+    }
+
+    fn applied_in_each_group(&mut self, node: NodeId) -> impl Iterator<Item = &mut AppliedIndexes> {
+        self.applied.iter_mut().filter(move |((_, server), _)| *server == node).map(|(_, applied)| applied)
     }
 
     /// Processes the reply of a server to the request for its state.
     pub fn read_state(&mut self, node: NodeId, state: &str) -> Option<Report> {
         self.states.insert(node, state.to_owned());
-        self.read(node, state, &[APPLIED])
+        self.apply_rules(node, state, &[APPLIED])
     }
 
-    fn read(&mut self, node: NodeId, line: &str, keys: &[&str]) -> Option<Report> {
-        self.rules.first()?;
+    /// Processes a line that a server has printed. The rules of the cluster file come before the built-in one.
+    fn read_server_line(&mut self, node: NodeId, line: &str) -> Option<Report> {
+        let report = self.apply_rules(node, line, &ALL_KEYS);
+        if report.is_none() && self.has_built_in_rules && reports_installed_snapshot(line) {
+            return Some(Report::Snapshot);
+        }
+        report
+    }
+
+    /// Applies the first rule that has one of these keys and matches the line.
+    fn apply_rules(&mut self, node: NodeId, line: &str, keys: &[&str]) -> Option<Report> {
+        if self.rules.is_empty() {
+            return None;
+        }
+
         let line = LogLine::new(line);
-        let mut rules = self.rules.iter_mut().filter(|(key, ..)| keys.contains(key));
-        let (key, values) = rules.find_map(|(key, rule, has_matched)| {
-            let values = line.forms().find_map(|form| find(rule, form))?;
-            *has_matched = true;
-            Some((*key, values))
-        })?;
-        let group = match (self.group_of(node), values.group) {
+        for rule in &mut self.rules {
+            let key = rule.key;
+            if keys.contains(&key)
+                && let Some(values) = find_in_line(&rule.pattern, &line)
+            {
+                rule.has_matched = true;
+                return self.record_match(node, key, &values);
+            }
+        }
+        None
+    }
+
+    /// Makes a report from the values of a rule's placeholders, and records an applied index.
+    fn record_match(&mut self, node: NodeId, key: &str, values: &Values<'_>) -> Option<Report> {
+        let group = match (self.configured_group(node), values.group) {
             (group, None) | ("", Some(group)) => group.to_owned(),
-            (outer, Some(inner)) => format!("{outer}/{inner}"),
+            (configured, Some(printed)) => format!("{configured}/{printed}"),
         };
-        Some(match key {
+
+        let report = match key {
             TERM => Report::Term { group, term: values.term? },
             APPLIED => {
-                let (index, known) = (values.index?, self.applied.entry((group.clone(), node)).or_default());
-                let current = if known.has_restarted { index } else { index.max(known.current) };
-                *known = Applied { highest: index.max(known.highest), current, has_restarted: false };
-                Report::Applied {
-                    group,
-                    index,
-                    hash: values.hash.map(str::to_owned),
-                    after_hash: values.after_hash.into(),
-                }
+                let index = values.index?;
+                self.applied.entry((group.clone(), node)).or_default().record(index);
+                let hash = values.hash.map(str::to_owned);
+                Report::Applied { group, index, hash, after_hash: values.after_hash.into() }
             }
-            _ if let Some((_, standing)) = STANDINGS.into_iter().find(|(own, _)| *own == key) => {
+            _ if let Some((_, standing)) = STANDINGS.into_iter().find(|(member_key, _)| *member_key == key) => {
                 Report::Member { name: values.node.map(str::to_owned), standing }
             }
+            // Only the key `snapshot` is left.
             _ => Report::Snapshot,
-        })
+        };
+        Some(report)
     }
 
-    /// Returns the highest index that any server has applied so far.
+    /// Returns, for each group, the highest index that any server has applied so far.
     #[must_use]
     pub fn goal(&self) -> Goal {
         let mut goal = Goal::new();
-        for ((group, _), Applied { highest: index, .. }) in &self.applied {
-            goal.entry(group.clone()).and_modify(|most| *most = (*most).max(*index)).or_insert(*index);
+        for ((group, _), applied) in &self.applied {
+            let highest = goal.entry(group.clone()).or_default();
+            *highest = applied.highest.max(*highest);
         }
         goal
     }
 
-    /// Returns each server that has printed no applied entry for a group although a peer has, with that group. It may not be a member.
+    /// Returns each server that has printed no applied entry for a `{group}` although a peer has, with that group.
+    ///
+    /// Such a server does not count as lagging, because it may not belong to that group.
     #[doc(hidden)]
     #[must_use]
+    // RENAME: absent_from_groups
     pub fn absent(&self) -> BTreeSet<(NodeId, &str)> {
-        let named = self.applied.keys().filter(|(group, node)| group != self.group_of(*node));
-        let expected = named.flat_map(|(group, node)| self.peers(*node).map(move |peer| (peer, group.as_str())));
-        expected.filter(|(peer, group)| !self.applied.contains_key(&((*group).to_owned(), *peer))).collect()
+        let mut absent = BTreeSet::new();
+        let in_printed_groups = self.applied.keys().filter(|(group, node)| group != self.configured_group(*node));
+        for (group, node) in in_printed_groups {
+            for peer in self.peers(*node) {
+                if !self.applied.contains_key(&(group.clone(), peer)) {
+                    absent.insert((peer, group.as_str()));
+                }
+            }
+        }
+        absent
     }
 
     /// Returns the servers that have not reached a goal.
     pub fn lags<'a>(&'a self, goal: &'a Goal) -> impl Iterator<Item = Lag> + 'a {
-        goal.iter().flat_map(move |(group, wanted)| {
-            (1..=SERVERS_MAX).filter_map(move |node| {
-                let has = self.applied.get(&(group.clone(), node)).map(|applied| applied.current);
-                let is_member = has.is_some() || group == self.group_of(node) && self.members.contains(&node);
-                (is_member && has < Some(*wanted)).then(|| Lag { node, group: group.clone(), has, wanted: *wanted })
-            })
-        })
+        goal.iter()
+            .flat_map(move |(group, wanted)| (1..=SERVERS_MAX).filter_map(move |node| self.lag(node, group, *wanted)))
+    }
+
+    /// Returns the lag of a server, if it belongs to the group and has not reached the index `wanted` there.
+    fn lag(&self, node: NodeId, group: &str, wanted: u64) -> Option<Lag> {
+        let reached = self.applied.get(&(group.to_owned(), node)).map(|applied| applied.current);
+        let is_behind = match reached {
+            Some(index) => index < wanted,
+            None => group == self.configured_group(node) && self.members.contains(&node),
+        };
+        if !is_behind {
+            return None;
+        }
+        Some(Lag { node, group: group.to_owned(), has: reached, wanted })
     }
 }
 
@@ -313,7 +413,7 @@ mod tests {
         let rules = vec![(APPLIED, "<{group}> {index}".into())];
         let mut progress = Progress::new(rules, false, vec![1, 2, 3]).with_groups(vec![String::new(); 3]);
         for (node, line) in [(1, "<a> 5"), (2, "<a> 4"), (2, "<a> 1"), (1, "<> 2"), (2, "<> 2")] {
-            progress.read(node, line, &KEYS);
+            progress.apply_rules(node, line, &KEYS);
         }
         let goal = progress.goal();
         assert_eq!(Vec::from_iter(progress.lags(&goal).map(|lag| (lag.node, lag.has))), [(3, None), (2, Some(4))]);

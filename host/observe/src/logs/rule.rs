@@ -23,6 +23,11 @@ pub(super) fn is_in_name(letter: char) -> bool {
     letter.is_ascii_alphanumeric() || matches!(letter, '.' | '-' | '_')
 }
 
+/// Returns the values of a rule in the first form of a line that matches: its plain text, or its `name=value` pairs.
+pub(super) fn find_in_line<'a>(rule: &str, line: &'a LogLine<'_>) -> Option<Values<'a>> {
+    line.forms().find_map(|form| find(rule, form))
+}
+
 /// Matches a rule without `*` at the start of a text, and returns the rest of the text.
 fn starts<'a>(mut rule: &str, mut text: &'a str, values: &mut Values<'a>) -> Option<&'a str> {
     /// Longer words are no numbers or names. The limit keeps the search linear.
