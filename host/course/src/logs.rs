@@ -84,7 +84,7 @@ impl LabLogs {
     }
 
     /// Returns the log of a term's leader.
-    pub(crate) fn of(&self, term: u64) -> Tip {
+    pub(crate) fn leader_log(&self, term: u64) -> Tip {
         match self.leaders.get(&term) {
             Some(LeaderLog { base, commands, .. }) if commands.is_empty() => *base,
             Some(LeaderLog { base, commands, .. }) => Tip { term, index: base.index + commands.len() as u64 },
@@ -93,14 +93,14 @@ impl LabLogs {
     }
 
     /// Returns the log with which a term's leader was elected.
-    pub(crate) fn base(&self, term: u64) -> Tip {
+    pub(crate) fn log_at_election(&self, term: u64) -> Tip {
         self.leaders.get(&term).map_or(Tip::default(), |log| log.base)
     }
 
     /// Returns a log up to an index at most.
     pub(crate) fn up_to(&self, mut log: Tip, index: u64) -> Tip {
-        while log.index > 0 && index <= self.base(log.term).index {
-            log = self.base(log.term);
+        while log.index > 0 && index <= self.log_at_election(log.term).index {
+            log = self.log_at_election(log.term);
         }
         Tip { index: index.min(log.index), ..log }
     }
@@ -110,16 +110,16 @@ impl LabLogs {
     }
 
     /// Returns the longest common prefix of two logs.
-    pub(crate) fn common(&self, mut one: Tip, mut other: Tip) -> Tip {
+    pub(crate) fn common_prefix(&self, mut one: Tip, mut other: Tip) -> Tip {
         while one.term != other.term {
             let newer = if one.term > other.term { &mut one } else { &mut other };
-            *newer = self.base(newer.term);
+            *newer = self.log_at_election(newer.term);
         }
         one.min(other)
     }
 
     /// Returns the entries of a log after an index, in order.
-    pub(crate) fn after(&self, mut log: Tip, index: u64) -> Vec<Tip> {
+    pub(crate) fn entries_after(&self, mut log: Tip, index: u64) -> Vec<Tip> {
         let mut entries = Vec::new();
         while log.index > index {
             entries.push(log);
@@ -155,7 +155,7 @@ impl LabLogs {
 
     /// Lengthens the log of a term's leader up to the index `last`. `hash` is the command there, if that is known.
     pub(crate) fn extend(&mut self, term: u64, last: u64, hash: Option<u64>) {
-        let before = self.of(term).index;
+        let before = self.leader_log(term).index;
         let Some(log) = self.leaders.get_mut(&term) else { return };
         // A wrong index must not fill the memory.
         if last > before + UNSENT_MAX {
@@ -177,7 +177,7 @@ impl LabLogs {
 
     /// Does the same for other acknowledgements.
     pub(crate) fn committed_by(&self, term: u64, acks: &BTreeMap<NodeId, u64>, servers: usize) -> Tip {
-        let log = self.of(term);
+        let log = self.leader_log(term);
         let mut lengths = Vec::from_iter(acks.values().copied().chain([log.index]));
         lengths.sort_unstable_by_key(|index| std::cmp::Reverse(*index));
         let stored_on = |count: usize| self.up_to(log, lengths.get(count - 1).copied().unwrap_or(0));
@@ -208,8 +208,8 @@ mod tests {
     #[test]
     fn an_entry_stands_for_the_log_before_it() {
         let logs = figure();
-        assert_eq!(logs.after(logs.of(4), 0), [tip(1, 1), tip(2, 2), tip(3, 4)]);
-        assert_eq!([logs.common(tip(3, 4), tip(2, 3)), logs.up_to(tip(3, 4), 0)], [tip(1, 1), tip(0, 0)]);
+        assert_eq!(logs.entries_after(logs.leader_log(4), 0), [tip(1, 1), tip(2, 2), tip(3, 4)]);
+        assert_eq!([logs.common_prefix(tip(3, 4), tip(2, 3)), logs.up_to(tip(3, 4), 0)], [tip(1, 1), tip(0, 0)]);
         assert_eq!(
             [tip(2, 2), tip(2, 3), tip(4, 4)].map(|other| logs.starts_with(tip(3, 4), other)),
             [true, false, false]

@@ -104,12 +104,12 @@ impl Watcher {
         let server = server.and_then(|key| self.boots.get(&key));
         let place = server.map_or(self.clusters.len() - 1, |server| server.cluster);
         let cluster = &mut self.clusters[place];
-        cluster.advance(now);
+        cluster.advance_to(now);
         if server.is_some_and(|server| !cluster.is_alive(server.id, server.boot)) {
             return;
         }
         for line in bytes.split(|byte| *byte == b'\n').filter(|line| !line.is_empty()) {
-            cluster.printed(server.map(|server| server.id), line);
+            cluster.on_print(server.map(|server| server.id), line);
         }
     }
 
@@ -147,8 +147,8 @@ impl Watcher {
         };
         let cluster = &mut self.clusters[server.cluster];
         cluster.finish_network_change();
-        cluster.advance(now);
-        cluster.panicked(server.id, &message, &calls);
+        cluster.advance_to(now);
+        cluster.on_panic(server.id, &message, &calls);
         true
     }
 
@@ -189,13 +189,13 @@ impl Watcher {
                 if cluster.is_over {
                     return None;
                 }
-                cluster.advance(now);
-                cluster.crash(id);
+                cluster.advance_to(now);
+                cluster.on_crash(id);
             }
             RecordKind::Cleanup => {
                 for (_, (cluster, _)) in self.servers.extract_if(.., |server, _| server.network == number) {
-                    self.clusters[cluster].advance(now);
-                    self.clusters[cluster].end();
+                    self.clusters[cluster].advance_to(now);
+                    self.clusters[cluster].on_end();
                 }
             }
             RecordKind::Make => {
@@ -206,7 +206,7 @@ impl Watcher {
             RecordKind::Stray => _ = self.unwatched.insert("another function than Make has created a Raft"),
             RecordKind::Kill => {
                 let ServerBoot { cluster, id, boot } = *self.boots.get(&key)?;
-                self.clusters[cluster].kill(now, id, boot);
+                self.clusters[cluster].on_kill(now, id, boot);
             }
             RecordKind::Made => _ = self.boots_by_address.insert((process, record.number()?), *self.boots.get(&key)?),
             RecordKind::Serve => self.service_methods.extend(self.definitions.places.get(&key).cloned()),
@@ -222,11 +222,11 @@ impl Watcher {
         let (from, to) = end.link?;
         let cluster = &mut self.clusters[from.cluster];
         // A restarted server has new ends, and only those are its links.
-        if !cluster.is_latest(from.id, from.boot) {
+        if !cluster.is_latest_boot(from.id, from.boot) {
             return None;
         }
-        cluster.advance(now);
-        cluster.link(from.id, to, is_enabled);
+        cluster.advance_to(now);
+        cluster.on_link_change(from.id, to, is_enabled);
         Some(())
     }
 
@@ -268,21 +268,21 @@ impl Watcher {
         let peers: Vec<_> =
             ends.iter().map(|end| Some(self.ends.get(&**end)?.target.clone())).collect::<Option<_>>()?;
         let place = match self.servers.get(&peers[0]) {
-            Some(&(known, _)) if self.clusters[known].continues(id, count, saved) => known,
+            Some(&(known, _)) if self.clusters[known].is_continued_by(id, count, saved) => known,
             Some(&(known, _)) => {
-                self.clusters[known].end();
+                self.clusters[known].on_end();
                 self.add_cluster(count, peers)
             }
             None => self.add_cluster(count, peers),
         };
         let cluster = &mut self.clusters[place];
-        cluster.advance(now);
-        let server = ServerBoot { cluster: place, id, boot: cluster.boot(id, saved) };
+        cluster.advance_to(now);
+        let server = ServerBoot { cluster: place, id, boot: cluster.on_boot(id, saved) };
         for (to, name) in (1..).zip(ends) {
             let end = self.ends.get_mut(&*name)?;
             end.link = Some((server, to));
             // The tester connects the servers only after their first start.
-            cluster.link(id, to, end.is_enabled || server.boot == 1);
+            cluster.on_link_change(id, to, end.is_enabled || server.boot == 1);
         }
         self.boots.insert(key, server);
         Some(())
@@ -308,7 +308,7 @@ impl Watcher {
         let ServerBoot { cluster, id, boot } = *self.boots.get(&key)?;
         let cluster = &mut self.clusters[cluster];
         if kind == RecordKind::Call && cluster.is_over {
-            cluster.calls_after_end(now, id);
+            cluster.on_call_after_end(now, id);
         }
         if !step_counts(cluster, kind, id, boot) {
             return None;
@@ -316,7 +316,7 @@ impl Watcher {
         if matches!(kind, RecordKind::Call | RecordKind::Handle) {
             cluster.finish_network_change();
         }
-        cluster.advance(now);
+        cluster.advance_to(now);
         let (process, _) = key;
         let function = |record: &mut RecordReader<'_>| match record.number()? {
             0 => None,
@@ -328,40 +328,40 @@ impl Watcher {
             Some((shape, shape.read(record)?))
         };
         match kind {
-            RecordKind::Shared => cluster.shares_channel(),
-            RecordKind::Snapshot => cluster.compact(id, record.number()?, &place(record)?),
-            RecordKind::Refusal => cluster.service_refuses(id, &record.text()?),
+            RecordKind::Shared => cluster.on_shared_channel(),
+            RecordKind::Snapshot => cluster.on_compaction(id, record.number()?, &place(record)?),
+            RecordKind::Refusal => cluster.on_service_refusal(id, &record.text()?),
             RecordKind::Stuck => cluster.stuck = Some((id, record.number()?)),
             RecordKind::Start => {
                 let (index, term, hash) = (record.number()?, record.number()?, record.number()?);
-                cluster.start(id, Tip { term, index }, hash, &record.text()?);
+                cluster.on_start_command(id, Tip { term, index }, hash, &record.text()?);
             }
             RecordKind::Call => {
                 let (key, to) = ((process, record.number()?), record.server()?);
                 let (caller, outer, lock, method) = (function(record), function(record), place(record), record.text()?);
                 let (shape, message) = message(record)?;
-                if !cluster.has(to) {
+                if !cluster.has_server(to) {
                     return None;
                 }
                 let place = place_of_call(&method, caller, outer);
-                cluster.call(id, ReportedCall { key, to, boot, method: &method, place, lock }, shape, &message);
+                cluster.on_call(id, ReportedCall { key, to, boot, method: &method, place, lock }, shape, &message);
             }
-            RecordKind::Return => cluster.returned((process, record.number()?), record.number()? != 0),
+            RecordKind::Return => cluster.on_return((process, record.number()?), record.number()? != 0),
             RecordKind::Handle => {
                 let (number, function, lock) = (record.number()?, function(record), place(record));
                 let (method, place) = function.map(|(name, place)| (name.as_str(), place.clone())).unwrap_or_default();
                 let (_, message) = message(record)?;
                 let handler = ReportedHandler { number, method, place, lock };
-                cluster.handle(id, handler, &message, PersistedState::of(saved));
+                cluster.on_handler_start(id, handler, &message, PersistedState::of(saved));
             }
             RecordKind::Reply => {
                 let (number, (shape, message)) = (record.number()?, message(record)?);
-                cluster.reply(id, number, shape, &message, PersistedState::of(saved));
+                cluster.on_reply(id, number, shape, &message, PersistedState::of(saved));
             }
-            RecordKind::Send => cluster.send_on_channel(id, record.number()?, place(record), place(record)),
+            RecordKind::Send => cluster.on_channel_send(id, record.number()?, place(record), place(record)),
             RecordKind::Apply => {
                 let (shape, message) = message(record)?;
-                cluster.apply(id, shape, &message);
+                cluster.on_apply(id, shape, &message);
             }
             _ => {}
         }
@@ -376,7 +376,7 @@ fn step_counts(cluster: &LabCluster, kind: RecordKind, id: NodeId, boot: u32) ->
         // The goroutines of a crashed server go on running, and their calls can still arrive.
         RecordKind::Call | RecordKind::Return | RecordKind::Refusal | RecordKind::Stuck => !cluster.is_over,
         // The tester cuts a server off before it copies its state, so a handler can still save something.
-        RecordKind::Handle => cluster.is_latest(id, boot),
+        RecordKind::Handle => cluster.is_latest_boot(id, boot),
         _ => cluster.is_alive(id, boot),
     }
 }

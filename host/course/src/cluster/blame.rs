@@ -41,7 +41,7 @@ impl LabCluster {
     }
 
     /// Reports a violation that the judge has found in the notes of the server's present step.
-    pub(super) fn ask_judge(&mut self, id: NodeId, place: &SourcePlace, evidence: &[JournalLine]) {
+    pub(super) fn fail_if_judge_objects(&mut self, id: NodeId, place: &SourcePlace, evidence: &[JournalLine]) {
         for rule in rules::OF_JUDGE {
             if let Some(breach) = self.journal.judge.breach_of(rule.name).cloned() {
                 // A step has several notes, and the account ends with the last one. The rule names the section of the paper.
@@ -53,7 +53,7 @@ impl LabCluster {
     }
 
     /// A goroutine of a server has panicked in these calls, the innermost first.
-    pub(crate) fn panicked(&mut self, id: NodeId, message: &str, calls: &[StackFrame]) {
+    pub(crate) fn on_panic(&mut self, id: NodeId, message: &str, calls: &[StackFrame]) {
         let mut requests = self.server(id).handlers.values().rev().map(|handler| &handler.request);
         let text = match requests.find(|request| calls.iter().any(|call| call.function == request.method)) {
             Some(request) => {
@@ -78,7 +78,7 @@ impl LabCluster {
         breach: Breach,
         evidence: &[JournalLine],
     ) {
-        if self.finding.is_none() && self.checks(&rule) {
+        if self.finding.is_none() && self.is_rule_on(&rule) {
             self.finding = Some(self.account(rule, id, place, breach, evidence));
         }
     }

@@ -33,7 +33,7 @@ struct StallReason {
 
 impl LabCluster {
     /// A fault begins, or the tester's cleanup. After a time without faults, this saves the diagnosis of that time.
-    pub(super) fn begin_fault(&mut self) {
+    pub(super) fn restart_progress_stats(&mut self) {
         let now = self.journal.now;
         if !self.progress.may_be_in_cleanup(now) {
             self.progress.before_faults =

@@ -16,7 +16,7 @@ use raftbox_event::NodeId;
 
 impl LabCluster {
     /// A server sends a vote request. Sets the `tip` of that request.
-    pub(super) fn campaign(&mut self, request: &mut RpcRequest, message: &LabMessage) {
+    pub(super) fn on_vote_request_sent(&mut self, request: &mut RpcRequest, message: &LabMessage) {
         let (id, term) = (request.from, request.term);
         request.tip = self.numbering.candidate_log(message, self.server(id).log);
         let boot = self.server(id).boots;
@@ -96,7 +96,7 @@ impl LabCluster {
     }
 
     /// A handler grants a vote.
-    pub(super) fn grant(&mut self, handler: &RunningHandler, saved: PersistedState, line: JournalLine) {
+    pub(super) fn on_vote_granted(&mut self, handler: &RunningHandler, saved: PersistedState, line: JournalLine) {
         let RpcRequest { from: candidate, to: id, term, tip, .. } = *handler.request;
         let earlier = self.votes.vote_of(id, term).cloned();
         if candidate == id || earlier.as_ref().is_some_and(|vote| vote.candidate == candidate) {
@@ -114,7 +114,7 @@ impl LabCluster {
             self.note_role(id, Role::Follower, term, 0);
         }
         self.server_mut(id).possible_saved_votes = [candidate].into();
-        self.ask_judge(id, &handler.place, earlier.map(|vote| vote.line).as_slice());
+        self.fail_if_judge_objects(id, &handler.place, earlier.map(|vote| vote.line).as_slice());
 
         // The voter probably has a committed entry that the candidate lacks. That proves nothing, but makes the vote a suspect.
         let log = self.server(id).log;
@@ -130,7 +130,7 @@ impl LabCluster {
                 std::cmp::min_by_key(&handler.acknowledged, &self.server(id).acknowledged, |log| log.value).clone();
             let ballot = Ballot { term, candidate, theirs: (tip.index, tip.term), own: (own.index, own.term) };
             self.journal.judge.sighted(self.journal.last_event(), id, Sighting::Votes(ballot));
-            self.ask_judge(id, &handler.place, proof.as_slice());
+            self.fail_if_judge_objects(id, &handler.place, proof.as_slice());
         }
     }
 
@@ -148,7 +148,7 @@ impl LabCluster {
     }
 
     /// A server acts as the leader of a term.
-    pub(super) fn lead(&mut self, id: NodeId, term: u64, place: &SourcePlace) {
+    pub(super) fn check_leadership(&mut self, id: NodeId, term: u64, place: &SourcePlace) {
         let known_leader = self.logs.leader(term);
         if known_leader == Some(id) && self.votes.wins.contains_key(&term) {
             return;
@@ -176,11 +176,11 @@ impl LabCluster {
         // The notes cannot go back to a term in which its first request was late.
         if term >= self.server(id).term {
             if self.level == Level::Logs && known_leader.is_none() {
-                self.set_log(id, self.logs.of(term));
+                self.set_log(id, self.logs.leader_log(term));
             }
             self.note_vote(id, term, id);
             self.note_role(id, Role::Leader, term, id);
-            self.ask_judge(id, place, &evidence);
+            self.fail_if_judge_objects(id, place, &evidence);
         }
         if let Some(rival) = known_leader
             && rival != id

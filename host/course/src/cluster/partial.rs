@@ -13,7 +13,7 @@ use raftbox_event::{Micros, NodeId};
 
 impl LabCluster {
     /// Whether a rule is on.
-    pub(super) fn checks(&self, rule: &LabRule) -> bool {
+    pub(super) fn is_rule_on(&self, rule: &LabRule) -> bool {
         rule.needs <= self.level && (*rule != APPLYING || self.apply_checks > ApplyChecks::Nothing)
     }
 
@@ -27,7 +27,7 @@ impl LabCluster {
             Level::Terms => "the rules on votes and logs",
             Level::Votes | Level::Logs => "the rules on logs",
         };
-        self.off.insert(RulesOff::several(rules, why));
+        self.rules_off.insert(RulesOff::several(rules, why));
         self.level = level;
         self.journal.judge.promise(level.sight());
     }
@@ -35,7 +35,7 @@ impl LabCluster {
     /// Reports that one check of logs is off, unless all of them are.
     fn skip_check(&mut self, check: &str, why: &str) {
         if self.level == Level::Logs {
-            self.off.insert(RulesOff::one(check, why));
+            self.rules_off.insert(RulesOff::one(check, why));
         }
     }
 
@@ -67,11 +67,11 @@ impl LabCluster {
         let form = if matches!(meaning, Meaning::Success | Meaning::VoteGranted) { "FIELD == VALUE" } else { "FIELD" };
         let why =
             format!("{} has no known field for {key}; name it in {}: {key} = \"{form}\"", shape.name, Names::FILE);
-        let reported = self.off.len();
+        let reported = self.rules_off.len();
         switch_off(self, &why);
         // If its rules were off already, the report still names the field. So one run shows all fields that need a name.
-        if self.off.len() == reported {
-            self.off.insert(RulesOff::one(&format!("the check of {key} in {}", shape.name), &why));
+        if self.rules_off.len() == reported {
+            self.rules_off.insert(RulesOff::one(&format!("the check of {key} in {}", shape.name), &why));
         }
     }
 
@@ -118,7 +118,7 @@ impl LabCluster {
     }
 
     /// A request that can change a Raft has a handler which the watcher does not see.
-    pub(super) fn misses_handler(&mut self, method: &str) {
+    pub(super) fn give_up_on_unseen_handler(&mut self, method: &str) {
         self.lower_level(
             Level::Nothing,
             &format!("the handler of {method} is no method of the value that Make returns"),
@@ -126,13 +126,13 @@ impl LabCluster {
     }
 
     /// A server has the `applyCh` of another one, or of its own earlier boot. So the sender of a message is unknown.
-    pub(crate) fn shares_channel(&mut self) {
+    pub(crate) fn on_shared_channel(&mut self) {
         self.lower_apply_checks(ApplyChecks::Nothing, "two calls of Make got the same applyCh");
     }
 
     /// A server calls another one after the end of the cluster. A cleanup kills all servers at once. So if this one lives on, the
     /// `Kill` that ended the cluster was no cleanup, and the watcher has missed the rest of the test.
-    pub(crate) fn calls_after_end(&mut self, now: Micros, id: NodeId) {
+    pub(crate) fn on_call_after_end(&mut self, now: Micros, id: NodeId) {
         let Some((killed, at)) = self.ended_by else { return };
         if self.server(id).is_up && !self.server(id).is_killed && now > at + LONG_WAIT {
             self.ended_by = None;

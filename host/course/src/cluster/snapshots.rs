@@ -12,9 +12,9 @@ use raftbox_event::NodeId;
 
 impl LabCluster {
     /// The service calls the Raft's `Snapshot`, whose code is at `place`.
-    pub(crate) fn compact(&mut self, id: NodeId, index: u64, place: &SourcePlace) {
+    pub(crate) fn on_compaction(&mut self, id: NodeId, index: u64, place: &SourcePlace) {
         let text = format!("S{id}'s service calls Snapshot for index {index}");
-        let line = self.journal.add_line(LineKind::Routine, id, &text).at(place);
+        let line = self.journal.add_line(LineKind::Routine, id, &text).with_place(place);
         self.server_mut(id).compacted = Some(SnapshotStep { index, line, origin: None });
     }
 
@@ -31,7 +31,7 @@ impl LabCluster {
     }
 
     /// The handler of a snapshot returns.
-    pub(super) fn installed(&mut self, handler: &RunningHandler, saved: PersistedState, line: JournalLine) {
+    pub(super) fn on_snapshot_installed(&mut self, handler: &RunningHandler, saved: PersistedState, line: JournalLine) {
         let request = &handler.request;
         // The server ignores the snapshot of an old leader (figure 13, step 1).
         if request.term < handler.least_term.value {
@@ -43,7 +43,7 @@ impl LabCluster {
         let is_new = index > server.log.index.max(server.service.highest_index);
         if saved != handler.saved || is_new {
             let origin = request.snapshot_origin.clone();
-            server.installed = Some(SnapshotStep { index, line: line.at(&handler.place), origin });
+            server.installed = Some(SnapshotStep { index, line: line.with_place(&handler.place), origin });
         }
     }
 
