@@ -2,11 +2,11 @@
 //!
 //! Each element and each owner is a number that occurs only once.
 
-use crate::elements::{Elements, FIRST, candidates};
+use crate::elements::{ELEMENT_OFFSET, Elements, candidates};
 use crate::lock::Lock;
 use crate::operation::{Action, Operation, Reply};
 use crate::workload::{Generator, Outcome, PAUSE};
-use crate::{Config, Plan, RANGE};
+use crate::{Config, NUMBERS_PER_CLIENT, Plan};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
@@ -29,7 +29,7 @@ pub(crate) struct Collections {
     first: u64,
     newest: u64,
     clients: u64,
-    is_careful: bool,
+    is_strict: bool,
     lock: Lock,
     elements: Elements,
     /// The first reply in which the client could not identify the elements.
@@ -46,14 +46,14 @@ pub(crate) struct Collections {
 
 impl Collections {
     pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
-        let (rng, first) = (RandomStream::new(seed, Purpose::Program), plan.first_number() + FIRST);
+        let (rng, first) = (RandomStream::new(seed, Purpose::Program), plan.first_number() + ELEMENT_OFFSET);
         Self {
             kind: config.kind,
             rng,
             first,
             newest: first,
             clients: plan.clients,
-            is_careful: config.dialect.is_careful(),
+            is_strict: config.dialect.is_strict(),
             lock: Lock::default(),
             elements: Elements::default(),
             unclear: None,
@@ -76,12 +76,12 @@ impl Collections {
 
     /// Returns the elements in the reply to a read, unless it would have to guess.
     fn read(&mut self, reply: &str, text: &str) -> Option<Vec<u64>> {
-        if !self.is_careful {
+        if !self.is_strict {
             return Some(candidates(reply));
         }
-        let is_sent = |number: u64| match number / RANGE {
-            client if client == self.first / RANGE => number <= self.newest,
-            client => client < self.clients && number % RANGE < 2 * FIRST,
+        let is_sent = |number: u64| match number / NUMBERS_PER_CLIENT {
+            client if client == self.first / NUMBERS_PER_CLIENT => number <= self.newest,
+            client => client < self.clients && number % NUMBERS_PER_CLIENT < 2 * ELEMENT_OFFSET,
         };
         let all = self.elements.read(reply, is_sent).filter(|all| self.kind != Workload::Queue || all.len() < 2);
         if all.is_none() {
@@ -100,16 +100,16 @@ impl Generator for Collections {
         self.rng = RandomStream::new(seed, Purpose::User);
     }
 
-    fn text(&self, value: u64) -> String {
+    fn value_text(&self, value: u64) -> String {
         value.to_string()
     }
 
     fn pause(&mut self, is_healed: bool, _: bool) -> (Nanos, bool) {
-        let haste = if is_healed && self.is_careful { self.lock.haste() } else { 1 };
+        let haste = if is_healed && self.is_strict { self.lock.speedup() } else { 1 };
         (self.rng.duration_within(PAUSE) / haste, false)
     }
 
-    fn pause_of_reader(&self, usual: Nanos) -> Nanos {
+    fn reader_pause(&self, usual: Nanos) -> Nanos {
         usual * (1 + (self.newest - self.first) / ELEMENTS)
     }
 
@@ -117,7 +117,7 @@ impl Generator for Collections {
         self.newest += 1;
         let (count, new) = (self.newest - self.first, self.newest);
         let action = match self.kind {
-            Workload::Lock => self.lock.next(&mut self.rng, new, is_healed && self.is_careful),
+            Workload::Lock => self.lock.next(&mut self.rng, new, is_healed && self.is_strict),
             _ if is_healed && self.finished > 0 => Action::Read,
             Workload::Queue if !is_healed && self.rng.below(2) == 0 => Action::Read,
             Workload::Set | Workload::Log if !is_healed && self.rng.below(count.max(ELEMENTS)) < ELEMENTS / 4 => {
@@ -128,7 +128,7 @@ impl Generator for Collections {
         (Operation { key: 0, action }, is_healed.then_some(self.finished))
     }
 
-    fn entry(&self, Operation { action, .. }: Operation) -> (&'static str, Value) {
+    fn name_and_argument(&self, Operation { action, .. }: Operation) -> (&'static str, Value) {
         let value = match action {
             Action::Read | Action::Delete => Value::Null,
             Action::Write(value) | Action::Acquire(value) | Action::Cas(value, _) => json!(value),
@@ -137,8 +137,8 @@ impl Generator for Collections {
     }
 
     fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome {
-        let (action, (_, argument)) = (operation.action, self.entry(operation));
-        self.lock.follow(action, reply, last.is_some() && self.is_careful);
+        let (action, (_, argument)) = (operation.action, self.name_and_argument(operation));
+        self.lock.record_reply(action, reply, last.is_some() && self.is_strict);
         let all =
             if let Reply::Value(value) = reply { self.read(value.as_deref().unwrap_or_default(), text) } else { None };
         let (kind, value) = match (reply, &all) {
@@ -166,39 +166,40 @@ impl Generator for Collections {
     }
 
     fn is_done(&self) -> bool {
-        if self.kind == Workload::Lock && self.is_careful { self.lock.is_done() } else { self.finished >= 2 }
+        if self.kind == Workload::Lock && self.is_strict { self.lock.is_done() } else { self.finished >= 2 }
     }
 
-    fn awaited(&self) -> &'static str {
-        self.names()[usize::from(if self.kind == Workload::Lock { self.lock.was_free() } else { self.finished > 0 })]
+    fn awaited_operation(&self) -> &'static str {
+        self.names()
+            [usize::from(if self.kind == Workload::Lock { self.lock.has_final_owner() } else { self.finished > 0 })]
     }
 
-    fn mistake(&self, error: &str) -> Option<String> {
+    fn config_error(&self, error: &str) -> Option<String> {
         let (names, last) = (self.names(), |place: usize| match &self.tallies[place] {
             Tally { count: 0, .. } => format!("last error: {error}"),
             Tally { last_reply, .. } => format!("last reply: {last_reply}"),
         });
         match self.tallies.iter().position(|tally| tally.results == 0) {
-            _ if self.unclear.is_some() && !self.has_seen => self.doubt(),
+            _ if self.unclear.is_some() && !self.has_seen => self.inconclusive_reason(),
             Some(place) => Some(format!("no {} succeeded; {}", names[place], last(place))),
             None => (!self.has_seen && self.kind != Workload::Lock)
                 .then(|| format!("no {} found an element; {}", names[1], last(1))),
         }
     }
 
-    fn doubt(&self) -> Option<String> {
+    fn inconclusive_reason(&self) -> Option<String> {
         if let Some(reply) = &self.unclear {
             return Some(format!(
                 "cannot tell the elements in the reply {reply}; `answer` says where they are in JSON"
             ));
         }
-        (self.is_careful && self.kind == Workload::Queue && self.finished == 1 && !self.has_seen_none).then(|| {
+        (self.is_strict && self.kind == Workload::Queue && self.finished == 1 && !self.has_seen_none).then(|| {
             let last = &self.tallies[1].last_reply;
             format!("no dequeue found the queue empty; last reply: {last}; if that means empty, add it to `missing`")
         })
     }
 
-    fn counts(&self) -> Option<String> {
+    fn summary(&self) -> Option<String> {
         let each = self
             .names()
             .into_iter()

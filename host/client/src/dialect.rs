@@ -2,7 +2,7 @@
 
 use crate::compat::Quirks;
 use crate::operation::{Action, Reply};
-use crate::wording;
+use crate::reply_heuristics;
 use raftbox_scenario::placeholder::{self, IDS};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -62,12 +62,12 @@ impl Envelope<'_> {
 }
 
 impl Dialect {
-    pub(crate) fn is_careful(&self) -> bool {
+    pub(crate) fn is_strict(&self) -> bool {
         !self.quirks.lax_reply_checks
     }
 
     /// Returns the meaning that the user has given to a reply. In HTTP, a number is a status.
-    pub(crate) fn meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
+    pub(crate) fn configured_meaning(&self, action: Action, status: Option<u16>, text: &str) -> Option<Reply> {
         let as_status =
             |sign: &str| sign.parse::<u16>().ok().filter(|sign| status.is_some() && (100..600).contains(sign));
         let fits = |sign: &&String| as_status(sign).map_or_else(|| text.contains(*sign), |sign| Some(sign) == status);
@@ -88,12 +88,14 @@ impl Dialect {
     /// Returns the meaning of a reply with this text, if the protocol alone gives it the `usual` one.
     pub(crate) fn reconsider(&self, action: Action, status: Option<u16>, text: &str, usual: Reply) -> Reply {
         match usual {
-            _ if let Some(reply) = self.meaning(action, status, text) => reply,
-            _ if !self.is_careful() => usual,
+            _ if let Some(reply) = self.configured_meaning(action, status, text) => reply,
+            _ if !self.is_strict() => usual,
             // Servers with Raft also send CLUSTERDOWN if they lose the leadership after they have appended the command.
-            Reply::Rejected if text.starts_with("CLUSTERDOWN") || wording::is_interrupted(text) => Reply::Unknown,
+            Reply::Rejected if text.starts_with("CLUSTERDOWN") || reply_heuristics::is_interrupted(text) => {
+                Reply::Unknown
+            }
             Reply::Done | Reply::Value(_)
-                if !matches!(status, Some(404 | 410)) && wording::reports_failure(action, text) =>
+                if !matches!(status, Some(404 | 410)) && reply_heuristics::reports_failure(action, text) =>
             {
                 Reply::Unclear
             }

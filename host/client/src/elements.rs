@@ -3,16 +3,18 @@
 //! An element is a number of at least six digits. Each number has a *place*: the brackets and names before it, such as `{items[`.
 //! The elements are all numbers at the place where the clients' numbers are. So an element that nobody added is found too.
 
-use crate::{RANGE, SERVED_MAX};
+use crate::{CLIENTS_MAX, NUMBERS_PER_CLIENT};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A client's elements are above its `first_number` plus this, so they have at least six digits.
-pub(crate) const FIRST: u64 = 100_000;
+pub(crate) const ELEMENT_OFFSET: u64 = 100_000;
 
 /// Returns all numbers in a text that have the size of an element.
 pub(crate) fn candidates(text: &str) -> Vec<u64> {
     let numbers = text.split(|letter: char| !letter.is_ascii_digit()).filter_map(|digits| digits.parse::<u64>().ok());
-    numbers.filter(|number| number / RANGE < SERVED_MAX && number % RANGE > FIRST).collect()
+    numbers
+        .filter(|number| number / NUMBERS_PER_CLIENT < CLIENTS_MAX && number % NUMBERS_PER_CLIENT > ELEMENT_OFFSET)
+        .collect()
 }
 
 /// Whether the digits after this text are a fraction, as in `1.250000` and `12:00:01,250000`.

@@ -2,11 +2,11 @@
 //!
 //! | file | contents |
 //! |---|---|
-//! | `record` | the change that each revision has made |
+//! | `revisions` | the change that each revision has made |
 //! | `watch` | a watch of all keys of the client |
 //! | `transactions` | transactions on a pair of keys |
 
-mod record;
+mod revision_log;
 mod transactions;
 mod watch;
 
@@ -15,13 +15,13 @@ use crate::{Config, Plan, http, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
 use raftbox_programs::native::{Nanos, NativeProcess, Purpose, RandomStream, SyscallResult};
-use record::{Change, Record};
+use revision_log::{Change, RevisionLog};
 use serde_json::Value;
 use transactions::Transactions;
 use watch::Watch;
 
 pub(crate) struct Etcd {
-    record: Record,
+    revisions: RevisionLog,
     /// The first watch follows all changes. The second one restarts near the newest revision each time that it connects.
     watches: [Watch; 2],
     transactions: Transactions,
@@ -33,7 +33,7 @@ pub(crate) struct Etcd {
 impl Etcd {
     pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
         Self {
-            record: Record::new(config.dialect.quirks),
+            revisions: RevisionLog::new(config.dialect.quirks),
             watches: [false, true].map(Watch::new),
             transactions: Transactions::new(plan.client),
             rng: RandomStream::new(seed, Purpose::Etcd),
@@ -47,16 +47,16 @@ impl Etcd {
 
     /// Returns the highest revision in a reply.
     pub(crate) fn revision(&self) -> u64 {
-        self.record.revision
+        self.revisions.highest
     }
 
     /// Returns the next time at which it has something to do.
-    pub(crate) fn until(&self) -> Nanos {
-        self.watches.iter().map(Watch::until).fold(self.transactions.until(), Nanos::min)
+    pub(crate) fn next_wakeup(&self) -> Nanos {
+        self.watches.iter().map(Watch::next_wakeup).fold(self.transactions.next_wakeup(), Nanos::min)
     }
 
     /// Records the reply to an operation. `floor` is the highest revision that the client had seen when it sent the request.
-    pub(crate) fn reply(
+    pub(crate) fn record_reply(
         &mut self,
         server: u32,
         operation: Operation,
@@ -69,11 +69,11 @@ impl Etcd {
         let written = match operation.action {
             Action::Write(new) => Some(text(new)),
             Action::Cas(_, new) if body["succeeded"] == true => Some(text(new)),
-            Action::Delete if record::number(&body["deleted"]) == Some(1) => Some(String::new()),
+            Action::Delete if revision_log::parse_number(&body["deleted"]) == Some(1) => Some(String::new()),
             _ => None,
         };
         let written = written.map(|new| Change::new(operation.key(), &new));
-        self.record.reply(server, operation.name(), floor, &body, &body["kvs"][0], written);
+        self.revisions.record_reply(server, operation.name(), floor, &body, &body["kvs"][0], written);
     }
 
     /// Does all that it can do without waiting. `is_idle` says whether the operations have ended.
@@ -84,10 +84,10 @@ impl Etcd {
         plan: &Plan,
         is_idle: bool,
     ) -> SyscallResult {
-        let Self { record, watches, transactions, rng, .. } = self;
-        transactions.advance(process, config, plan, record, rng, is_idle)?;
-        watches.iter_mut().try_for_each(|watch| watch.advance(process, config, plan, record, rng))?;
-        for (property, what) in std::mem::take(&mut self.record.found) {
+        let Self { revisions, watches, transactions, rng, .. } = self;
+        transactions.advance(process, config, plan, revisions, rng, is_idle)?;
+        watches.iter_mut().try_for_each(|watch| watch.advance(process, config, plan, revisions, rng))?;
+        for (property, what) in std::mem::take(&mut self.revisions.violations) {
             self.print(process, property, false, &what)?;
         }
         Ok(())
@@ -104,8 +104,8 @@ impl Etcd {
     /// Whether the first watch has delivered all known changes. A server without watches need not.
     pub(crate) fn is_done(&self) -> bool {
         let [watch, _] = &self.watches;
-        let is_absent = !watch.has_worked && (watch.unsupported.is_some() || !self.record.is_careful());
-        is_absent || !self.printed.is_empty() || self.record.last_change() < watch.next
+        let is_absent = !watch.has_worked && (watch.unsupported.is_some() || !self.revisions.is_strict());
+        is_absent || !self.printed.is_empty() || self.revisions.last_change() < watch.next_revision
     }
 
     /// Returns the reason why the watches have shown too little.
@@ -142,7 +142,7 @@ impl Etcd {
         let doubts = [
             (
                 REVISIONS,
-                (self.record.revision == 0 || self.record.lacks_revision)
+                (self.revisions.highest == 0 || self.revisions.lacks_revision)
                     .then(|| "replies lack `header.revision` or `mod_revision`".into()),
             ),
             (WATCH, self.doubt_of_watches(config, has_waited)),
@@ -165,17 +165,19 @@ impl Etcd {
         has_failed: bool,
     ) -> SyscallResult {
         let holds = self.is_done() || !has_waited;
-        if self.record.is_careful() && !has_failed && self.printed.is_empty() {
+        if self.revisions.is_strict() && !has_failed && self.printed.is_empty() {
             self.report_doubts(process, config, has_waited)?;
         }
         let [watch, _] = &self.watches;
         let watch = watch.has_worked.then(|| match holds {
             true => format!("{} events", watch.events),
-            false => format!("no watch delivers the changes from revision {} on, without any fault", watch.next),
+            false => {
+                format!("no watch delivers the changes from revision {} on, without any fault", watch.next_revision)
+            }
         });
         let counted = |count: usize, noun: &str| (count > 0).then(|| format!("{count} {noun}"));
         let results = [
-            (REVISIONS, true, counted(self.record.changes(), "changes")),
+            (REVISIONS, true, counted(self.revisions.change_count(), "changes")),
             (WATCH, holds, watch),
             (TRANSACTIONS, true, counted(self.transactions.answered, "transactions")),
         ];
@@ -195,9 +197,9 @@ mod tests {
         let doubt = |admin: &str, change: fn(&mut Watch)| {
             let config = Config { admin: vec![(admin.into(), 1)], ..crate::tests::config("register") };
             let mut etcd = Etcd::new(&config, &Plan::default(), 0);
-            etcd.record.write(&[2]);
+            etcd.revisions.write(&[2]);
             let [watch, _] = &mut etcd.watches;
-            (watch.has_worked, watch.events, watch.next) = (true, 1, 3);
+            (watch.has_worked, watch.events, watch.next_revision) = (true, 1, 3);
             change(watch);
             etcd.doubt_of_watches(&config, false).unwrap_or_default()
         };
@@ -206,7 +208,7 @@ mod tests {
         assert_eq!(doubt("POST /v3/kv/compaction", |watch| watch.compacted = Some(2)), "");
         assert!(doubt("", |watch| watch.compacted = Some(2)).contains("did not request"));
         assert!(doubt("", |watch| watch.has_worked = false).contains("no server has created"));
-        assert!(doubt("", |watch| watch.next = 2).contains("`settle`"));
+        assert!(doubt("", |watch| watch.next_revision = 2).contains("`settle`"));
         assert!(doubt("", |watch| watch.events = 0).contains("no watch has delivered"));
         assert!(doubt("", |watch| watch.stalls = 2).contains("before their requests"));
     }

@@ -10,18 +10,18 @@
 //! | `elements`, `lock` | the elements in a reply, and the owners of a lock |
 //! | `operation` | operations and the meanings of replies, in any protocol |
 //! | `dialect` | the user's additions to a protocol |
-//! | `wording` | replies whose text contradicts their status |
+//! | `reply_heuristics` | replies whose text contradicts their status |
 //! | `protocol`, `http` | requests and replies as bytes |
-//! | `errands`, `rpc` | administration, and the state of each server |
+//! | `background`, `rpc` | administration, and the state of each server |
 //! | `operator` | one request of the operator or of `[setup]`, instead of a workload |
 //! | `etcd` | revisions, watches and transactions |
 //! | `compat` | all that only the saved runs of earlier releases need |
 
+mod background;
 mod collections;
 mod compat;
 mod dialect;
 mod elements;
-mod errands;
 mod etcd;
 mod http;
 mod lock;
@@ -30,10 +30,10 @@ mod operator;
 mod protocol;
 mod readers;
 mod registers;
+mod reply_heuristics;
 mod rpc;
 #[cfg(test)]
 mod tests;
-mod wording;
 mod worker;
 mod workload;
 
@@ -51,26 +51,26 @@ use raftbox_programs::native::{
 use raftbox_programs::{Ending, Program};
 use raftbox_scenario::{Window, Workload};
 use readers::{Contact, Readers};
+use reply_heuristics::SuccessForms;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use wording::Successes;
 use worker::{Task, Worker};
 use workload::Generator;
-use {collections::Collections, errands::Errands, etcd::Etcd, registers::Registers};
+use {background::BackgroundRequests, collections::Collections, etcd::Etcd, registers::Registers};
 
 /// The start of an encoded client. Run files contain it. A new behaviour needs a field in [`Quirks`].
 const MARK: &[u8] = b"raftbox client 1\n";
 /// The size above which a reply is not read.
 const REPLY_BYTES_MAX: usize = 1 << 20;
 /// The values and the process numbers of a client begin at its number times this, so that no two clients share one.
-const RANGE: u64 = 1_000_000;
+const NUMBERS_PER_CLIENT: u64 = 1_000_000;
 /// The most clients, and so the number of such ranges.
-const SERVED_MAX: u64 = raftbox_scenario::CLIENTS_MAX as u64;
+const CLIENTS_MAX: u64 = raftbox_scenario::CLIENTS_MAX as u64;
 
 /// The interval at which the client polls, for example for the end of the operator's change.
-const LOOK: Nanos = Nanos::from_millis(100);
+const POLL_INTERVAL: Nanos = Nanos::from_millis(100);
 
 /// The most attempts to delete a key with the default request.
 const DELETE_TRIALS: u32 = 3;
@@ -158,7 +158,7 @@ struct Plan {
     clients: u64,
     servers: Vec<Host>,
     /// The time at which the faults end.
-    healed: Nanos,
+    heals_after: Nanos,
     /// The time from then until the end of the run.
     settle: Nanos,
     /// The time of the random faults, in microseconds.
@@ -180,7 +180,7 @@ impl Plan {
             client: boot.number,
             clients: clients.count() as u64,
             servers: boot.hosts.into_iter().filter(|host| is_server(host.node)).collect(),
-            healed: Nanos::saturating_from_micros(scenario.healed),
+            heals_after: Nanos::saturating_from_micros(scenario.healed),
             settle: Nanos::saturating_from_micros(scenario.settle),
             window: scenario.window,
             admin: Some(scenario.admin),
@@ -192,11 +192,11 @@ impl Plan {
 
     /// The number after which the values of the client begin, and that of its first process.
     fn first_number(&self) -> u64 {
-        u64::from(self.client.saturating_sub(1)) * RANGE
+        u64::from(self.client.saturating_sub(1)) * NUMBERS_PER_CLIENT
     }
 
     /// Returns the *places* (indexes into `servers`) of the servers that can be members, or all places if there are none.
-    fn places(&self) -> Vec<usize> {
+    fn active_server_indexes(&self) -> Vec<usize> {
         let all = 0..self.servers.len();
         let is_used = |place: &usize| {
             let server = self.roster.server(self.servers[*place].node);
@@ -208,19 +208,19 @@ impl Plan {
     }
 
     /// Draws one of them.
-    fn any_place(&self, rng: &mut RandomStream) -> usize {
-        let places = self.places();
+    fn random_server_index(&self, rng: &mut RandomStream) -> usize {
+        let places = self.active_server_indexes();
         places[usize::try_from(rng.below(places.len() as u64)).expect("there are few servers")]
     }
 
     /// Returns the next such place, and wraps around. So a worker leaves a removed server at its first error.
-    fn next_place(&self, place: usize) -> usize {
-        let places = self.places();
+    fn next_server_index(&self, place: usize) -> usize {
+        let places = self.active_server_indexes();
         places.iter().copied().find(|next| *next > place).unwrap_or(places[0])
     }
 
-    fn any_server(&self, rng: &mut RandomStream) -> Host {
-        self.servers[self.any_place(rng)]
+    fn random_server(&self, rng: &mut RandomStream) -> Host {
+        self.servers[self.random_server_index(rng)]
     }
 }
 
@@ -231,22 +231,22 @@ struct Client<'a> {
     workload: Box<dyn Generator>,
     readers: Readers,
     /// The number of workers and readers.
-    processes: u64,
+    worker_count: u64,
     /// The attempts to delete that remain.
-    delete_trials: u32,
-    errands: Errands,
+    delete_attempts_left: u32,
+    background: BackgroundRequests,
     /// If reads may be stale: the keys that it has yet to read after the faults, each with the place of a server. The last is next.
-    audits: Vec<(u32, usize)>,
+    audit_reads: Vec<(u32, usize)>,
     etcd: Option<Etcd>,
     /// The id of the last request.
-    id: u64,
-    successes: Successes,
+    last_request_id: u64,
+    success_forms: SuccessForms,
     /// A reply that it has not understood, with the remedy.
-    unclear: Option<String>,
+    unclear_reply: Option<String>,
     /// The reason of the last failure.
-    error: String,
+    last_error: String,
     /// The reason of the last failure at each server, since the faults have ended.
-    errors: BTreeMap<u32, String>,
+    errors_by_server: BTreeMap<u32, String>,
 }
 
 /// Returns the client as a program, if the bytes are an [encoded configuration](Config::encode) and not a module.
@@ -281,7 +281,7 @@ async fn run_client(mut config: Config, mut plan: Plan, process: &mut NativeProc
     let is_plain = config.dialect.quirks.plain_workload;
     let (audited, places) = (if config.stale_reads { config.keys } else { 0 }, plan.servers.len());
     let mut client = Client {
-        audits: (0..audited).rev().flat_map(|key| (0..places).map(move |place| (key, place))).collect(),
+        audit_reads: (0..audited).rev().flat_map(|key| (0..places).map(move |place| (key, place))).collect(),
         workload: match config.kind {
             _ if is_plain => Box::new(PlainRegisters::new(&config, seed, plan.first_number())),
             Workload::Register | Workload::None => {
@@ -290,16 +290,16 @@ async fn run_client(mut config: Config, mut plan: Plan, process: &mut NativeProc
             _ => Box::new(Collections::new(&config, &plan, seed)),
         },
         readers: Readers::new(seed, if config.kind == Workload::Register { config.keys } else { 1 }),
-        processes: 0,
-        delete_trials: if config.tries_to_delete() { DELETE_TRIALS } else { 0 },
-        errands: Errands::new(&config, &plan, seed, process.now()),
+        worker_count: 0,
+        delete_attempts_left: if config.tries_to_delete() { DELETE_TRIALS } else { 0 },
+        background: BackgroundRequests::new(&config, &plan, seed, process.now()),
         etcd: (matches!(config.protocol, Protocol::Etcd) && config.kind != Workload::None && !is_plain)
             .then(|| Etcd::new(&config, &plan, seed)),
-        id: plan.first_number(),
-        successes: Successes::default(),
-        unclear: None,
-        error: "no server answered".into(),
-        errors: BTreeMap::new(),
+        last_request_id: plan.first_number(),
+        success_forms: SuccessForms::default(),
+        unclear_reply: None,
+        last_error: "no server answered".into(),
+        errors_by_server: BTreeMap::new(),
         process,
         config,
         plan,
@@ -312,7 +312,7 @@ fn ending(result: SyscallResult) -> Ending {
         Ok(()) => Ending::Exit(0),
         Err(SyscallError::Exit(code)) => Ending::Exit(code),
         Err(SyscallError::Ended(ending)) => ending,
-        Err(SyscallError::Failed(errno)) => Ending::Trap(describe(errno).into()),
+        Err(SyscallError::Failed(errno)) => Ending::Trap(describe_errno(errno).into()),
     }
 }
 
@@ -320,7 +320,7 @@ fn report(process: &mut NativeProcess, line: &ClientLine) -> SyscallResult {
     process.print(format!("{line}\n").as_bytes())
 }
 
-fn describe(errno: Errno) -> &'static str {
+fn describe_errno(errno: Errno) -> &'static str {
     match errno {
         Errno::Refused => "connection refused; does the server listen on this port, and on 0.0.0.0?",
         Errno::Again | Errno::TimedOut => "timeout",
@@ -331,25 +331,26 @@ fn describe(errno: Errno) -> &'static str {
 impl Client<'_> {
     async fn run(&mut self) -> SyscallResult {
         let count = if self.config.kind == Workload::None { 0 } else { self.config.workers as usize };
-        let workers = self.plan.places().into_iter().cycle().take(count).map(|place| (place, Task::Workload));
+        let workers =
+            self.plan.active_server_indexes().into_iter().cycle().take(count).map(|place| (place, Task::Workload));
         let servers = self.plan.servers.len();
         let readers = (0..servers).filter(|_| self.config.has_readers(servers));
         let all = workers.chain(readers.map(|place| (place, Task::Reader(Contact::Value))));
         let mut workers =
             Vec::from_iter((self.plan.first_number()..).zip(all).map(|(process, job)| Worker::new(process, job)));
-        self.processes = workers.len() as u64;
+        self.worker_count = workers.len() as u64;
         // Stop at 99% of `settle`, so that the client can print the reason for a failure before the run ends.
-        let end = START + self.plan.healed + self.plan.settle / 100 * 99;
+        let end = START + self.plan.heals_after + self.plan.settle / 100 * 99;
         // The time at which the operations have ended.
         let mut idle = None;
         loop {
             let mut has_burst = false;
             for worker in &mut workers {
-                has_burst |= self.advance(worker)?;
+                has_burst |= self.advance_worker(worker)?;
             }
             let now = self.process.now();
             if has_burst {
-                workers.iter_mut().for_each(|worker| worker.hurry(now));
+                workers.iter_mut().for_each(|worker| worker.end_pause(now));
             }
             if self.workload.is_done() || count == 0 && self.is_healed() {
                 // An operation that is under way is left without a result.
@@ -357,31 +358,37 @@ impl Client<'_> {
                 idle.get_or_insert(now);
             }
             let revision = self.etcd.as_ref().map_or(0, Etcd::revision);
-            self.errands.advance(self.process, &self.config, &self.plan, idle.is_some(), revision)?;
+            self.background.advance(self.process, &self.config, &self.plan, idle.is_some(), revision)?;
             self.etcd
                 .iter_mut()
                 .try_for_each(|etcd| etcd.advance(self.process, &self.config, &self.plan, idle.is_some()))?;
-            let is_wrong = idle.is_some() && count > 0 && self.workload.mistake(&self.error).is_some();
+            let is_wrong = idle.is_some() && count > 0 && self.workload.config_error(&self.last_error).is_some();
             let is_done = idle.is_some()
-                && self.errands.is_done(&self.config, &self.plan, now)
+                && self.background.is_done(&self.config, &self.plan, now)
                 && self.etcd.iter().all(Etcd::is_done);
             if is_wrong || is_done || now >= end {
                 return self.finish(idle.is_some_and(|since| now - since >= self.plan.settle / 2));
             }
-            let healed = Some(START + self.plan.healed).filter(|healed| count == 0 && now < *healed);
-            let look = self.plan.roster.is_busy.then_some(now + LOOK);
-            let others = self.etcd.iter().map(Etcd::until).chain([self.errands.until()]).chain(healed).chain(look);
-            let until = workers.iter().map(|worker| worker.until(now)).chain(others).fold(end, Nanos::min);
+            let healed = Some(START + self.plan.heals_after).filter(|healed| count == 0 && now < *healed);
+            let look = self.plan.roster.is_busy.then_some(now + POLL_INTERVAL);
+            let others = self
+                .etcd
+                .iter()
+                .map(Etcd::next_wakeup)
+                .chain([self.background.next_wakeup()])
+                .chain(healed)
+                .chain(look);
+            let until = workers.iter().map(|worker| worker.next_wakeup(now)).chain(others).fold(end, Nanos::min);
             let seed = self.process.seed();
             self.process.yield_to_cluster(until).await?;
             if let Some(roster) = self.process.roster() {
-                self.errands.follow(&self.plan, roster);
+                self.background.follow(&self.plan, roster);
                 self.plan.roster = *roster;
             }
             if self.process.seed() != seed {
                 self.workload.reseed(self.process.seed());
                 self.readers.reseed(self.process.seed());
-                self.errands.reseed(self.process.seed());
+                self.background.reseed(self.process.seed());
                 self.etcd.iter_mut().for_each(|etcd| etcd.reseed(self.process.seed()));
             }
         }
@@ -391,17 +398,19 @@ impl Client<'_> {
     /// long ago.
     fn finish(&mut self, has_waited: bool) -> SyscallResult {
         let has_operations = self.config.kind != Workload::None;
-        if let Some(counts) = self.workload.counts().filter(|_| has_operations) {
+        if let Some(counts) = self.workload.summary().filter(|_| has_operations) {
             self.process.print(format!("{counts}\n").as_bytes())?;
         }
-        let mistake =
-            self.successes.mistake().or_else(|| self.workload.mistake(&self.error).filter(|_| has_operations));
-        let mut of_errands = self.errands.mistake(&self.config);
-        if let Some(mistake) = mistake.or_else(|| of_errands.take_if(|_| !self.config.dialect.is_careful())) {
+        let mistake = self
+            .success_forms
+            .config_error()
+            .or_else(|| self.workload.config_error(&self.last_error).filter(|_| has_operations));
+        let mut of_errands = self.background.config_error(&self.config);
+        if let Some(mistake) = mistake.or_else(|| of_errands.take_if(|_| !self.config.dialect.is_strict())) {
             return report(self.process, &ClientLine::Mistake(mistake));
         }
         // A reply that the client has not understood can be the reason why it is not done.
-        let doubt = self.unclear.take().or_else(|| self.workload.doubt());
+        let doubt = self.unclear_reply.take().or_else(|| self.workload.inconclusive_reason());
         let has_failed = has_operations && !self.workload.is_done() && doubt.is_none();
         if let Some(why) = doubt.or(of_errands) {
             report(self.process, &ClientLine::Undecided { property: REPLIES, why })?;
@@ -410,10 +419,10 @@ impl Client<'_> {
         if !has_failed {
             return Ok(());
         }
-        let what = self.workload.awaited();
+        let what = self.workload.awaited_operation();
         // The last error is often only a follower's refusal. So the message also lists the errors of the other servers.
-        let others = self.errors.iter().filter(|(_, text)| !self.error.ends_with(*text));
-        let errors = others.fold(self.error.clone(), |all, (server, text)| format!("{all}; s{server}: {text}"));
+        let others = self.errors_by_server.iter().filter(|(_, text)| !self.last_error.ends_with(*text));
+        let errors = others.fold(self.last_error.clone(), |all, (server, text)| format!("{all}; s{server}: {text}"));
         self.process
             .print_host_message(&format!("no {what} succeeds at the end, without any fault; last error: {errors}"));
         Err(SyscallError::Exit(1))
@@ -421,7 +430,7 @@ impl Client<'_> {
 
     /// Whether the final operations can begin. They should follow the operator's last change.
     fn is_healed(&self) -> bool {
-        let Plan { healed, settle, roster, .. } = &self.plan;
+        let Plan { heals_after: healed, settle, roster, .. } = &self.plan;
         self.process.now() >= START + *healed + if roster.is_busy { *settle / 4 } else { Nanos::ZERO }
     }
 }

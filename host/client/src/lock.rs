@@ -40,35 +40,35 @@ impl Lock {
     }
 
     /// Takes a reply. An acquisition without a result can happen at any later time.
-    pub(crate) fn follow(&mut self, action: Action, reply: &Reply, is_final: bool) {
+    pub(crate) fn record_reply(&mut self, action: Action, reply: &Reply, is_final: bool) {
         self.pending -= u32::from(matches!(action, Action::Acquire(_)));
-        let was_free = self.was_free();
+        let has_final_owner = self.has_final_owner();
         match (action, reply) {
-            (Action::Acquire(owner), Reply::Done) if is_final && !was_free => {
+            (Action::Acquire(owner), Reply::Done) if is_final && !has_final_owner => {
                 (self.last_owner, self.owners) = (Some(owner), vec![(owner, true)]);
             }
             (Action::Acquire(owner), Reply::Done | Reply::Unknown) => self.owners.push((owner, *reply == Reply::Done)),
             (Action::Cas(owner, _), Reply::Done | Reply::Mismatch) => {
-                let is_over = was_free || *reply == Reply::Done;
+                let is_over = has_final_owner || *reply == Reply::Done;
                 self.owners.retain(|&(other, is_certain)| other != owner || !(is_certain || is_over));
             }
-            (Action::Cas(..), Reply::Rejected) => self.rejections += u32::from(was_free),
+            (Action::Cas(..), Reply::Rejected) => self.rejections += u32::from(has_final_owner),
             _ => {}
         }
     }
 
     /// Returns the factor by which the final operations hurry, to have time for each possible owner.
-    pub(crate) fn haste(&self) -> u64 {
+    pub(crate) fn speedup(&self) -> u64 {
         (self.owners.len() as u64).clamp(1, 20)
     }
 
     /// Whether an acquisition has succeeded after the faults.
-    pub(crate) fn was_free(&self) -> bool {
+    pub(crate) fn has_final_owner(&self) -> bool {
         self.last_owner.is_some()
     }
 
     pub(crate) fn is_done(&self) -> bool {
-        self.was_free() && self.pending == 0 && (self.owners.is_empty() || self.rejections >= REJECTIONS_MAX)
+        self.has_final_owner() && self.pending == 0 && (self.owners.is_empty() || self.rejections >= REJECTIONS_MAX)
     }
 }
 
@@ -87,9 +87,9 @@ mod tests {
             holder = if sticks && step == 100 { Some(0) } else { holder };
             match workers[worker].take() {
                 _ if lock.is_done() => {}
-                Some((action, _, false)) if rng.below(3) == 0 => lock.follow(action, &Reply::Unknown, false),
-                Some((action, true, is_final)) => lock.follow(action, &Reply::Done, is_final),
-                Some((action, false, is_final)) => lock.follow(action, &Reply::Mismatch, is_final),
+                Some((action, _, false)) if rng.below(3) == 0 => lock.record_reply(action, &Reply::Unknown, false),
+                Some((action, true, is_final)) => lock.record_reply(action, &Reply::Done, is_final),
+                Some((action, false, is_final)) => lock.record_reply(action, &Reply::Mismatch, is_final),
                 None => {
                     let (action, before) = (lock.next(&mut rng, step, is_final), holder);
                     holder = match action {

@@ -1,7 +1,7 @@
 //! The built-in client on the machine of the operator or of `[setup]`: it sends one request, prints the reply, and exits with 0 if that is a success.
 
 use crate::rpc::Rpc;
-use crate::{Config, LOOK, Plan};
+use crate::{Config, POLL_INTERVAL, Plan};
 use raftbox_programs::native::{Errno, Host, NEVER, NativeProcess, SyscallError, SyscallResult};
 use raftbox_scenario::placeholder::{PEER, replace, unescape};
 
@@ -31,7 +31,7 @@ pub(crate) async fn set_up(process: &mut NativeProcess, config: &Config, plan: &
             (call, _) if call.end == Some(Errno::Refused) => call.close(process),
             _ => return Err(SyscallError::Exit(1)),
         }
-        process.yield_to_cluster(process.now() + LOOK).await?;
+        process.yield_to_cluster(process.now() + POLL_INTERVAL).await?;
     }
 }
 
@@ -45,8 +45,8 @@ async fn ask(
 ) -> SyscallResult<(Rpc, bool)> {
     let mut call = Rpc::start(process, config, server, request)?;
     loop {
-        if let Some(usual) = call.reply(process, config)? {
-            let strict = usual.0.then(|| config.protocol.decode_strictly(&call.received, &config.dialect, is_list));
+        if let Some(usual) = call.poll_reply(process, config)? {
+            let strict = usual.0.then(|| config.protocol.decode_for_operator(&call.received, &config.dialect, is_list));
             let (succeeds, reply) = strict.flatten().unwrap_or(usual);
             // Omit the usual hint about the port: the operator also asks servers that are still starting.
             let reply = if call.end == Some(Errno::Refused) { "connection refused" } else { &reply };

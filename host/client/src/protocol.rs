@@ -2,7 +2,7 @@
 
 use crate::dialect::{Dialect, Envelope};
 use crate::operation::{Action, Operation, Reply, excerpt};
-use crate::{http, wording};
+use crate::{http, reply_heuristics};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
 use raftbox_scenario::placeholder;
@@ -104,17 +104,22 @@ impl Protocol {
     }
 
     /// Decodes a complete reply to the operator. The text of a success must not report a failure either, unless it is the list of members.
-    pub(crate) fn decode_strictly(&self, bytes: &[u8], dialect: &Dialect, is_list: bool) -> Option<(bool, String)> {
+    pub(crate) fn decode_for_operator(&self, bytes: &[u8], dialect: &Dialect, is_list: bool) -> Option<(bool, String)> {
         let (succeeds, text) = self.decode(bytes, true)?;
         let status = http::response(bytes, true).ok().flatten().map(|(status, _)| status);
         Some(match status {
-            _ if is_list => (succeeds && dialect.meaning(Action::Write(0), status, &text).is_none(), text),
+            _ if is_list => (succeeds && dialect.configured_meaning(Action::Write(0), status, &text).is_none(), text),
             Some(202) => (false, format!("status 202 {text}")),
             _ if !succeeds => (false, text),
             _ => match dialect.reconsider(Action::Write(0), status, &text, Reply::Done) {
-                Reply::Unclear if !dialect.quirks.unexplained_refusals => {
-                    (false, format!("{} (raftbox reads {} as an error)", text.trim_end(), wording::sign(&text)))
-                }
+                Reply::Unclear if !dialect.quirks.unexplained_refusals => (
+                    false,
+                    format!(
+                        "{} (raftbox reads {} as an error)",
+                        text.trim_end(),
+                        reply_heuristics::failure_phrase(&text)
+                    ),
+                ),
                 reply => (reply == Reply::Done, text),
             },
         })
@@ -366,17 +371,18 @@ mod tests {
         let dialect = Dialect { rejected: vec!["busy".into()], ..Dialect::default() };
         let confirms = |(status, body): (u16, &str)| {
             http("")
-                .decode_strictly(format!("HTTP/1.0 {status} X\r\n\r\n{body}").as_bytes(), &dialect, false)
+                .decode_for_operator(format!("HTTP/1.0 {status} X\r\n\r\n{body}").as_bytes(), &dialect, false)
                 .unwrap()
                 .0
         };
         assert_eq!([(200, ""), (204, ""), (200, r#"{"error":null,"voters":[1]}"#)].map(confirms), [true; 3]);
         let refusals = [(202, ""), (500, ""), (200, "false"), (200, "error: not leader"), (200, "I am busy")];
         assert_eq!(refusals.map(confirms), [false; 5]);
-        let (_, text) = http("").decode_strictly(b"HTTP/1.0 200 X\r\n\r\nit will shut down", &dialect, false).unwrap();
+        let (_, text) =
+            http("").decode_for_operator(b"HTTP/1.0 200 X\r\n\r\nit will shut down", &dialect, false).unwrap();
         assert_eq!(text, "it will shut down (raftbox reads \"shutdown\" as an error)");
         let redis = Protocol::Redis(String::new(), String::new(), None);
-        let confirms = |reply: &str| redis.decode_strictly(reply.as_bytes(), &dialect, false).unwrap().0;
+        let confirms = |reply: &str| redis.decode_for_operator(reply.as_bytes(), &dialect, false).unwrap().0;
         assert_eq!(["+OK\r\n", "+busy\r\n", "-ERR\r\n"].map(confirms), [true, false, false]);
     }
 

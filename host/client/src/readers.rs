@@ -54,7 +54,7 @@ impl Readers {
     }
 
     /// Returns the time that it waits for a connection.
-    pub(crate) fn patience(&mut self, timeout: Nanos) -> Nanos {
+    pub(crate) fn connect_timeout(&mut self, timeout: Nanos) -> Nanos {
         timeout >> self.rng.below(HALVINGS)
     }
 

@@ -5,7 +5,7 @@
 
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::workload::{Generator, Outcome, PAUSE};
-use crate::{Config, wording};
+use crate::{Config, reply_heuristics};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
@@ -52,7 +52,7 @@ pub(crate) struct Registers {
     workers: u32,
     has_cas: bool,
     has_delete: bool,
-    is_careful: bool,
+    is_strict: bool,
     /// Whether it has read the extra key that no client writes, to learn how the servers report a missing key.
     has_probed: bool,
     padding: u64,
@@ -88,7 +88,7 @@ impl Registers {
             workers: config.workers,
             has_cas: config.protocol.has_cas(),
             has_delete: config.dialect.delete.as_ref().is_some_and(|request| !request.is_empty()),
-            is_careful: config.dialect.is_careful(),
+            is_strict: config.dialect.is_strict(),
             has_probed: false,
             padding: config.padding,
             value,
@@ -111,7 +111,7 @@ impl Registers {
     }
 
     /// Begins or continues a rush after a reply. Returns the divisor of the next pause.
-    fn haste(&mut self, has_failed: bool) -> u64 {
+    fn speedup(&mut self, has_failed: bool) -> u64 {
         let Some(left) = &mut self.rush_left else { return 1 };
         if *left == 0 {
             *left = if self.rng.below(RUSH) == 0 { RUSH } else { 0 };
@@ -123,13 +123,16 @@ impl Registers {
 
     /// Returns the number in a value, or `None` if the value is no number or its padding is damaged.
     fn number(&self, text: &str) -> Option<u64> {
-        text.trim_end_matches('x').parse().ok().filter(|number| !text.ends_with('x') || self.text(*number) == text)
+        text.trim_end_matches('x')
+            .parse()
+            .ok()
+            .filter(|number| !text.ends_with('x') || self.value_text(*number) == text)
     }
 
     /// Describes a damaged value.
     fn damaged(&self, text: &str) -> String {
         match text.trim_end_matches('x').parse() {
-            Ok(number) => format!("{number} with {} bytes instead of {}", text.len(), self.text(number).len()),
+            Ok(number) => format!("{number} with {} bytes instead of {}", text.len(), self.value_text(number).len()),
             Err(_) => excerpt(text) + "…",
         }
     }
@@ -137,14 +140,14 @@ impl Registers {
     /// Whether a text can be a message of the server, such as "not found" or "-1", and no damaged value.
     fn is_message(&self, text: &str) -> bool {
         let is_readable = !text.contains(|one: char| one.is_control() && !one.is_whitespace());
-        let has_words = wording::words(text).any(|word| word.len() > 2) && !text.ends_with("xx");
-        self.is_careful && (is_readable && has_words || ["-1", "-", "{}", "[]"].contains(&text))
+        let has_words = reply_heuristics::words(text).any(|word| word.len() > 2) && !text.ends_with("xx");
+        self.is_strict && (is_readable && has_words || ["-1", "-", "{}", "[]"].contains(&text))
     }
 
     /// Returns a key that takes no writes, although the first key does. It must take one at the end.
     fn stuck_key(&self) -> Option<u32> {
         let is_stuck = |key: &u32| self.unwritten[*key as usize] >= STUCK;
-        (1..self.keys).find(is_stuck).filter(|_| self.is_careful && !is_stuck(&0))
+        (1..self.keys).find(is_stuck).filter(|_| self.is_strict && !is_stuck(&0))
     }
 
     fn has_used_each_kind(&self) -> bool {
@@ -154,7 +157,7 @@ impl Registers {
 
     /// Whether the failed reads may have found no value. The client would then overlook lost keys.
     fn may_misread_missing_keys(&self) -> bool {
-        self.is_careful && self.tallies[0].empty == 0 && self.tallies[0].failed > 0
+        self.is_strict && self.tallies[0].empty == 0 && self.tallies[0].failed > 0
     }
 
     /// Whether only a read of an unused key remains, to settle that question. With one key, the user's requests may lack `{key}`.
@@ -173,7 +176,7 @@ impl Generator for Registers {
     }
 
     /// The text depends on the number alone, so each client can check the values of the others.
-    fn text(&self, value: u64) -> String {
+    fn value_text(&self, value: u64) -> String {
         let mut rng = RandomStream::new(value, Purpose::Program);
         let most = if value.is_multiple_of(2) { 0 } else { self.padding >> (3 * rng.below(3)) };
         format!("{value}{}", "x".repeat(usize::try_from(rng.below(most + 1)).expect("padding is small")))
@@ -188,10 +191,10 @@ impl Generator for Registers {
             (self.burst_key, self.burst_left) = (self.key(), BURST * self.workers);
         }
         let pause = self.rng.duration_within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
-        (if is_healed { pause } else { pause / self.haste(has_failed) }, starts)
+        (if is_healed { pause } else { pause / self.speedup(has_failed) }, starts)
     }
 
-    fn pause_of_reader(&self, usual: Nanos) -> Nanos {
+    fn reader_pause(&self, usual: Nanos) -> Nanos {
         if self.rush_left > Some(0) { usual / RUSH_HASTE[0] } else { usual }
     }
 
@@ -244,7 +247,7 @@ impl Generator for Registers {
         (Operation { key, action }, None)
     }
 
-    fn entry(&self, operation: Operation) -> (&'static str, Value) {
+    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
         (operation.name(), operation.value())
     }
 
@@ -315,7 +318,7 @@ impl Generator for Registers {
         self.mistake.is_some() || self.has_used_each_kind() && !self.is_probing()
     }
 
-    fn awaited(&self) -> &'static str {
+    fn awaited_operation(&self) -> &'static str {
         KINDS[match self.finished.checked_sub(self.keys) {
             Some(0) => 1,
             Some(2) => 2,
@@ -323,7 +326,7 @@ impl Generator for Registers {
         }]
     }
 
-    fn mistake(&self, error: &str) -> Option<String> {
+    fn config_error(&self, error: &str) -> Option<String> {
         let [read, write, cas, _] = &self.tallies;
         let last = |tally: &Tally| {
             tally.last.as_ref().map_or_else(|| format!("last error: {error}"), |last| format!("last reply: {last}"))
@@ -339,9 +342,9 @@ impl Generator for Registers {
             None if write.ok == 0 && write.last.is_some() || read.last.is_none() => {
                 format!("no write succeeded; {}", last(write))
             }
-            None if read.ok == 0 && read.empty == 0 && self.doubt().is_some() => return None,
+            None if read.ok == 0 && read.empty == 0 && self.inconclusive_reason().is_some() => return None,
             None if read.ok == 0 => format!("no read found a value; {}", last(read)),
-            None if cas.ok == 0 && cas.last.is_some() && (cas.empty > 0 || !self.is_careful) => {
+            None if cas.ok == 0 && cas.last.is_some() && (cas.empty > 0 || !self.is_strict) => {
                 format!("no cas succeeded; {}", last(cas))
             }
             None => {
@@ -351,12 +354,12 @@ impl Generator for Registers {
         })
     }
 
-    fn doubt(&self) -> Option<String> {
+    fn inconclusive_reason(&self) -> Option<String> {
         let [read, _, cas, _] = &self.tallies;
         let awaits_unused_key = self.finished < self.keys && self.seen[self.finished as usize][0].is_none();
         let fix = "if that means that the key has no value, add it to `missing`";
         Some(match (&self.unreadable, &read.last, &cas.last) {
-            _ if !self.is_careful => return None,
+            _ if !self.is_strict => return None,
             (Some(text), ..) => format!("cannot read the value in the reply {text}; {fix}, or else to `rejected`"),
             (_, Some(last), _) if self.is_probing() || awaits_unused_key && self.may_misread_missing_keys() => {
                 format!("no read of an unused key succeeded; last reply: {last}; {fix}")
@@ -366,7 +369,7 @@ impl Generator for Registers {
         })
     }
 
-    fn counts(&self) -> Option<String> {
+    fn summary(&self) -> Option<String> {
         let kind = |(name, tally): (&&str, &Tally)| {
             let empty = if *name == "read" { "missing" } else { "mismatched" };
             let others = [(tally.empty, empty), (tally.failed, "failed"), (tally.unknown, "unknown")];

@@ -1,14 +1,14 @@
 //! A request on a connection of its own, beside the operations of the history.
 
 use crate::dialect::Envelope;
-use crate::{Config, REPLY_BYTES_MAX, describe};
+use crate::{Config, REPLY_BYTES_MAX, describe_errno};
 use raftbox_programs::native::{Errno, Host, Nanos, NativeProcess, SocketId, SyscallError, SyscallResult};
 
 pub(crate) struct Rpc {
     /// The number of the server.
     pub(crate) server: u32,
     /// The time at which it is given up.
-    pub(crate) until: Nanos,
+    pub(crate) deadline: Nanos,
     /// The bytes of the reply so far.
     pub(crate) received: Vec<u8>,
     /// Why the connection has ended.
@@ -27,15 +27,15 @@ impl Rpc {
         let socket = process.connect(ip, config.port)?;
         let host = &format!("s{server}:{}", config.port);
         let unsent = config.protocol.encode(request, Envelope { host, ids: None, dialect: &config.dialect });
-        let until = process.now().saturating_add(Nanos::new(config.timeout));
-        Ok(Self { server, until, received: Vec::new(), end: None, socket, unsent })
+        let deadline = process.now().saturating_add(Nanos::new(config.timeout));
+        Ok(Self { server, deadline, received: Vec::new(), end: None, socket, unsent })
     }
 
     /// Sends and receives until the connection ends, or its time. Returns whether it has ended.
     pub(crate) fn advance(&mut self, process: &mut NativeProcess) -> SyscallResult<bool> {
         self.end = match self.transfer(process) {
             Ok(()) => Some(Errno::Reset),
-            Err(SyscallError::Failed(Errno::Again)) if process.now() < self.until => None,
+            Err(SyscallError::Failed(Errno::Again)) if process.now() < self.deadline => None,
             Err(SyscallError::Failed(errno)) => Some(errno),
             Err(stop) => return Err(stop),
         };
@@ -59,7 +59,7 @@ impl Rpc {
     }
 
     /// Returns whether the request has succeeded, and the reply or the error. Returns `None` if it must wait.
-    pub(crate) fn reply(
+    pub(crate) fn poll_reply(
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
@@ -67,7 +67,7 @@ impl Rpc {
         self.advance(process)?;
         let is_closed = !matches!(self.end, None | Some(Errno::Refused | Errno::Again | Errno::TimedOut));
         let reply = config.protocol.decode(&self.received, is_closed);
-        Ok(reply.or(self.end.map(|why| (false, describe(why).to_owned()))))
+        Ok(reply.or(self.end.map(|why| (false, describe_errno(why).to_owned()))))
     }
 
     pub(crate) fn close(self, process: &mut NativeProcess) {

@@ -42,8 +42,8 @@ fn ending(kind: &str, seed: u64, quirk: impl Fn(u64, Action, &Reply) -> Option<R
             break;
         }
     }
-    let ending = if workload.is_done() { "done" } else { workload.awaited() };
-    workload.mistake("").or_else(|| workload.doubt()).unwrap_or_else(|| ending.into())
+    let ending = if workload.is_done() { "done" } else { workload.awaited_operation() };
+    workload.config_error("").or_else(|| workload.inconclusive_reason()).unwrap_or_else(|| ending.into())
 }
 
 #[test]

@@ -3,7 +3,7 @@
 use crate::dialect::Envelope;
 use crate::operation::{Action, Operation, Reply};
 use crate::readers::Contact;
-use crate::{Client, Config, Etcd, REPLY_BYTES_MAX, describe, report};
+use crate::{Client, Config, Etcd, REPLY_BYTES_MAX, describe_errno, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_programs::native::{Errno, Host, NEVER, Nanos, START, SocketId, SyscallError, SyscallResult};
 use serde_json::{Value, json};
@@ -61,12 +61,12 @@ impl Worker {
     }
 
     /// Returns the next time at which it has work. A reader whose pause is over has no timer: other workers' results wake it.
-    pub(crate) fn until(&self, now: Nanos) -> Nanos {
+    pub(crate) fn next_wakeup(&self, now: Nanos) -> Nanos {
         if self.is_resting_reader() && self.until <= now { NEVER } else { self.until }
     }
 
     /// Ends its pause, because a burst begins.
-    pub(crate) fn hurry(&mut self, now: Nanos) {
+    pub(crate) fn end_pause(&mut self, now: Nanos) {
         if matches!(self.stage, Stage::Pausing) && !self.is_resting_reader() {
             self.until = now;
         }
@@ -75,10 +75,11 @@ impl Worker {
 
 impl Client<'_> {
     /// Does all that a worker can do without waiting. Returns whether a burst begins.
-    pub(crate) fn advance(&mut self, worker: &mut Worker) -> SyscallResult<bool> {
+    pub(crate) fn advance_worker(&mut self, worker: &mut Worker) -> SyscallResult<bool> {
         let now = self.process.now();
         if let (Task::Reader(last), Stage::Pausing) = (worker.task, &worker.stage) {
-            let is_needed = || now < START + self.plan.healed && self.plan.places().contains(&worker.server);
+            let is_needed =
+                || now < START + self.plan.heals_after && self.plan.active_server_indexes().contains(&worker.server);
             if !self.readers.is_due(worker.server, worker.until, last) || !is_needed() {
                 return Ok(false);
             }
@@ -86,13 +87,14 @@ impl Client<'_> {
         let (reply, text, contact) = match self.poll(worker) {
             Ok((Reply::Unclear, text)) => {
                 let fix = "add its text to `missing`, `mismatch`, `rejected` or `unknown`";
-                self.unclear.get_or_insert_with(|| format!("cannot tell whether the reply {text} is a success; {fix}"));
+                self.unclear_reply
+                    .get_or_insert_with(|| format!("cannot tell whether the reply {text} is a success; {fix}"));
                 (Reply::Unknown, text, Contact::Refusal)
             }
             Ok((reply @ Reply::Value(_), text)) => (reply, text, Contact::Value),
             Ok((reply, text)) => (reply, text, Contact::Refusal),
             Err(SyscallError::Failed(Errno::Again)) if now < worker.until => return Ok(false),
-            Err(SyscallError::Failed(errno)) => (Reply::Unknown, describe(errno).into(), Contact::None),
+            Err(SyscallError::Failed(errno)) => (Reply::Unknown, describe_errno(errno).into(), Contact::None),
             Err(stop) => return Err(stop),
         };
         match std::mem::replace(&mut worker.stage, Stage::Pausing) {
@@ -109,10 +111,10 @@ impl Client<'_> {
             }
             let (contact, pause) = self.readers.pause(contact);
             worker.task = Task::Reader(contact);
-            worker.until = now + if contact == Contact::Value { self.workload.pause_of_reader(pause) } else { pause };
+            worker.until = now + if contact == Contact::Value { self.workload.reader_pause(pause) } else { pause };
             return Ok(false);
         }
-        Ok(self.go_on(worker, &reply, text))
+        Ok(self.schedule_next_operation(worker, &reply, text))
     }
 
     fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> SyscallResult {
@@ -122,7 +124,7 @@ impl Client<'_> {
             Task::TryDelete => {
                 let succeeds = *reply == Reply::Done;
                 if succeeds {
-                    self.delete_trials = 0;
+                    self.delete_attempts_left = 0;
                     self.workload.allow_deletes();
                 }
                 let (name, reply) = (DEFAULT_DELETE.into(), text.into());
@@ -135,11 +137,11 @@ impl Client<'_> {
             _ => {}
         }
         if let Some(etcd) = &mut self.etcd {
-            etcd.reply(server, operation, &|value| self.workload.text(value), floor, received);
-        } else if self.config.dialect.is_careful()
+            etcd.record_reply(server, operation, &|value| self.workload.value_text(value), floor, received);
+        } else if self.config.dialect.is_strict()
             && let Some((_, body)) = self.config.protocol.decode(received, true)
         {
-            self.successes.take(self.workload.entry(operation).0, operation.action, reply, &body);
+            self.success_forms.record(self.workload.name_and_argument(operation).0, operation.action, reply, &body);
         }
         if *reply == Reply::Done {
             self.readers.written = Some((operation.key, self.process.now()));
@@ -147,18 +149,18 @@ impl Client<'_> {
         let outcome = self.workload.complete(operation, last, reply, text);
         self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(text))?;
         // The write can still happen, so the worker continues as another process.
-        worker.process += if outcome.kind == "info" { self.processes } else { 0 };
+        worker.process += if outcome.kind == "info" { self.worker_count } else { 0 };
         Ok(())
     }
 
     /// Chooses the server, the task and the time of a worker's next operation. Returns whether a burst begins.
-    fn go_on(&mut self, worker: &mut Worker, reply: &Reply, text: String) -> bool {
+    fn schedule_next_operation(&mut self, worker: &mut Worker, reply: &Reply, text: String) -> bool {
         let now = self.process.now();
         if !matches!(reply, Reply::Value(_) | Reply::Done) && worker.task != Task::TryDelete {
             let server = self.plan.servers[worker.server].node;
-            self.error = format!("s{server}:{}: {text}", self.config.port);
+            self.last_error = format!("s{server}:{}: {text}", self.config.port);
             if self.is_healed() && !self.config.dialect.quirks.reports_only_last_error {
-                self.errors.insert(server, text);
+                self.errors_by_server.insert(server, text);
             }
         }
         self.readers.is_troubled = matches!(reply, Reply::Rejected | Reply::Unknown);
@@ -167,15 +169,15 @@ impl Client<'_> {
                 self.readers.refused = Some((worker.server, now));
             }
             self.disconnect(worker);
-            worker.server = self.plan.next_place(worker.server);
+            worker.server = self.plan.next_server_index(worker.server);
         }
         let (pause, has_burst) = self.workload.pause(self.is_healed(), self.readers.is_troubled);
         (worker.task, worker.until) = (Task::Workload, now + pause);
-        if self.config.stale_reads && now >= START + self.plan.healed {
+        if self.config.stale_reads && now >= START + self.plan.heals_after {
             self.audit(worker);
-        } else if *reply == Reply::Done && self.delete_trials > 0 && !self.is_healed() {
+        } else if *reply == Reply::Done && self.delete_attempts_left > 0 && !self.is_healed() {
             // This server has just taken a write, so a refusal is about the request itself.
-            self.delete_trials -= 1;
+            self.delete_attempts_left -= 1;
             (worker.task, worker.until) = (Task::TryDelete, now);
         }
         has_burst
@@ -187,10 +189,10 @@ impl Client<'_> {
 
     /// Lets stale servers catch up for half of `settle`, and then has a worker read the next key at the next server.
     fn audit(&mut self, worker: &mut Worker) {
-        let (now, members) = (self.process.now(), self.plan.places());
-        let next = std::iter::from_fn(|| self.audits.pop()).find(|(_, place)| members.contains(place));
+        let (now, members) = (self.process.now(), self.plan.active_server_indexes());
+        let next = std::iter::from_fn(|| self.audit_reads.pop()).find(|(_, place)| members.contains(place));
         worker.until =
-            if next.is_some() { now } else { worker.until }.max(START + self.plan.healed + self.plan.settle / 2);
+            if next.is_some() { now } else { worker.until }.max(START + self.plan.heals_after + self.plan.settle / 2);
         worker.task = next.map_or(Task::Workload, |(key, _)| Task::Audit(key));
         if let Some((_, place)) = next {
             self.disconnect(worker);
@@ -213,12 +215,13 @@ impl Client<'_> {
                     let dial = || self.process.connect(ip, self.config.port);
                     worker.stage = Stage::Connecting(worker.idle.take().map_or_else(dial, Ok)?);
                     let is_reader = matches!(worker.task, Task::Reader(_));
-                    worker.until = now.saturating_add(if is_reader { self.readers.patience(timeout) } else { timeout });
+                    worker.until =
+                        now.saturating_add(if is_reader { self.readers.connect_timeout(timeout) } else { timeout });
                 }
                 &mut Stage::Connecting(socket) => {
                     self.process.check_connected(socket)?;
                     let (operation, last) = match worker.task {
-                        Task::Workload => self.workload.next(self.is_healed() && self.audits.is_empty()),
+                        Task::Workload => self.workload.next(self.is_healed() && self.audit_reads.is_empty()),
                         Task::Audit(key) => (Operation { key, action: Action::Read }, None),
                         Task::TryDelete => (Operation { key: self.config.keys, action: Action::Delete }, None),
                         Task::Reader(last) => {
@@ -226,11 +229,11 @@ impl Client<'_> {
                             (self.readers.next(last), None)
                         }
                     };
-                    self.print(worker, "invoke", operation, &self.workload.entry(operation).1, None)?;
+                    self.print(worker, "invoke", operation, &self.workload.name_and_argument(operation).1, None)?;
                     let (Config { protocol, port, dialect, .. }, text) =
-                        (&self.config, &|value| self.workload.text(value));
-                    self.id += 1;
-                    let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.id]));
+                        (&self.config, &|value| self.workload.value_text(value));
+                    self.last_request_id += 1;
+                    let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.last_request_id]));
                     let unsent = protocol.request(operation, text, Envelope { host, ids, dialect });
                     let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
                     worker.stage =
@@ -252,8 +255,8 @@ impl Client<'_> {
                         Some(reply) => return Ok(reply),
                         None if bytes.is_empty() => return Err(Errno::Reset.into()),
                         None if request.received.len() > REPLY_BYTES_MAX => {
-                            if self.config.dialect.is_careful() {
-                                self.unclear =
+                            if self.config.dialect.is_strict() {
+                                self.unclear_reply =
                                     Some("cannot read a reply of more than 1 MiB; set a shorter `for`".into());
                             }
                             return Ok((Reply::Unknown, "the reply has more than 1 MiB".into()));
@@ -276,7 +279,7 @@ impl Client<'_> {
         if worker.task == Task::TryDelete {
             return Ok(());
         }
-        let (process, name, key) = (worker.process, self.workload.entry(operation).0, operation.key());
+        let (process, name, key) = (worker.process, self.workload.name_and_argument(operation).0, operation.key());
         let error = error.map_or_else(String::new, |error| format!(r#", "error": {}"#, json!(error)));
         let line = format!(
             r#"{{"process": {process}, "type": "{kind}", "f": "{name}", "key": "{key}", "value": {value}{error}}}"#

@@ -20,7 +20,7 @@ pub(crate) trait Generator: Send {
     fn reseed(&mut self, seed: u64);
 
     /// Returns the text of a value.
-    fn text(&self, value: u64) -> String;
+    fn value_text(&self, value: u64) -> String;
 
     /// Returns the pause of a worker after a reply, and whether all workers start a burst now. A failure ends a burst.
     fn pause(&mut self, is_healed: bool, has_failed: bool) -> (Nanos, bool);
@@ -29,7 +29,7 @@ pub(crate) trait Generator: Send {
     fn allow_deletes(&mut self) {}
 
     /// Returns the pause of a reader after it has got a value.
-    fn pause_of_reader(&self, usual: Nanos) -> Nanos {
+    fn reader_pause(&self, usual: Nanos) -> Nanos {
         usual
     }
 
@@ -37,7 +37,7 @@ pub(crate) trait Generator: Send {
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>);
 
     /// Returns the name and the argument of an operation in the history.
-    fn entry(&self, operation: Operation) -> (&'static str, Value);
+    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value);
 
     /// Takes the reply to an operation. `last` is the index that `next` has returned with it.
     fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome;
@@ -46,16 +46,16 @@ pub(crate) trait Generator: Send {
     fn is_done(&self) -> bool;
 
     /// Returns the kind of operation that the final steps wait for.
-    fn awaited(&self) -> &'static str;
+    fn awaited_operation(&self) -> &'static str;
 
     /// Returns the mistake in the cluster file that the replies show. `error` is the last error of a connection.
-    fn mistake(&self, error: &str) -> Option<String>;
+    fn config_error(&self, error: &str) -> Option<String>;
 
     /// Describes replies that it has not understood, and the remedy. Unlike after a mistake, the history can still be checked.
-    fn doubt(&self) -> Option<String> {
+    fn inconclusive_reason(&self) -> Option<String> {
         None
     }
 
     /// Returns the numbers of operations by kind and result, if it counts them.
-    fn counts(&self) -> Option<String>;
+    fn summary(&self) -> Option<String>;
 }

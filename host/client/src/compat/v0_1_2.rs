@@ -31,7 +31,7 @@ impl Generator for PlainRegisters {
         self.rng = RandomStream::new(seed, Purpose::User);
     }
 
-    fn text(&self, value: u64) -> String {
+    fn value_text(&self, value: u64) -> String {
         value.to_string()
     }
 
@@ -55,7 +55,7 @@ impl Generator for PlainRegisters {
         (Operation { key, action }, None)
     }
 
-    fn entry(&self, operation: Operation) -> (&'static str, Value) {
+    fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
         (operation.name(), operation.value())
     }
 
@@ -79,15 +79,15 @@ impl Generator for PlainRegisters {
         self.finished > self.keys
     }
 
-    fn awaited(&self) -> &'static str {
+    fn awaited_operation(&self) -> &'static str {
         if self.finished < self.keys { "read" } else { "write" }
     }
 
-    fn mistake(&self, _: &str) -> Option<String> {
+    fn config_error(&self, _: &str) -> Option<String> {
         None
     }
 
-    fn counts(&self) -> Option<String> {
+    fn summary(&self) -> Option<String> {
         None
     }
 }

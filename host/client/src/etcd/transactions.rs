@@ -1,6 +1,6 @@
 //! Sends one transaction of etcd after the other. Each reads a pair of keys, and then sets both, deletes both, or leaves them.
 
-use super::record::{Change, Record, change, words};
+use super::revision_log::{Change, RevisionLog, describe_change, parse_change};
 use crate::rpc::Rpc;
 use crate::{Config, Plan};
 use base64::Engine as _;
@@ -15,14 +15,14 @@ const PREFIX: &str = "kt";
 const PAUSE: (Nanos, Nanos) = (Nanos::from_millis(20), Nanos::from_millis(300));
 
 /// Whether a key belongs to a pair.
-pub(super) fn is_own(key: &str) -> bool {
+pub(super) fn is_pair_key(key: &str) -> bool {
     key.strip_prefix(PREFIX)
         .and_then(|rest| rest.strip_suffix(['a', 'b']))
         .is_some_and(|rest| rest.parse::<u32>().is_ok())
 }
 
 /// Whether these are both keys of a pair, with the same revision and value.
-pub(super) fn is_whole(changes: &[(u64, Change)]) -> bool {
+pub(super) fn is_whole_pair(changes: &[(u64, Change)]) -> bool {
     matches!(changes, [(one, first), (other, second)] if one == other && first.value == second.value)
 }
 
@@ -55,8 +55,8 @@ impl Transactions {
     }
 
     /// Returns the next time at which it has something to do.
-    pub(super) fn until(&self) -> Nanos {
-        self.pending.as_ref().map_or(self.due, |Pending { call, .. }| call.until)
+    pub(super) fn next_wakeup(&self) -> Nanos {
+        self.pending.as_ref().map_or(self.due, |Pending { call, .. }| call.deadline)
     }
 
     /// Does all that it can do without waiting. No transaction begins once the client `is_idle`.
@@ -65,7 +65,7 @@ impl Transactions {
         process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
-        record: &mut Record,
+        revisions: &mut RevisionLog,
         rng: &mut RandomStream,
         is_idle: bool,
     ) -> SyscallResult {
@@ -80,13 +80,13 @@ impl Transactions {
                 1 if !self.value.is_empty() => Some(String::new()),
                 _ => Some(self.sent.to_string()),
             };
-            let call = Rpc::start(process, config, plan.any_server(rng), &self.request(new.as_deref()))?;
-            self.pending = Some(Pending { call, new, floor: record.revision });
+            let call = Rpc::start(process, config, plan.random_server(rng), &self.request(new.as_deref()))?;
+            self.pending = Some(Pending { call, new, floor: revisions.highest });
         }
         let Some(Pending { call, .. }) = &mut self.pending else { return Ok(()) };
-        let Some((_, text)) = call.reply(process, config)? else { return Ok(()) };
+        let Some((_, text)) = call.poll_reply(process, config)? else { return Ok(()) };
         if let Some(Pending { call, new, floor }) = self.pending.take() {
-            self.take(call.server, floor, new, &serde_json::from_str(&text).unwrap_or_default(), record);
+            self.take(call.server, floor, new, &serde_json::from_str(&text).unwrap_or_default(), revisions);
             call.close(process);
         }
         self.due = now + rng.duration_within(PAUSE);
@@ -108,18 +108,19 @@ impl Transactions {
     }
 
     /// Takes the reply to a transaction that sets a new value, or none.
-    fn take(&mut self, server: u32, floor: u64, new: Option<String>, body: &Value, record: &mut Record) {
+    fn take(&mut self, server: u32, floor: u64, new: Option<String>, body: &Value, revisions: &mut RevisionLog) {
         let range = &body["responses"][0]["response_range"];
         if !range.is_object() {
             return self.unknown.extend(new);
         }
-        let read = Vec::from_iter(range["kvs"].as_array().into_iter().flatten().filter_map(change));
-        record.lacks_revision |= range["kvs"].as_array().is_some_and(|pairs| pairs.len() > read.len());
+        let read = Vec::from_iter(range["kvs"].as_array().into_iter().flatten().filter_map(parse_change));
+        revisions.lacks_revision |= range["kvs"].as_array().is_some_and(|pairs| pairs.len() > read.len());
         let seen = read.first().map(|(_, change)| change.value.clone()).unwrap_or_default();
-        let state = |value: &str| words(&Change::new(self.keys[0].clone(), value));
+        let state = |value: &str| describe_change(&Change::new(self.keys[0].clone(), value));
         let mistake = match self.unknown.iter().position(|value| *value == seen) {
-            _ if !read.is_empty() && !is_whole(&read) => {
-                let all = read.iter().map(|(revision, change)| format!("{} of revision {revision}", words(change)));
+            _ if !read.is_empty() && !is_whole_pair(&read) => {
+                let all =
+                    read.iter().map(|(revision, change)| format!("{} of revision {revision}", describe_change(change)));
                 Some(format!("a part of another one: {}", Vec::from_iter(all).join(" and ")))
             }
             _ if seen == self.value => None,
@@ -129,16 +130,18 @@ impl Transactions {
             }
             None => Some(format!("{}, but the last one left {}", state(&seen), state(&self.value))),
         };
-        record.found.extend(mistake.map(|what| (TRANSACTIONS, format!("a transaction at S{server} sees {what}"))));
+        revisions
+            .violations
+            .extend(mistake.map(|what| (TRANSACTIONS, format!("a transaction at S{server} sees {what}"))));
         let written = new.clone().filter(|new| *new != seen).map(|new| Change::new(self.keys[0].clone(), &new));
-        record.reply(server, "transaction", floor, body, &range["kvs"][0], written);
+        revisions.record_reply(server, "transaction", floor, body, &range["kvs"][0], written);
         (self.value, self.answered) = (new.unwrap_or(seen), self.answered + 1);
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::super::record::pair;
+    use super::super::revision_log::pair;
     use super::*;
 
     #[test]
@@ -151,12 +154,12 @@ mod tests {
             (vec![whole("1")[..1].to_vec()], false),
             (vec![vec![pair("kt1a", "2", 3), pair("kt1b", "1", 2)]], false),
         ] {
-            let (mut transactions, mut record) = (Transactions::new(1), Record::default());
+            let (mut transactions, mut revisions) = (Transactions::new(1), RevisionLog::default());
             let reply = |read: &[Value]| json!({ "responses": [{ "response_range": { "kvs": read } }] });
-            transactions.take(1, 0, Some("1".into()), &reply(&[]), &mut record);
-            transactions.take(1, 0, Some("2".into()), &Value::Null, &mut record);
-            reads.iter().for_each(|read| transactions.take(1, 0, None, &reply(read), &mut record));
-            assert_eq!(record.violated(), [TRANSACTIONS][..usize::from(!holds)], "{reads:?}");
+            transactions.take(1, 0, Some("1".into()), &reply(&[]), &mut revisions);
+            transactions.take(1, 0, Some("2".into()), &Value::Null, &mut revisions);
+            reads.iter().for_each(|read| transactions.take(1, 0, None, &reply(read), &mut revisions));
+            assert_eq!(revisions.violated(), [TRANSACTIONS][..usize::from(!holds)], "{reads:?}");
         }
     }
 }

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod model;
 
-use super::record::{Change, Record, change, number, words};
+use super::revision_log::{Change, RevisionLog, describe_change, parse_change, parse_number};
 use super::transactions;
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
@@ -35,7 +35,7 @@ pub(super) struct Watch {
     due: Nanos,
     /// The first revision of the request, and the first one that the watch has not passed.
     start: u64,
-    pub(super) next: u64,
+    pub(super) next_revision: u64,
     pub(super) events: usize,
     pub(super) has_worked: bool,
     /// A server that has answered that it has no watches.
@@ -51,12 +51,12 @@ pub(super) struct Watch {
 
 impl Watch {
     pub(super) fn new(begins_anew: bool) -> Self {
-        Self { begins_anew, next: 1, ..Self::default() }
+        Self { begins_anew, next_revision: 1, ..Self::default() }
     }
 
     /// Returns the next time at which it has something to do.
-    pub(super) fn until(&self) -> Nanos {
-        self.call.as_ref().map_or(self.due, |(call, _)| call.until)
+    pub(super) fn next_wakeup(&self) -> Nanos {
+        self.call.as_ref().map_or(self.due, |(call, _)| call.deadline)
     }
 
     /// Does all that it can do without waiting.
@@ -65,14 +65,14 @@ impl Watch {
         process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
-        record: &mut Record,
+        revisions: &mut RevisionLog,
         rng: &mut RandomStream,
     ) -> SyscallResult {
         let now = process.now();
         if self.call.is_none() && now >= self.due {
-            let request = self.request(record.revision, rng);
-            let mut call = Rpc::start(process, config, plan.any_server(rng), &request)?;
-            call.until = now + rng.duration_within(STAY);
+            let request = self.request(revisions.highest, rng);
+            let mut call = Rpc::start(process, config, plan.random_server(rng), &request)?;
+            call.deadline = now + rng.duration_within(STAY);
             (self.call, self.due) = (Some((call, None)), now);
         }
         let Some((mut call, mut text)) = self.call.take() else { return Ok(()) };
@@ -85,10 +85,13 @@ impl Watch {
         if all.iter().flatten().any(Value::is_null) {
             self.unreadable.get_or_insert_with(|| "a line that is no JSON".into());
         }
-        let goes_on =
-            all.is_some_and(|all| all.iter().all(|message| self.take(call.server, &message["result"], record)));
+        let goes_on = all.is_some_and(|all| {
+            all.iter().all(|message| self.check_message(call.server, &message["result"], revisions))
+        });
         self.is_live |= self.events > events && now > self.due + LIVE;
-        self.stalls += usize::from(now >= call.until && self.start < self.next && self.next <= record.last_change());
+        self.stalls += usize::from(
+            now >= call.deadline && self.start < self.next_revision && self.next_revision <= revisions.last_change(),
+        );
         if goes_on && !has_ended {
             self.call = Some((call, text));
         } else {
@@ -100,9 +103,9 @@ impl Watch {
 
     fn request(&mut self, newest: u64, rng: &mut RandomStream) -> String {
         if self.begins_anew {
-            self.next = (newest + rng.below(2 * NEAR)).saturating_sub(NEAR).max(1);
+            self.next_revision = (newest + rng.below(2 * NEAR)).saturating_sub(NEAR).max(1);
         }
-        self.start = self.next;
+        self.start = self.next_revision;
         let [key, end] = KEYS.map(|key| BASE64_STANDARD.encode(key));
         let create = json!({ "key": key, "range_end": end, "start_revision": self.start, "progress_notify": true });
         let asks = self.begins_anew && rng.below(ASKS_EVERY) == 0;
@@ -111,25 +114,27 @@ impl Watch {
     }
 
     /// Takes a message. Returns whether the watch goes on.
-    fn take(&mut self, server: u32, message: &Value, record: &mut Record) -> bool {
+    fn check_message(&mut self, server: u32, message: &Value, revisions: &mut RevisionLog) -> bool {
         self.has_worked |= message["created"] == true;
         let who = format!("the watch at S{server}");
-        if let Some(revision) = number(&message["compact_revision"]).filter(|revision| *revision > self.next) {
-            record.learn_compaction(&who, revision);
-            (self.next, self.compacted) = (revision, Some(revision));
+        if let Some(revision) =
+            parse_number(&message["compact_revision"]).filter(|revision| *revision > self.next_revision)
+        {
+            revisions.record_compaction(&who, revision);
+            (self.next_revision, self.compacted) = (revision, Some(revision));
         }
         if message["canceled"] == true || !message.is_object() {
             return false;
         }
         let mut events = Vec::new();
         for event in message["events"].as_array().into_iter().flatten() {
-            match change(&event["kv"]) {
-                read if !record.is_careful() => events.extend(read),
+            match parse_change(&event["kv"]) {
+                read if !revisions.is_strict() => events.extend(read),
                 Some((revision, change)) => {
                     let how = wrong_type(&event["type"], &change);
-                    record
-                        .found
-                        .extend(how.map(|kind| (WATCH, format!("{who} delivers {} as a {kind}", words(&change)))));
+                    revisions.violations.extend(
+                        how.map(|kind| (WATCH, format!("{who} delivers {} as a {kind}", describe_change(&change)))),
+                    );
                     events.push((revision, change));
                     self.has_worked = true;
                 }
@@ -141,30 +146,33 @@ impl Watch {
         }
         // A message without events says that the watch has sent all up to its revision.
         let progress =
-            number(&message["header"]["revision"]).filter(|_| events.is_empty() && message["created"] != true);
+            parse_number(&message["header"]["revision"]).filter(|_| events.is_empty() && message["created"] != true);
         for group in events.chunk_by(|one, other| one.0 == other.0) {
             let (revision, ref first) = group[0];
             let mistake = match revision {
                 _ if revision < self.start => Some(format!("before its start at {}", self.start)),
-                _ if revision < self.next => Some(format!("after revision {}", self.next - 1)),
+                _ if revision < self.next_revision => Some(format!("after revision {}", self.next_revision - 1)),
                 _ => None,
             };
-            record.found.extend(mistake.map(|how| (WATCH, format!("{who} delivers revision {revision} {how}"))));
-            record.skip(&who, self.next..revision, "passes");
-            if record.is_careful() {
-                check_further_events(&who, group, record);
+            revisions
+                .violations
+                .extend(mistake.map(|how| (WATCH, format!("{who} delivers revision {revision} {how}"))));
+            revisions.record_gap(&who, self.next_revision..revision, "passes");
+            if revisions.is_strict() {
+                check_further_events(&who, group, revisions);
             }
-            if transactions::is_own(&first.key) && !transactions::is_whole(group) {
-                let what = format!("{who} delivers only a part of a transaction, {}", words(first));
-                record.found.push((TRANSACTIONS, what));
+            if transactions::is_pair_key(&first.key) && !transactions::is_whole_pair(group) {
+                let what = format!("{who} delivers only a part of a transaction, {}", describe_change(first));
+                revisions.violations.push((TRANSACTIONS, what));
             } else {
-                record.learn(&who, true, revision, first);
+                revisions.record_change(&who, true, revision, first);
             }
-            (self.next, self.events) = (self.next.max(revision.saturating_add(1)), self.events + group.len());
+            (self.next_revision, self.events) =
+                (self.next_revision.max(revision.saturating_add(1)), self.events + group.len());
         }
         if let Some(end) = progress.map(|revision| revision.saturating_add(1)) {
-            record.skip(&who, self.next..end, "reports progress past");
-            self.next = self.next.max(end);
+            revisions.record_gap(&who, self.next_revision..end, "reports progress past");
+            self.next_revision = self.next_revision.max(end);
         }
         true
     }
@@ -173,22 +181,24 @@ impl Watch {
 /// Returns the type of an event if it does not fit its change. Another program can put an empty value, but not into a pair.
 fn wrong_type(kind: &Value, change: &Change) -> Option<String> {
     if kind.is_null() || *kind == "PUT" || *kind == 0 {
-        return (change.bytes == 0 && transactions::is_own(&change.key)).then(|| "PUT".into());
+        return (change.bytes == 0 && transactions::is_pair_key(&change.key)).then(|| "PUT".into());
     }
     let is_deletion = (*kind == "DELETE" || *kind == 1) && change.bytes == 0;
     (!is_deletion).then(|| excerpt(kind.to_string().trim_matches('"')))
 }
 
 /// Checks the events of a revision after its first one.
-fn check_further_events(who: &str, group: &[(u64, Change)], record: &mut Record) {
+fn check_further_events(who: &str, group: &[(u64, Change)], revisions: &mut RevisionLog) {
     let (_, first) = &group[0];
-    let pair = first.key.strip_suffix('a').filter(|_| transactions::is_own(&first.key));
+    let pair = first.key.strip_suffix('a').filter(|_| transactions::is_pair_key(&first.key));
     let partner = pair.map(|pair| Change { key: format!("{pair}b"), ..first.clone() });
     for (place, (revision, change)) in group.iter().enumerate().skip(1) {
         if group[..place].iter().any(|(_, earlier)| earlier == change) {
-            record.found.push((WATCH, format!("{who} delivers {} twice in revision {revision}", words(change))));
+            revisions
+                .violations
+                .push((WATCH, format!("{who} delivers {} twice in revision {revision}", describe_change(change))));
         } else if partner.as_ref() != Some(change) {
-            record.learn_further(who, *revision, change);
+            revisions.record_extra_change(who, *revision, change);
         }
     }
 }
@@ -209,7 +219,7 @@ fn messages(received: &mut Vec<u8>, text: &mut Option<Vec<u8>>) -> Option<Vec<Va
 
 #[cfg(test)]
 mod tests {
-    use super::super::record::pair;
+    use super::super::revision_log::pair;
     use super::*;
 
     fn event(revision: u64, value: &str) -> Value {
@@ -232,11 +242,12 @@ mod tests {
             (1, vec![event(2, "2")], false),
         ] {
             for (before, after) in [(&[2, 3][..], &[][..]), (&[], &[2, 3])] {
-                let (mut record, mut watch) = (Record::default(), Watch { start, next: start, ..Watch::default() });
-                record.write(before);
-                messages.iter().for_each(|message| _ = watch.take(1, message, &mut record));
-                record.write(after);
-                assert_eq!(record.violated(), [WATCH][..usize::from(!holds)], "{messages:?}");
+                let (mut revisions, mut watch) =
+                    (RevisionLog::default(), Watch { start, next_revision: start, ..Watch::default() });
+                revisions.write(before);
+                messages.iter().for_each(|message| _ = watch.check_message(1, message, &mut revisions));
+                revisions.write(after);
+                assert_eq!(revisions.violated(), [WATCH][..usize::from(!holds)], "{messages:?}");
             }
         }
     }
@@ -245,9 +256,9 @@ mod tests {
     fn a_transaction_arrives_in_one_message() {
         let events = ["kt1a", "kt1b"].map(|key| json!({ "type": "DELETE", "kv": pair(key, "", 1) }));
         for (count, violated) in [(2, &[][..]), (1, &[TRANSACTIONS])] {
-            let mut record = Record::default();
-            Watch::new(false).take(1, &json!({ "events": events[..count] }), &mut record);
-            assert_eq!(record.violated(), violated);
+            let mut revisions = RevisionLog::default();
+            Watch::new(false).check_message(1, &json!({ "events": events[..count] }), &mut revisions);
+            assert_eq!(revisions.violated(), violated);
         }
     }
 }

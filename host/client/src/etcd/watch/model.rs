@@ -1,6 +1,6 @@
 //! Compares the checks of a watch with a plain model, on correct streams and on damaged ones.
 
-use super::super::record::{Record, change, number, pair};
+use super::super::revision_log::{RevisionLog, pair, parse_change, parse_number};
 use super::Watch;
 use raftbox_programs::native::{Purpose, RandomStream};
 use serde_json::{Value, json};
@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 const NEWEST: u64 = 8;
 
 fn revision(event: &Value) -> u64 {
-    number(&event["kv"]["mod_revision"]).unwrap()
+    parse_number(&event["kv"]["mod_revision"]).unwrap()
 }
 
 /// Draws the events of a revision: a put, or a transaction that sets or deletes two keys.
@@ -25,12 +25,12 @@ fn draw(rng: &mut RandomStream, revision: u64) -> Vec<Value> {
 /// The model: each message has exactly the next changes up to some revision, and no change remains.
 fn is_allowed(log: &[Value], mut next: u64, messages: &[Value]) -> bool {
     messages.iter().all(|message| {
-        if let Some(compacted) = number(&message["compact_revision"]) {
+        if let Some(compacted) = parse_number(&message["compact_revision"]) {
             next = next.max(compacted);
             return compacted <= NEWEST;
         }
         let events = message["events"].as_array().map_or(&[][..], Vec::as_slice);
-        let due = next..=events.last().map(revision).or(number(&message["header"]["revision"])).unwrap_or(0);
+        let due = next..=events.last().map(revision).or(parse_number(&message["header"]["revision"])).unwrap_or(0);
         next = next.max(due.end() + 1);
         log.iter().filter(|event| due.contains(&revision(event))).eq(events)
     }) && next > NEWEST
@@ -38,15 +38,23 @@ fn is_allowed(log: &[Value], mut next: u64, messages: &[Value]) -> bool {
 
 /// The checker. It gets the replies up to the revision `early` before the stream, and the others after it.
 fn is_accepted(log: &[Vec<Value>], start: u64, messages: &[Value], early: u64) -> bool {
-    let (mut record, mut watch) = (Record::default(), Watch { start, next: start, ..Watch::default() });
-    for (revision, written) in log.iter().map(|events| change(&events[0]["kv"]).unwrap()) {
-        let floor = if revision > NEWEST { record.revision } else { 0 };
-        record.reply(1, "write", floor, &json!({ "header": { "revision": revision } }), &Value::Null, Some(written));
+    let (mut revisions, mut watch) =
+        (RevisionLog::default(), Watch { start, next_revision: start, ..Watch::default() });
+    for (revision, written) in log.iter().map(|events| parse_change(&events[0]["kv"]).unwrap()) {
+        let floor = if revision > NEWEST { revisions.highest } else { 0 };
+        revisions.record_reply(
+            1,
+            "write",
+            floor,
+            &json!({ "header": { "revision": revision } }),
+            &Value::Null,
+            Some(written),
+        );
         if revision == early {
-            messages.iter().for_each(|message| _ = watch.take(1, message, &mut record));
+            messages.iter().for_each(|message| _ = watch.check_message(1, message, &mut revisions));
         }
     }
-    record.found.is_empty() && watch.next > NEWEST
+    revisions.violations.is_empty() && watch.next_revision > NEWEST
 }
 
 fn correct_stream(rng: &mut RandomStream, log: &[Value], mut next: u64) -> Vec<Value> {

@@ -69,22 +69,22 @@ pub(crate) fn reports_failure(action: Action, body: &str) -> bool {
 }
 
 /// Names the part of such a body that reports the failure.
-pub(crate) fn sign(body: &str) -> String {
+pub(crate) fn failure_phrase(body: &str) -> String {
     let phrase = INTERRUPTED.iter().chain(&UNAVAILABLE).chain(&ERRORS).find(|phrase| has(body, &[phrase]));
     format!("{:?}", phrase.unwrap_or(&"false"))
 }
 
 /// Compares the replies that the client has counted as successes. If they have two forms, one of them may really be a refusal.
 #[derive(Default)]
-pub(crate) struct Successes {
+pub(crate) struct SuccessForms {
     /// An example of each form, by the name of the request.
     forms: BTreeMap<&'static str, BTreeMap<String, String>>,
     /// The requests for which the client has recognised a mismatch. Their forms are not compared.
     refused: BTreeSet<&'static str>,
 }
 
-impl Successes {
-    pub(crate) fn take(&mut self, name: &'static str, action: Action, reply: &Reply, body: &str) {
+impl SuccessForms {
+    pub(crate) fn record(&mut self, name: &'static str, action: Action, reply: &Reply, body: &str) {
         let form = match reply {
             Reply::Mismatch => return self.refused.extend([name]),
             Reply::Done if action.is_conditional() && body.trim() == "0" => "0".into(),
@@ -97,7 +97,7 @@ impl Successes {
     }
 
     /// Returns the mistake in the cluster file that the forms show.
-    pub(crate) fn mistake(&self) -> Option<String> {
+    pub(crate) fn config_error(&self) -> Option<String> {
         self.forms.iter().filter(|(name, _)| !self.refused.contains(*name)).find_map(|(name, forms)| {
             let [one, other, ..] = Vec::from_iter(forms.values())[..] else { return None };
             let fix = "add the text that means no to `mismatch`, `rejected` or `unknown`";
@@ -150,11 +150,11 @@ mod tests {
                 false,
             ),
         ] {
-            let mut successes = Successes::default();
-            bodies.iter().for_each(|body| successes.take("a", action, &Reply::Done, body));
-            assert_eq!(successes.mistake().is_some(), is_mistake, "{bodies:?}");
-            successes.take("a", action, &Reply::Mismatch, "");
-            assert_eq!(successes.mistake(), None);
+            let mut successes = SuccessForms::default();
+            bodies.iter().for_each(|body| successes.record("a", action, &Reply::Done, body));
+            assert_eq!(successes.config_error().is_some(), is_mistake, "{bodies:?}");
+            successes.record("a", action, &Reply::Mismatch, "");
+            assert_eq!(successes.config_error(), None);
         }
     }
 }

@@ -27,10 +27,10 @@ impl Change {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Record {
+pub(super) struct RevisionLog {
     quirks: Quirks,
     /// The highest revision in a reply.
-    pub(super) revision: u64,
+    pub(super) highest: u64,
     /// Whether a reply has lacked a revision.
     pub(super) lacks_revision: bool,
     /// The first change of each revision, with whether only a watch has shown it.
@@ -44,36 +44,36 @@ pub(super) struct Record {
     /// The reported compactions beyond all replies so far: the highest revision at that time, the compacted one, and the watch's name.
     compactions: Vec<(u64, u64, String)>,
     /// The violations that are not printed yet.
-    pub(super) found: Vec<(&'static str, String)>,
+    pub(super) violations: Vec<(&'static str, String)>,
 }
 
 /// Parses a 64-bit number, which etcd's JSON encodes as a string.
-pub(super) fn number(value: &Value) -> Option<u64> {
+pub(super) fn parse_number(value: &Value) -> Option<u64> {
     value.as_str().and_then(|text| text.parse().ok()).or_else(|| value.as_u64())
 }
 
 /// Returns the revision and the change of a key with its value.
-pub(super) fn change(pair: &Value) -> Option<(u64, Change)> {
+pub(super) fn parse_change(pair: &Value) -> Option<(u64, Change)> {
     let text =
         |name: &str| String::from_utf8(BASE64_STANDARD.decode(pair[name].as_str().unwrap_or_default()).ok()?).ok();
-    Some((number(&pair["mod_revision"])?, Change::new(text("key")?, &text("value")?)))
+    Some((parse_number(&pair["mod_revision"])?, Change::new(text("key")?, &text("value")?)))
 }
 
-pub(super) fn words(Change { key, value, .. }: &Change) -> String {
+pub(super) fn describe_change(Change { key, value, .. }: &Change) -> String {
     if value.is_empty() { format!("the deletion of {key}") } else { format!("{key} = {value}") }
 }
 
-impl Record {
+impl RevisionLog {
     pub(super) fn new(quirks: Quirks) -> Self {
         Self { quirks, ..Self::default() }
     }
 
-    pub(super) fn is_careful(&self) -> bool {
+    pub(super) fn is_strict(&self) -> bool {
         !self.quirks.lax_etcd_checks
     }
 
     /// Returns the number of known changes.
-    pub(super) fn changes(&self) -> usize {
+    pub(super) fn change_count(&self) -> usize {
         self.changes.len()
     }
 
@@ -84,7 +84,7 @@ impl Record {
 
     /// Takes the reply to a request that began when `floor` was the highest revision. The request has read a pair of a key and its
     /// value, and may have made a change.
-    pub(super) fn reply(
+    pub(super) fn record_reply(
         &mut self,
         server: u32,
         request: &str,
@@ -93,76 +93,85 @@ impl Record {
         read: &Value,
         written: Option<Change>,
     ) {
-        let Some(revision) = number(&body["header"]["revision"]) else {
+        let Some(revision) = parse_number(&body["header"]["revision"]) else {
             self.lacks_revision |= body["header"].is_object();
             return;
         };
         if revision < floor + u64::from(written.is_some()) {
             let what = format!("S{server} answers a {request} with revision {revision}, after a reply with {floor}");
-            self.found.push((REVISIONS, what));
+            self.violations.push((REVISIONS, what));
         }
-        self.revision = self.revision.max(revision);
+        self.highest = self.highest.max(revision);
         // A request with a higher floor began after the report of the compaction.
         for (_, compacted, who) in self.compactions.extract_if(.., |(known, ..)| floor > *known) {
             if revision < compacted {
                 let what =
                     format!("{who} reports a compaction at revision {compacted}, but a later reply has {revision}");
-                self.found.push((WATCH, what));
+                self.violations.push((WATCH, what));
             }
         }
         if written.is_some() {
             self.written.insert(revision);
-            self.found.extend(self.crowded.remove(&revision).map(|what| (WATCH, what)));
+            self.violations.extend(self.crowded.remove(&revision).map(|what| (WATCH, what)));
         }
-        for (revision, change) in change(read).into_iter().chain(written.map(|change| (revision, change))) {
-            self.learn(&format!("S{server}"), false, revision, &change);
+        for (revision, change) in parse_change(read).into_iter().chain(written.map(|change| (revision, change))) {
+            self.record_change(&format!("S{server}"), false, revision, &change);
         }
     }
 
     /// A server or a watch shows the change of a revision.
-    pub(super) fn learn(&mut self, who: &str, is_watch: bool, revision: u64, change: &Change) {
-        self.found.extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", words(change)))));
-        let is_careful = self.is_careful();
+    pub(super) fn record_change(&mut self, who: &str, is_watch: bool, revision: u64, change: &Change) {
+        self.violations
+            .extend(self.gaps.remove(&revision).map(|what| (WATCH, format!("{what}, {}", describe_change(change)))));
+        let is_strict = self.is_strict();
         let (known, is_of_watch) = self.changes.entry(revision).or_insert_with(|| (change.clone(), is_watch));
         let has_same_number = (&known.key, &known.value) == (&change.key, &change.value);
-        if !has_same_number || is_careful && known.bytes != change.bytes {
-            let words = |one: &Change| {
-                if has_same_number { format!("{} with {} bytes", words(one), one.bytes) } else { words(one) }
+        if !has_same_number || is_strict && known.bytes != change.bytes {
+            let describe_change = |one: &Change| {
+                if has_same_number {
+                    format!("{} with {} bytes", describe_change(one), one.bytes)
+                } else {
+                    describe_change(one)
+                }
             };
             let (source, property) = match (*is_of_watch, is_watch) {
                 (true, _) => ("a watch", WATCH),
                 (false, true) => ("a reply", WATCH),
                 (false, false) => ("an earlier reply", REVISIONS),
             };
-            let what =
-                format!("{who} has {} for revision {revision}, but {source} has {}", words(change), words(known));
-            self.found.push((property, what));
+            let what = format!(
+                "{who} has {} for revision {revision}, but {source} has {}",
+                describe_change(change),
+                describe_change(known)
+            );
+            self.violations.push((property, what));
         }
     }
 
     /// A watch has a further change in a revision. Only a transaction of another program can have it.
-    pub(super) fn learn_further(&mut self, who: &str, revision: u64, change: &Change) {
-        let what = format!("{who} delivers {} in revision {revision}, whose write did not do that", words(change));
+    pub(super) fn record_extra_change(&mut self, who: &str, revision: u64, change: &Change) {
+        let what =
+            format!("{who} delivers {} in revision {revision}, whose write did not do that", describe_change(change));
         if self.written.contains(&revision) {
-            self.found.push((WATCH, what));
+            self.violations.push((WATCH, what));
         } else {
             self.crowded.insert(revision, what);
         }
     }
 
     /// A watch reports a compaction. Only a revision that exists can be compacted.
-    pub(super) fn learn_compaction(&mut self, who: &str, revision: u64) {
-        if self.is_careful() && revision > self.revision {
-            self.compactions.push((self.revision, revision, who.to_owned()));
+    pub(super) fn record_compaction(&mut self, who: &str, revision: u64) {
+        if self.is_strict() && revision > self.highest {
+            self.compactions.push((self.highest, revision, who.to_owned()));
         }
     }
 
     /// Records that a watch has passed revisions without an event. `how` is the verb for the violation's text, such as "passes".
-    pub(super) fn skip(&mut self, who: &str, revisions: Range<u64>, how: &str) {
+    pub(super) fn record_gap(&mut self, who: &str, revisions: Range<u64>, how: &str) {
         for revision in revisions.take(GAP_MAX) {
             let what = format!("{who} {how} revision {revision} without its change");
             match self.changes.get(&revision) {
-                Some((change, _)) => self.found.push((WATCH, format!("{what}, {}", words(change)))),
+                Some((change, _)) => self.violations.push((WATCH, format!("{what}, {}", describe_change(change)))),
                 None => drop(self.gaps.entry(revision).or_insert(what)),
             }
         }
@@ -171,7 +180,7 @@ impl Record {
     /// Returns the violated properties.
     #[cfg(test)]
     pub(super) fn violated(&self) -> Vec<&'static str> {
-        let mut all = Vec::from_iter(self.found.iter().map(|(property, _)| *property));
+        let mut all = Vec::from_iter(self.violations.iter().map(|(property, _)| *property));
         all.dedup();
         all
     }
@@ -181,10 +190,10 @@ impl Record {
     pub(super) fn write(&mut self, revisions: &[u64]) {
         for (value, revision) in (1..).zip(revisions) {
             let body = serde_json::json!({ "header": { "revision": revision.to_string() } });
-            self.reply(
+            self.record_reply(
                 1,
                 "write",
-                self.revision,
+                self.highest,
                 &body,
                 &Value::Null,
                 Some(Change::new("k0".into(), &format!("{value}"))),
@@ -206,10 +215,10 @@ mod tests {
 
     #[test]
     fn each_write_has_a_higher_revision() {
-        for (revisions, violated) in [([2, 5], &[][..]), ([5, 2], &[REVISIONS]), ([2, 2], &[REVISIONS])] {
-            let mut record = Record::default();
-            record.write(&revisions);
-            assert_eq!(record.violated(), violated);
+        for (written, violated) in [([2, 5], &[][..]), ([5, 2], &[REVISIONS]), ([2, 2], &[REVISIONS])] {
+            let mut revisions = RevisionLog::default();
+            revisions.write(&written);
+            assert_eq!(revisions.violated(), violated);
         }
     }
 }

@@ -1,8 +1,8 @@
-//! The built-in client's requests outside the history (*errands*): those of `admin`, and the polling of each server's state.
+//! The built-in client's requests outside the history (*background*): those of `admin`, and the polling of each server's state.
 
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
-use crate::{Config, LOOK, Plan};
+use crate::{Config, POLL_INTERVAL, Plan};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
@@ -36,7 +36,7 @@ struct Errand {
     is_fresh: bool,
 }
 
-pub(crate) struct Errands {
+pub(crate) struct BackgroundRequests {
     all: Vec<Errand>,
     rng: RandomStream,
     progress: Progress,
@@ -55,7 +55,7 @@ fn state(reply: &str) -> String {
     }
 }
 
-impl Errands {
+impl BackgroundRequests {
     pub(crate) fn new(config: &Config, plan: &Plan, seed: u64, now: Nanos) -> Self {
         let mut rng = RandomStream::new(seed, Purpose::Member);
         let admin = config
@@ -93,10 +93,10 @@ impl Errands {
     }
 
     /// Returns the next time at which it has something to do.
-    pub(crate) fn until(&self) -> Nanos {
+    pub(crate) fn next_wakeup(&self) -> Nanos {
         self.all
             .iter()
-            .map(|errand| errand.call.as_ref().map_or(errand.next, |call| call.until))
+            .map(|errand| errand.call.as_ref().map_or(errand.next, |call| call.deadline))
             .fold(NEVER, Nanos::min)
     }
 
@@ -116,7 +116,7 @@ impl Errands {
                 errand.is_fresh = is_idle;
             }
             let Some(call) = &mut errand.call else { continue };
-            let Some((is_ok, text)) = call.reply(process, config)? else { continue };
+            let Some((is_ok, text)) = call.poll_reply(process, config)? else { continue };
             if let Some(call) = errand.call.take() {
                 self.fresh
                     .extend((errand.is_fresh && is_ok && matches!(errand.job, Job::State)).then_some(call.server));
@@ -140,19 +140,19 @@ impl Errands {
         let now = process.now();
         let window = window(config, plan);
         let request = match errand.job {
-            Job::Admin(..) if now >= window.as_ref().map_or(START + plan.healed, |window| window.end) => {
+            Job::Admin(..) if now >= window.as_ref().map_or(START + plan.heals_after, |window| window.end) => {
                 errand.next = NEVER;
                 return Ok(None);
             }
             Job::Admin(place, _) if window.as_ref().is_none_or(|window| now < window.start) => {
                 let first =
                     |window: Range<Nanos>| window.start.saturating_add(pause(&mut self.rng, config.admin[place].1));
-                errand.next = window.map_or(now + LOOK, first);
+                errand.next = window.map_or(now + POLL_INTERVAL, first);
                 return Ok(None);
             }
             Job::Admin(place, refusals) => {
-                let mut any = || plan.any_place(&mut self.rng);
-                errand.server = if refusals == 0 { any() } else { plan.next_place(errand.server) };
+                let mut any = || plan.random_server_index(&mut self.rng);
+                errand.server = if refusals == 0 { any() } else { plan.next_server_index(errand.server) };
                 let (request, node) =
                     (&config.admin[place].0, plan.roster.server(plan.servers[any()].node).number.into());
                 let request = match !config.dialect.quirks.basic_placeholders {
@@ -169,7 +169,9 @@ impl Errands {
                 request
             }
             // Replies without an index can be compared only when nothing changes any more.
-            Job::State if !is_idle && config.applied.is_none() || !plan.places().contains(&errand.server) => {
+            Job::State
+                if !is_idle && config.applied.is_none() || !plan.active_server_indexes().contains(&errand.server) =>
+            {
                 errand.next = now + ASK_EVERY;
                 return Ok(None);
             }
@@ -190,7 +192,7 @@ impl Errands {
         let (now, server) = (process.now(), plan.servers[errand.server].node);
         errand.next = now + ASK_EVERY;
         let line = match &mut errand.job {
-            Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.places().len() => {
+            Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.active_server_indexes().len() => {
                 (*refusals, errand.next) = (*refusals + 1, now + Nanos::new(1));
                 return Ok(());
             }
@@ -228,7 +230,7 @@ impl Errands {
             return config.state.is_none();
         }
         let newest = self.progress.goal();
-        let is_fixed = now > START + plan.healed + plan.settle / 2;
+        let is_fixed = now > START + plan.heals_after + plan.settle / 2;
         let goal = if is_fixed { self.goal.get_or_insert(newest) } else { &newest };
         match config.applied {
             Some(_) => self.progress.lags(goal).all(|lag| !is_member(&lag.node)),
@@ -237,14 +239,14 @@ impl Errands {
     }
 
     /// Returns the mistake in the cluster file that the replies show.
-    pub(crate) fn mistake(&self, config: &Config) -> Option<String> {
+    pub(crate) fn config_error(&self, config: &Config) -> Option<String> {
         (config.state.is_some() && self.progress.states().is_empty() && !self.error.is_empty())
             .then(|| format!("no server has answered `state`; last error: {}", self.error))
     }
 }
 
 /// Returns the time for the requests of `admin`, once its start is known.
-fn window(config: &Config, Plan { window, roster, healed, .. }: &Plan) -> Option<Range<Nanos>> {
+fn window(config: &Config, Plan { window, roster, heals_after: healed, .. }: &Plan) -> Option<Range<Nanos>> {
     if config.dialect.quirks.admin_ignores_fault_window {
         return Some(Nanos::ZERO..START + *healed);
     }
