@@ -1,98 +1,188 @@
-//! Chooses the operations on a set, a log, a queue or a lock, and decides what their replies show.
+//! The workloads for a set, a log, a queue and a lock. The client's workers call them through [`Generator`].
 //!
-//! Each element and each owner is a number that occurs only once.
+//! Each workload uses one key and two operations. This file calls them *insert* and *retrieve*:
+//!
+//! | workload | insert | retrieve |
+//! |---|---|---|
+//! | set | add (`Write`) | read all elements (`Read`) |
+//! | log | append (`Write`) | read all elements (`Read`) |
+//! | queue | enqueue (`Write`) | dequeue (`Read`) |
+//! | lock | acquire (`Acquire`) | release (`Cas`) |
+//!
+//! Each element, and each owner of the lock, is a number that occurs only once.
+//!
+//! During the faults, the operations are random. When the cluster has healed, two *final steps* must succeed: an
+//! insert, and then a retrieve. A queue is dequeued until it is empty. For a lock, [`Lock`] chooses all operations.
 
 use crate::elements::{ELEMENT_OFFSET, Elements, candidates};
 use crate::lock::Lock;
 use crate::operation::{Action, Operation, Reply};
-use crate::workload::{Generator, Outcome, PAUSE};
+use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
 use crate::{Config, NUMBERS_PER_CLIENT, Plan};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use raftbox_scenario::Workload;
 use serde_json::{Value, json};
 
-/// A read returns all elements. So reads become rarer once there are this many.
-const ELEMENTS: u64 = 200;
+/// A read of a set or a log returns all elements. So reads become rarer after this many operations.
+const LARGE_AFTER_OPERATIONS: u64 = 200;
+/// One insert and one retrieve.
+const FINAL_STEPS: u32 = 2;
 
-#[derive(Default)]
+/// The results of one of the two operations.
 struct Tally {
-    /// The number of operations with a result.
-    results: u64,
-    count: u64,
+    /// The name of the operation in the history.
+    name: &'static str,
+    ok: u64,
+    total: u64,
     last_reply: String,
+}
+
+impl Tally {
+    fn new(name: &'static str) -> Self {
+        Self { name, ok: 0, total: 0, last_reply: String::new() }
+    }
+
+    fn record(&mut self, completion: Completion, text: &str) {
+        if completion == Completion::Ok {
+            self.ok += 1;
+        }
+        self.total += 1;
+        text.clone_into(&mut self.last_reply);
+    }
+
+    /// Quotes the last reply, or the client's last error if no such operation has ended.
+    fn quote_last_reply(&self, last_error: &str) -> String {
+        if self.total == 0 { format!("last error: {last_error}") } else { format!("last reply: {}", self.last_reply) }
+    }
+
+    fn summary(&self) -> String {
+        format!("{}: {} ok of {}", self.name, self.ok, self.total)
+    }
 }
 
 pub(crate) struct Collections {
     kind: Workload,
     rng: RandomStream,
-    /// The first and the last number that was used.
-    first: u64,
-    newest: u64,
-    clients: u64,
+    client_count: u64,
+    /// False only in saved runs of old releases, which check less.
     is_strict: bool,
+
+    /// The elements of this client follow this number.
+    base_number: u64,
+    /// The last number that was reserved. Each generated operation reserves one, even if it inserts nothing.
+    last_number: u64,
+    /// The possible owners of the lock. It stays empty in the other workloads.
     lock: Lock,
-    elements: Elements,
+    final_steps_done: u32,
+
+    /// Finds the elements in replies of any format.
+    element_parser: Elements,
     /// The first reply in which the client could not identify the elements.
-    unclear: Option<String>,
-    /// One for each of its two operations.
-    tallies: [Tally; 2],
-    /// Whether a read has shown an element.
-    has_seen: bool,
-    /// Whether a read has shown none.
-    has_seen_none: bool,
-    /// The number of final steps that have succeeded: one of each kind.
-    finished: u32,
+    unclear_reply: Option<String>,
+    inserts: Tally,
+    retrieves: Tally,
+    has_read_element: bool,
+    has_read_empty: bool,
 }
 
 impl Collections {
     pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
-        let (rng, first) = (RandomStream::new(seed, Purpose::Program), plan.first_number() + ELEMENT_OFFSET);
+        let base_number = plan.first_number() + ELEMENT_OFFSET;
+        let (insert_name, retrieve_name) = match config.kind {
+            Workload::Log => ("append", "read"),
+            Workload::Queue => ("enqueue", "dequeue"),
+            Workload::Lock => ("acquire", "release"),
+            _ => ("add", "read"),
+        };
+
         Self {
             kind: config.kind,
-            rng,
-            first,
-            newest: first,
-            clients: plan.clients,
+            rng: RandomStream::new(seed, Purpose::Program),
+            client_count: plan.clients,
             is_strict: config.dialect.is_strict(),
+            base_number,
+            last_number: base_number,
             lock: Lock::default(),
-            elements: Elements::default(),
-            unclear: None,
-            tallies: Default::default(),
-            has_seen: false,
-            has_seen_none: false,
-            finished: 0,
+            final_steps_done: 0,
+            element_parser: Elements::default(),
+            unclear_reply: None,
+            inserts: Tally::new(insert_name),
+            retrieves: Tally::new(retrieve_name),
+            has_read_element: false,
+            has_read_empty: false,
         }
     }
 
-    /// Returns the names of its two operations.
-    fn names(&self) -> [&'static str; 2] {
+    fn operation_count(&self) -> u64 {
+        self.last_number - self.base_number
+    }
+
+    /// Decides whether the next operation on a set, a log or a queue is a retrieve.
+    fn chooses_retrieve(&mut self, is_healed: bool) -> bool {
+        if is_healed {
+            return self.final_steps_done > 0;
+        }
+
         match self.kind {
-            Workload::Log => ["append", "read"],
-            Workload::Queue => ["enqueue", "dequeue"],
-            Workload::Lock => ["acquire", "release"],
-            _ => ["add", "read"],
+            Workload::Queue => self.rng.below(2) == 0,
+            Workload::Set | Workload::Log => {
+                // The chance is 1/4 up to operation 200, 1/8 at operation 400, and 1/16 at operation 800.
+                let bound = self.operation_count().max(LARGE_AFTER_OPERATIONS);
+                self.rng.below(bound) < LARGE_AFTER_OPERATIONS / 4
+            }
+            _ => false,
         }
     }
 
-    /// Returns the elements in the reply to a read, unless it would have to guess.
-    fn read(&mut self, reply: &str, text: &str) -> Option<Vec<u64>> {
+    /// Returns the elements in the value of a read, unless it would have to guess. `text` is the reply for messages.
+    fn parse_elements(&mut self, value: &str, text: &str) -> Option<Vec<u64>> {
         if !self.is_strict {
-            return Some(candidates(reply));
+            return Some(candidates(value));
         }
-        let is_sent = |number: u64| match number / NUMBERS_PER_CLIENT {
-            client if client == self.first / NUMBERS_PER_CLIENT => number <= self.newest,
-            client => client < self.clients && number % NUMBERS_PER_CLIENT < 2 * ELEMENT_OFFSET,
+
+        // A reply can have other numbers, such as times. Each client takes its elements from its own range.
+        // This client knows how far it has counted, and assumes a generous limit for the others.
+        let may_have_been_sent = |number: u64| {
+            let sender = number / NUMBERS_PER_CLIENT;
+            if sender == self.base_number / NUMBERS_PER_CLIENT {
+                number <= self.last_number
+            } else {
+                sender < self.client_count && number % NUMBERS_PER_CLIENT < 2 * ELEMENT_OFFSET
+            }
         };
-        let all = self.elements.read(reply, is_sent).filter(|all| self.kind != Workload::Queue || all.len() < 2);
-        if all.is_none() {
-            self.unclear.get_or_insert_with(|| text.to_owned());
+
+        match self.element_parser.read(value, may_have_been_sent) {
+            // A dequeue returns at most one element.
+            Some(elements) if self.kind != Workload::Queue || elements.len() <= 1 => Some(elements),
+            _ => {
+                self.unclear_reply.get_or_insert_with(|| text.to_owned());
+                None
+            }
         }
-        all
+    }
+
+    /// Returns the line of the history for a reply. Only a read that the client has understood has `elements`.
+    fn outcome(&self, operation: Operation, reply: &Reply, elements: Option<&[u64]>) -> Outcome {
+        let is_queue = self.kind == Workload::Queue;
+        if let Some(elements) = elements {
+            let value = if is_queue { json!(elements.first()) } else { json!(elements) };
+            return Outcome { kind: Completion::Ok, value, has_error: false };
+        }
+
+        // Unlike other reads, a dequeue changes the collection.
+        let can_have_effect = operation.action != Action::Read || is_queue;
+        let kind = match reply {
+            Reply::Done => Completion::Ok,
+            Reply::Unknown | Reply::Value(_) if can_have_effect => Completion::Info,
+            _ => Completion::Fail,
+        };
+        let (_, argument) = self.name_and_argument(operation);
+        Outcome { kind, value: argument, has_error: kind != Completion::Ok }
     }
 }
 
-fn place(action: Action) -> usize {
-    usize::from(matches!(action, Action::Read | Action::Cas(..)))
+fn is_retrieve(action: Action) -> bool {
+    matches!(action, Action::Read | Action::Cas(..))
 }
 
 impl Generator for Collections {
@@ -104,107 +194,124 @@ impl Generator for Collections {
         value.to_string()
     }
 
-    fn pause(&mut self, is_healed: bool, _: bool) -> (Nanos, bool) {
-        let haste = if is_healed && self.is_strict { self.lock.speedup() } else { 1 };
-        (self.rng.duration_within(PAUSE) / haste, false)
+    fn pause(&mut self, is_healed: bool, _has_failed: bool) -> Pause {
+        // At the end, there must be time to release the lock for each possible owner.
+        let speedup = if is_healed && self.is_strict { self.lock.speedup() } else { 1 };
+        Pause { duration: self.rng.duration_within(PAUSE) / speedup, starts_burst: false }
     }
 
     fn reader_pause(&self, usual: Nanos) -> Nanos {
-        usual * (1 + (self.newest - self.first) / ELEMENTS)
+        usual * (1 + self.operation_count() / LARGE_AFTER_OPERATIONS)
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
-        self.newest += 1;
-        let (count, new) = (self.newest - self.first, self.newest);
-        let action = match self.kind {
-            Workload::Lock => self.lock.next(&mut self.rng, new, is_healed && self.is_strict),
-            _ if is_healed && self.finished > 0 => Action::Read,
-            Workload::Queue if !is_healed && self.rng.below(2) == 0 => Action::Read,
-            Workload::Set | Workload::Log if !is_healed && self.rng.below(count.max(ELEMENTS)) < ELEMENTS / 4 => {
-                Action::Read
-            }
-            _ => Action::Write(new),
+        self.last_number += 1;
+        let action = if self.kind == Workload::Lock {
+            let is_final = is_healed && self.is_strict;
+            self.lock.next(&mut self.rng, self.last_number, is_final)
+        } else if self.chooses_retrieve(is_healed) {
+            Action::Read
+        } else {
+            Action::Write(self.last_number)
         };
-        (Operation { key: 0, action }, is_healed.then_some(self.finished))
+
+        let final_step = if is_healed { Some(self.final_steps_done) } else { None };
+        (Operation { key: 0, action }, final_step)
     }
 
     fn name_and_argument(&self, Operation { action, .. }: Operation) -> (&'static str, Value) {
-        let value = match action {
+        let name = if is_retrieve(action) { self.retrieves.name } else { self.inserts.name };
+        let argument = match action {
             Action::Read | Action::Delete => Value::Null,
-            Action::Write(value) | Action::Acquire(value) | Action::Cas(value, _) => json!(value),
+            Action::Write(element) => json!(element),
+            Action::Acquire(owner) | Action::Cas(owner, _) => json!(owner),
         };
-        (self.names()[place(action)], value)
+        (name, argument)
     }
 
-    fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome {
-        let (action, (_, argument)) = (operation.action, self.name_and_argument(operation));
-        self.lock.record_reply(action, reply, last.is_some() && self.is_strict);
-        let all =
-            if let Reply::Value(value) = reply { self.read(value.as_deref().unwrap_or_default(), text) } else { None };
-        let (kind, value) = match (reply, &all) {
-            (_, Some(all)) if self.kind == Workload::Queue => ("ok", json!(all.first())),
-            (_, Some(all)) => ("ok", json!(all)),
-            (Reply::Done, _) => ("ok", argument),
-            (Reply::Unknown | Reply::Value(_), _) if action != Action::Read || self.kind == Workload::Queue => {
-                ("info", argument)
-            }
-            _ => ("fail", argument),
+    fn complete(&mut self, operation: Operation, final_step: Option<u32>, reply: &Reply, text: &str) -> Outcome {
+        let is_final = final_step.is_some() && self.is_strict;
+        self.lock.record_reply(operation.action, reply, is_final);
+
+        let elements = match reply {
+            Reply::Value(value) => self.parse_elements(value.as_deref().unwrap_or_default(), text),
+            _ => None,
         };
-        let Tally { results, count, last_reply } = &mut self.tallies[place(action)];
-        (*results, *count, *last_reply) = (*results + u64::from(kind == "ok"), *count + 1, text.to_owned());
-        self.has_seen_none |= all.as_ref().is_some_and(Vec::is_empty);
-        let has_any = all.is_some_and(|all| !all.is_empty());
-        self.has_seen |= has_any;
-        let is_step = match self.kind {
-            Workload::Lock => kind == "ok" || *reply == Reply::Mismatch,
+        let outcome = self.outcome(operation, reply, elements.as_deref());
+
+        // Keep the evidence for the report at the end.
+        let tally = if is_retrieve(operation.action) { &mut self.retrieves } else { &mut self.inserts };
+        tally.record(outcome.kind, text);
+        let found_element = elements.as_ref().is_some_and(|elements| !elements.is_empty());
+        self.has_read_element |= found_element;
+        self.has_read_empty |= elements.as_ref().is_some_and(Vec::is_empty);
+
+        let is_ok = outcome.kind == Completion::Ok;
+        let completes_step = match self.kind {
+            // Only old runs end a lock by this count, and they do not demand that it becomes free.
+            Workload::Lock => is_ok || *reply == Reply::Mismatch,
             // The last step empties the queue.
-            Workload::Queue => kind == "ok" && !has_any,
-            _ => kind == "ok",
+            Workload::Queue => is_ok && !found_element,
+            _ => is_ok,
         };
-        self.finished += u32::from(last == Some(self.finished) && is_step);
-        Outcome { kind, value, has_error: kind != "ok" }
+        if final_step == Some(self.final_steps_done) && completes_step {
+            self.final_steps_done += 1;
+        }
+        outcome
     }
 
     fn is_done(&self) -> bool {
-        if self.kind == Workload::Lock && self.is_strict { self.lock.is_done() } else { self.finished >= 2 }
-    }
-
-    fn awaited_operation(&self) -> &'static str {
-        self.names()
-            [usize::from(if self.kind == Workload::Lock { self.lock.has_final_owner() } else { self.finished > 0 })]
-    }
-
-    fn config_error(&self, error: &str) -> Option<String> {
-        let (names, last) = (self.names(), |place: usize| match &self.tallies[place] {
-            Tally { count: 0, .. } => format!("last error: {error}"),
-            Tally { last_reply, .. } => format!("last reply: {last_reply}"),
-        });
-        match self.tallies.iter().position(|tally| tally.results == 0) {
-            _ if self.unclear.is_some() && !self.has_seen => self.inconclusive_reason(),
-            Some(place) => Some(format!("no {} succeeded; {}", names[place], last(place))),
-            None => (!self.has_seen && self.kind != Workload::Lock)
-                .then(|| format!("no {} found an element; {}", names[1], last(1))),
+        if self.kind == Workload::Lock && self.is_strict {
+            self.lock.is_done()
+        } else {
+            self.final_steps_done >= FINAL_STEPS
         }
     }
 
+    fn awaited_operation(&self) -> &'static str {
+        let has_inserted =
+            if self.kind == Workload::Lock { self.lock.has_final_owner() } else { self.final_steps_done > 0 };
+        if has_inserted { self.retrieves.name } else { self.inserts.name }
+    }
+
+    fn config_error(&self, last_error: &str) -> Option<String> {
+        // An unclear reply is an error if the client has never recognized an element.
+        if self.unclear_reply.is_some() && !self.has_read_element {
+            return self.inconclusive_reason();
+        }
+
+        for tally in [&self.inserts, &self.retrieves] {
+            if tally.ok == 0 {
+                return Some(format!("no {} succeeded; {}", tally.name, tally.quote_last_reply(last_error)));
+            }
+        }
+
+        if !self.has_read_element && self.kind != Workload::Lock {
+            let quote = self.retrieves.quote_last_reply(last_error);
+            return Some(format!("no {} found an element; {quote}", self.retrieves.name));
+        }
+        None
+    }
+
     fn inconclusive_reason(&self) -> Option<String> {
-        if let Some(reply) = &self.unclear {
+        if let Some(reply) = &self.unclear_reply {
             return Some(format!(
                 "cannot tell the elements in the reply {reply}; `answer` says where they are in JSON"
             ));
         }
-        (self.is_strict && self.kind == Workload::Queue && self.finished == 1 && !self.has_seen_none).then(|| {
-            let last = &self.tallies[1].last_reply;
-            format!("no dequeue found the queue empty; last reply: {last}; if that means empty, add it to `missing`")
-        })
+
+        // The last step never succeeds if the client takes the reply for an empty queue for an error.
+        let is_emptying_queue = self.kind == Workload::Queue && self.final_steps_done == FINAL_STEPS - 1;
+        if self.is_strict && is_emptying_queue && !self.has_read_empty {
+            let reply = &self.retrieves.last_reply;
+            return Some(format!(
+                "no dequeue found the queue empty; last reply: {reply}; if that means empty, add it to `missing`"
+            ));
+        }
+        None
     }
 
     fn summary(&self) -> Option<String> {
-        let each = self
-            .names()
-            .into_iter()
-            .zip(&self.tallies)
-            .map(|(name, Tally { results, count, .. })| format!("{name}: {results} ok of {count}"));
-        Some(Vec::from_iter(each).join("; "))
+        Some(format!("{}; {}", self.inserts.summary(), self.retrieves.summary()))
     }
 }

@@ -1,136 +1,408 @@
-//! Chooses the operations on registers, and decides what their replies show.
+//! The workload for registers: reads, writes, compare-and-sets (CAS) and deletes on a few keys.
 //!
-//! A value is a number that no other write has, and often some padding. A reply that the client cannot understand must not become a
-//! violation, and an operation that never works must not pass. So both are mistakes in the cluster file.
+//! The client's workers call it through [`Generator`]. Each value is a number that no other write has, and often some
+//! padding: `17xxxx`. During the faults, the operations are random, and two kinds of phases raise the load:
+//!
+//! - In a *burst*, all workers use one key almost without pauses. The first failure ends it.
+//! - A *rush* has short pauses, uses all keys, and outlasts a fault. So servers form batches, a follower soon needs a
+//!   snapshot, and a new leader gets writes at once.
+//!
+//! When the cluster has healed, each [`FinalStep`] must succeed in turn.
+//!
+//! The user's cluster file says how to read the servers' replies, and it can be wrong. A misread reply must not become
+//! a violation, and an operation that never works must not pass. So the workload counts its results, and reports both
+//! cases: see `config_error` and `inconclusive_reason`.
 
 use crate::operation::{Action, Operation, Reply, excerpt};
-use crate::workload::{Generator, Outcome, PAUSE};
+use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
 use crate::{Config, reply_heuristics};
 use raftbox_programs::native::{Nanos, Purpose, RandomStream};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;
 
-/// The pause between two operations of a worker during a burst.
+/// The shortest and the longest pause of a worker during a burst.
 const BURST_PAUSE: (Nanos, Nanos) = (Nanos::ZERO, Nanos::from_micros(200));
-/// A *burst*, in which all workers use one key almost without pauses, begins after one of this many replies.
+/// A burst begins after one of this many replies.
 const BURST_EVERY: u64 = 40;
-/// The number of operations in a burst, for each worker.
-const BURST: u32 = 4;
-/// A *rush* is a phase of short pauses. It begins after one of this many replies, and lasts for as many successes. Unlike a burst, it
-/// uses all keys and outlasts a fault. So servers form batches, a follower soon needs a snapshot, and a new leader gets writes at once.
-const RUSH: u64 = 80;
-/// A rush divides the pauses after a success by the first number, and after a failure by the second.
-const RUSH_HASTE: [u64; 2] = [20, 2];
-/// The client suspects a misread reply only after this many compare-and-sets with a wrong old value have seemed to succeed.
-const SAMPLES: usize = 3;
+const BURST_OPERATIONS_PER_WORKER: u32 = 4;
 
-/// The number of failed writes in a row after which a key may be stuck.
-const STUCK: u32 = 5;
+/// A rush begins after one of this many replies.
+const RUSH_EVERY: u64 = 80;
+/// A rush lasts for this many successes.
+const RUSH_SUCCESSES: u64 = 80;
+const RUSH_SPEEDUP_AFTER_SUCCESS: u64 = 20;
+const RUSH_SPEEDUP_AFTER_FAILURE: u64 = 2;
 
-/// The names of the kinds of operations.
-const KINDS: [&str; 4] = ["read", "write", "cas", "delete"];
-/// One of this number of operations is a delete, if the servers have that request.
+/// One of this many operations on a key with a value is a delete, if the servers have that request.
 const DELETE_EVERY: u64 = 6;
-/// With deletes, every third key is quiet: only one of this many operations changes it. Frequent writes would hide a wrong restore.
-const QUIET_EVERY: u64 = 12;
+/// One of this many operations on a quiet key changes it.
+const QUIET_CHANGE_EVERY: u64 = 12;
+
+/// The client suspects a misread reply only after this many impossible compare-and-sets have seemed to succeed.
+const IMPOSSIBLE_SUCCESSES_MIN: usize = 3;
+/// The number of failed writes in a row after which a key may be stuck.
+const STUCK_AFTER_FAILURES: u32 = 5;
+
+/// The steps that must succeed after the faults, in their order.
+#[derive(Clone, Copy)]
+enum FinalStep {
+    /// Read this key. There is one such step for each key.
+    ReadKey(u32),
+    /// Write each stuck key, and then key 0.
+    Write,
+    /// Read key 0.
+    ReadBack,
+    /// Compare-and-set key 0. It is required only if the servers have that request, and the key has a known value.
+    Cas,
+    Finished,
+}
 
 /// The results of one kind of operation.
-#[derive(Clone, Default)]
+#[derive(Default)]
 struct Tally {
     ok: u64,
     /// Reads of a missing key, or compare-and-sets that found another value.
-    empty: u64,
+    misses: u64,
     failed: u64,
     unknown: u64,
-    /// The last reply.
-    last: Option<String>,
+    last_reply: Option<String>,
+}
+
+impl Tally {
+    /// Quotes the last reply, or the client's last error if no such operation has ended.
+    fn quote_last_reply(&self, last_error: &str) -> String {
+        match &self.last_reply {
+            Some(reply) => format!("last reply: {reply}"),
+            None => format!("last error: {last_error}"),
+        }
+    }
+
+    /// Returns a text such as `read: 12 ok, 3 missing`.
+    fn summary(&self, name: &str) -> String {
+        let miss_label = if name == "read" { "missing" } else { "mismatched" };
+        let mut parts = vec![format!("{name}: {} ok", self.ok)];
+        for (count, label) in [(self.misses, miss_label), (self.failed, "failed"), (self.unknown, "unknown")] {
+            if count > 0 {
+                parts.push(format!("{count} {label}"));
+            }
+        }
+        parts.join(", ")
+    }
+}
+
+/// The content of a register, as a successful operation shows it.
+enum Content {
+    Missing,
+    Number(u64),
+    /// A description of a corrupt value. In the history, it is a value that nobody wrote.
+    Damaged(String),
+}
+
+impl Content {
+    fn to_json(&self) -> Value {
+        match self {
+            Self::Missing => Value::Null,
+            Self::Number(number) => json!(number),
+            Self::Damaged(description) => json!(description),
+        }
+    }
+}
+
+/// The last two values that replies have shown for a key. A missing or damaged value is `None`.
+#[derive(Clone, Copy, Default)]
+struct KnownValues {
+    newest: Option<u64>,
+    previous: Option<u64>,
 }
 
 pub(crate) struct Registers {
     rng: RandomStream,
-    keys: u32,
-    workers: u32,
+    key_count: u32,
+    worker_count: u32,
     has_cas: bool,
     has_delete: bool,
+    has_rushes: bool,
+    /// False only in saved runs of old releases, which check less.
     is_strict: bool,
-    /// Whether it has read the extra key that no client writes, to learn how the servers report a missing key.
-    has_probed: bool,
-    padding: u64,
-    /// The last number that was used.
-    value: u64,
-    /// The last two values of each key, the newest first.
-    seen: Vec<[Option<u64>; 2]>,
+    /// The most bytes that follow the number in a value.
+    padding_max: u64,
+
+    /// The last number that was reserved for a value.
+    last_number: u64,
+    /// The values of each key, including the probe key.
+    known_values: Vec<KnownValues>,
     /// The number of writes of each key since its last successful one.
-    unwritten: Vec<u32>,
-    /// The key of the current burst, and the number of its remaining operations.
+    failed_writes: Vec<u32>,
     burst_key: u32,
-    burst_left: u32,
-    /// The number of successes that remain of a rush, if it has rushes.
-    rush_left: Option<u64>,
-    /// The number of final steps that have succeeded: a read of each key, a write, a read of it, and a compare-and-set.
-    finished: u32,
-    tallies: [Tally; 4],
-    /// The numbers that compare-and-sets expect although nobody writes them.
-    impossible: BTreeSet<u64>,
-    /// The replies that claim success for those compare-and-sets, and for the others, without their digits.
-    successes: [Vec<String>; 2],
-    /// The last value that the client could not read.
-    unreadable: Option<String>,
-    mistake: Option<String>,
+    /// Zero outside a burst.
+    burst_operations_left: u32,
+    /// Zero outside a rush.
+    rush_successes_left: u64,
+    final_steps_done: u32,
+
+    reads: Tally,
+    writes: Tally,
+    cas: Tally,
+    deletes: Tally,
+    /// Whether a read of the probe key has succeeded.
+    has_probed: bool,
+    /// Numbers that nobody writes. A compare-and-set that expects one is *impossible*: it must not succeed.
+    unwritten_numbers: BTreeSet<u64>,
+    /// The replies that claim success for impossible compare-and-sets, without digits and padding.
+    impossible_cas_replies: Vec<String>,
+    /// The same for all other compare-and-sets.
+    possible_cas_replies: Vec<String>,
+    /// The last value that the client could not parse.
+    unreadable_value: Option<String>,
+    /// An error in the cluster file that ends the workload at once.
+    fatal_error: Option<String>,
 }
 
 impl Registers {
-    /// Creates a workload whose values follow `value`.
-    pub(crate) fn new(config: &Config, seed: u64, value: u64) -> Self {
+    /// Creates a workload whose values follow `last_number`.
+    pub(crate) fn new(config: &Config, seed: u64, last_number: u64) -> Self {
         Self {
             rng: RandomStream::new(seed, Purpose::Program),
-            keys: config.keys,
-            workers: config.workers,
+            key_count: config.keys,
+            worker_count: config.workers,
             has_cas: config.protocol.has_cas(),
             has_delete: config.dialect.delete.as_ref().is_some_and(|request| !request.is_empty()),
+            has_rushes: false,
             is_strict: config.dialect.is_strict(),
-            has_probed: false,
-            padding: config.padding,
-            value,
-            seen: vec![[None; 2]; config.keys as usize + 1],
-            unwritten: vec![0; config.keys as usize],
+            padding_max: config.padding,
+
+            last_number,
+            known_values: vec![KnownValues::default(); config.keys as usize + 1],
+            failed_writes: vec![0; config.keys as usize],
             burst_key: 0,
-            burst_left: 0,
-            rush_left: None,
-            finished: 0,
-            tallies: Default::default(),
-            impossible: BTreeSet::new(),
-            successes: Default::default(),
-            unreadable: None,
-            mistake: None,
+            burst_operations_left: 0,
+            rush_successes_left: 0,
+            final_steps_done: 0,
+
+            reads: Tally::default(),
+            writes: Tally::default(),
+            cas: Tally::default(),
+            deletes: Tally::default(),
+            has_probed: false,
+            unwritten_numbers: BTreeSet::new(),
+            impossible_cas_replies: Vec::new(),
+            possible_cas_replies: Vec::new(),
+            unreadable_value: None,
+            fatal_error: None,
         }
     }
 
     pub(crate) fn with_rushes(self, has_rushes: bool) -> Self {
-        Self { rush_left: has_rushes.then_some(0), ..self }
+        Self { has_rushes, ..self }
+    }
+
+    fn newest_value(&self, key: u32) -> Option<u64> {
+        self.known_values[key as usize].newest
+    }
+
+    fn random_key(&mut self) -> u32 {
+        u32::try_from(self.rng.below(self.key_count.into())).expect("it is below a number of 32 bits")
+    }
+
+    /// Draws an operation for the time of the faults.
+    fn random_operation(&mut self) -> Operation {
+        let is_burst = self.burst_operations_left > 0;
+        self.burst_operations_left = self.burst_operations_left.saturating_sub(1);
+        let key = if is_burst { self.burst_key } else { self.random_key() };
+        Operation { key, action: self.random_action(key, is_burst) }
+    }
+
+    fn random_action(&mut self, key: u32, is_burst: bool) -> Action {
+        let known = self.known_values[key as usize];
+        let can_delete = self.has_delete && known.newest.is_some();
+        let roll = self.rng.below(16);
+
+        // With deletes, every third key is *quiet*: it rarely changes. Frequent writes would hide a wrong restore.
+        let is_quiet = self.has_delete && key % 3 == 2;
+        if is_quiet {
+            return if self.rng.below(QUIET_CHANGE_EVERY) > 0 {
+                Action::Read
+            } else if roll < 8 && can_delete {
+                Action::Delete
+            } else {
+                Action::Write(self.last_number)
+            };
+        }
+
+        if can_delete && self.rng.below(DELETE_EVERY) == 0 {
+            return Action::Delete;
+        }
+
+        // A compare-and-set needs a value to expect. Without one, half of the rolls read, and half write.
+        let expected = if self.has_cas { known.newest } else { None };
+        match (roll, expected) {
+            (4..8, Some(newest)) if is_burst => Action::Cas(newest, self.last_number),
+            (0..8, _) => Action::Read,
+            (8..11, Some(newest)) => Action::Cas(newest, self.last_number),
+            (11, Some(newest)) => Action::Cas(known.previous.unwrap_or(newest), self.last_number),
+            (12, Some(_)) => self.impossible_cas(),
+            _ => Action::Write(self.last_number),
+        }
+    }
+
+    /// Returns a compare-and-set that must fail. Its reply shows how the servers report a mismatch.
+    fn impossible_cas(&mut self) -> Action {
+        let unwritten = self.last_number;
+        self.unwritten_numbers.insert(unwritten);
+        self.last_number += 1;
+        Action::Cas(unwritten, self.last_number)
     }
 
     /// Begins or continues a rush after a reply. Returns the divisor of the next pause.
-    fn speedup(&mut self, has_failed: bool) -> u64 {
-        let Some(left) = &mut self.rush_left else { return 1 };
-        if *left == 0 {
-            *left = if self.rng.below(RUSH) == 0 { RUSH } else { 0 };
-            return 1;
+    fn advance_rush(&mut self, has_failed: bool) -> u64 {
+        if self.rush_successes_left == 0 {
+            if self.has_rushes && self.rng.below(RUSH_EVERY) == 0 {
+                self.rush_successes_left = RUSH_SUCCESSES;
+            }
+            1
+        } else if has_failed {
+            RUSH_SPEEDUP_AFTER_FAILURE
+        } else {
+            self.rush_successes_left -= 1;
+            RUSH_SPEEDUP_AFTER_SUCCESS
         }
-        *left -= u64::from(!has_failed);
-        RUSH_HASTE[usize::from(has_failed)]
+    }
+
+    fn current_final_step(&self) -> FinalStep {
+        match self.final_steps_done.checked_sub(self.key_count) {
+            None => FinalStep::ReadKey(self.final_steps_done),
+            Some(0) => FinalStep::Write,
+            Some(1) => FinalStep::ReadBack,
+            Some(2) => FinalStep::Cas,
+            Some(_) => FinalStep::Finished,
+        }
+    }
+
+    /// Returns an attempt at the current final step.
+    fn final_operation(&mut self) -> Operation {
+        // Round up to an even number, which has no padding.
+        self.last_number += self.last_number % 2;
+        let new = self.last_number;
+
+        match (self.current_final_step(), self.newest_value(0)) {
+            (FinalStep::ReadKey(key), _) => Operation { key, action: Action::Read },
+            (FinalStep::Write, _) => Operation { key: self.stuck_key().unwrap_or(0), action: Action::Write(new) },
+            // The other half of these attempts are reads, which refresh the expected value.
+            (FinalStep::Cas, Some(old)) if self.rng.below(2) == 0 => {
+                Operation { key: 0, action: Action::Cas(old, new) }
+            }
+            _ => Operation { key: 0, action: Action::Read },
+        }
+    }
+
+    /// Whether the success of this attempt completes the current final step.
+    fn completes_final_step(&self, operation: Operation) -> bool {
+        match self.current_final_step() {
+            FinalStep::Write => operation.key == 0 && self.stuck_key().is_none(),
+            FinalStep::Cas => matches!(operation.action, Action::Cas(..)),
+            _ => true,
+        }
+    }
+
+    fn are_final_steps_done(&self) -> bool {
+        let needs_cas = self.has_cas && self.newest_value(0).is_some();
+        match self.current_final_step() {
+            FinalStep::Finished => true,
+            FinalStep::Cas => !needs_cas,
+            _ => false,
+        }
+    }
+
+    /// Returns a *stuck* key: one that takes no writes, although key 0 does. It must take one at the end.
+    fn stuck_key(&self) -> Option<u32> {
+        let keeps_failing = |key: u32| self.failed_writes[key as usize] >= STUCK_AFTER_FAILURES;
+        if !self.is_strict || keeps_failing(0) {
+            return None;
+        }
+        (1..self.key_count).find(|key| keeps_failing(*key))
+    }
+
+    /// Whether the failed reads may really have found no value. The client would then overlook lost keys.
+    fn may_misread_missing_keys(&self) -> bool {
+        self.is_strict && self.reads.misses == 0 && self.reads.failed > 0
+    }
+
+    /// Returns the extra key that no client writes. A read of it shows how the servers report a missing key.
+    fn probe_key(&self) -> u32 {
+        self.key_count
+    }
+
+    /// Whether only a read of the probe key remains. With one key there is none, as the requests may lack `{key}`.
+    fn is_probing(&self) -> bool {
+        self.are_final_steps_done() && self.may_misread_missing_keys() && self.key_count > 1 && !self.has_probed
+    }
+
+    fn tally_mut(&mut self, action: Action) -> &mut Tally {
+        match action {
+            Action::Read => &mut self.reads,
+            Action::Write(_) | Action::Acquire(_) => &mut self.writes,
+            Action::Cas(..) => &mut self.cas,
+            Action::Delete => &mut self.deletes,
+        }
+    }
+
+    /// Returns the content of the register after a successful operation. Counts any other result, and returns its kind.
+    fn interpret_reply(&mut self, operation: Operation, reply: &Reply) -> Result<Content, Completion> {
+        let action = operation.action;
+        match (reply, action) {
+            (Reply::Value(None), _) | (Reply::Done, Action::Delete) => Ok(Content::Missing),
+            (Reply::Value(Some(text)), _) => self.interpret_value(operation, text).ok_or(Completion::Fail),
+            (Reply::Done, Action::Write(new) | Action::Cas(_, new)) => Ok(Content::Number(new)),
+            (Reply::Mismatch, _) => {
+                self.tally_mut(action).misses += 1;
+                Err(Completion::Fail)
+            }
+            (Reply::Unknown, Action::Write(_) | Action::Cas(..) | Action::Delete) => {
+                self.tally_mut(action).unknown += 1;
+                Err(Completion::Info)
+            }
+            // This includes a read with an unknown result, which has no effect in any case.
+            _ => {
+                self.tally_mut(action).failed += 1;
+                Err(Completion::Fail)
+            }
+        }
+    }
+
+    /// Interprets the text that a read has returned. Returns `None` if the read must count as failed.
+    fn interpret_value(&mut self, read: Operation, text: &str) -> Option<Content> {
+        match self.parse_value(text) {
+            // A server that parses its values as numbers may have stored 0 for one with padding.
+            Some(0) if self.padding_max > 0 && self.newest_value(read.key).is_some() => {
+                let fix = "if the servers store only numbers, set padding = \"0B\"";
+                self.fatal_error = Some(format!("a read returned 0, which no client wrote; {fix}"));
+                None
+            }
+            // Some servers answer 0 for a missing key, and a delete has `null` in the history.
+            Some(0) if self.has_delete => Some(Content::Missing),
+            Some(number) => Some(Content::Number(number)),
+            // The client has understood these servers before, so the value is damaged.
+            None if self.reads.ok > 0 && !self.is_server_message(text) => {
+                Some(Content::Damaged(self.describe_damage(text)))
+            }
+            None => {
+                self.unreadable_value = Some(excerpt(&text.replace("xx", "")));
+                self.tally_mut(read.action).failed += 1;
+                None
+            }
+        }
     }
 
     /// Returns the number in a value, or `None` if the value is no number or its padding is damaged.
-    fn number(&self, text: &str) -> Option<u64> {
-        text.trim_end_matches('x')
-            .parse()
-            .ok()
-            .filter(|number| !text.ends_with('x') || self.value_text(*number) == text)
+    fn parse_value(&self, text: &str) -> Option<u64> {
+        let number = text.trim_end_matches('x').parse().ok()?;
+        if text.ends_with('x') && self.value_text(number) != text {
+            return None;
+        }
+        Some(number)
     }
 
-    /// Describes a damaged value.
-    fn damaged(&self, text: &str) -> String {
+    fn describe_damage(&self, text: &str) -> String {
         match text.trim_end_matches('x').parse() {
             Ok(number) => format!("{number} with {} bytes instead of {}", text.len(), self.value_text(number).len()),
             Err(_) => excerpt(text) + "…",
@@ -138,35 +410,59 @@ impl Registers {
     }
 
     /// Whether a text can be a message of the server, such as "not found" or "-1", and no damaged value.
-    fn is_message(&self, text: &str) -> bool {
-        let is_readable = !text.contains(|one: char| one.is_control() && !one.is_whitespace());
-        let has_words = reply_heuristics::words(text).any(|word| word.len() > 2) && !text.ends_with("xx");
-        self.is_strict && (is_readable && has_words || ["-1", "-", "{}", "[]"].contains(&text))
+    fn is_server_message(&self, text: &str) -> bool {
+        let is_printable = !text.contains(|letter: char| letter.is_control() && !letter.is_whitespace());
+        let has_words = reply_heuristics::words(text).any(|word| word.len() > 2);
+        let is_prose = is_printable && has_words && !text.ends_with("xx");
+        self.is_strict && (is_prose || ["-1", "-", "{}", "[]"].contains(&text))
     }
 
-    /// Returns a key that takes no writes, although the first key does. It must take one at the end.
-    fn stuck_key(&self) -> Option<u32> {
-        let is_stuck = |key: &u32| self.unwritten[*key as usize] >= STUCK;
-        (1..self.keys).find(is_stuck).filter(|_| self.is_strict && !is_stuck(&0))
+    /// Counts a successful operation, and remembers the content of its key.
+    fn record_success(&mut self, Operation { key, action }: Operation, content: &Content, text: &str) {
+        if let Action::Cas(old, _) = action {
+            let form = text.chars().filter(|letter| !letter.is_ascii_digit() && *letter != 'x').collect();
+            if self.unwritten_numbers.contains(&old) {
+                self.impossible_cas_replies.push(form);
+            } else {
+                self.possible_cas_replies.push(form);
+            }
+        }
+
+        // Some servers answer 0 for a missing key.
+        if action == Action::Read && matches!(content, Content::Missing | Content::Number(0)) {
+            self.reads.misses += 1;
+        } else {
+            self.tally_mut(action).ok += 1;
+        }
+
+        let number = match content {
+            Content::Number(number) => Some(*number),
+            Content::Missing | Content::Damaged(_) => None,
+        };
+        let known = &mut self.known_values[key as usize];
+        if known.newest != number {
+            known.previous = known.newest;
+            known.newest = number.filter(|number| *number > 0);
+        }
+        self.has_probed |= key == self.probe_key();
     }
 
-    fn has_used_each_kind(&self) -> bool {
-        let can_cas = self.has_cas && self.seen[0][0].is_some();
-        self.finished >= self.keys + 2 + u32::from(can_cas)
-    }
-
-    /// Whether the failed reads may have found no value. The client would then overlook lost keys.
-    fn may_misread_missing_keys(&self) -> bool {
-        self.is_strict && self.tallies[0].empty == 0 && self.tallies[0].failed > 0
-    }
-
-    /// Whether only a read of an unused key remains, to settle that question. With one key, the user's requests may lack `{key}`.
-    fn is_probing(&self) -> bool {
-        self.has_used_each_kind() && self.may_misread_missing_keys() && self.keys > 1 && !self.has_probed
-    }
-
-    fn key(&mut self) -> u32 {
-        u32::try_from(self.rng.below(self.keys.into())).expect("it is below a number of 32 bits")
+    /// Returns a reply that counted as a success, but probably means a mismatch.
+    ///
+    /// ```text
+    /// impossible CAS   possible CAS
+    /// no, no, no       yes, no, yes   only possible ones get "yes", so "no" is a mismatch
+    /// yes, yes, yes    yes, yes       no difference: the checker judges these successes
+    /// ```
+    fn unrecognized_mismatch(&self) -> Option<&str> {
+        let impossible = &self.impossible_cas_replies;
+        if impossible.len() < IMPOSSIBLE_SUCCESSES_MIN {
+            return None;
+        }
+        if self.possible_cas_replies.iter().all(|reply| impossible.contains(reply)) {
+            return None;
+        }
+        Some(impossible.first()?.trim_start_matches("status").trim())
     }
 }
 
@@ -178,24 +474,35 @@ impl Generator for Registers {
     /// The text depends on the number alone, so each client can check the values of the others.
     fn value_text(&self, value: u64) -> String {
         let mut rng = RandomStream::new(value, Purpose::Program);
-        let most = if value.is_multiple_of(2) { 0 } else { self.padding >> (3 * rng.below(3)) };
-        format!("{value}{}", "x".repeat(usize::try_from(rng.below(most + 1)).expect("padding is small")))
+
+        // Only odd numbers have padding. Its limit is the whole maximum, 1/8 or 1/64 of it: 2,000, 250 or 31 bytes.
+        let limit = if value.is_multiple_of(2) { 0 } else { self.padding_max >> (3 * rng.below(3)) };
+        let padding = usize::try_from(rng.below(limit + 1)).expect("padding is small");
+        format!("{value}{}", "x".repeat(padding))
     }
 
-    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (Nanos, bool) {
+    fn pause(&mut self, is_healed: bool, has_failed: bool) -> Pause {
         if has_failed {
-            self.burst_left = 0;
+            self.burst_operations_left = 0;
         }
-        let starts = self.burst_left == 0 && !is_healed && self.rng.below(BURST_EVERY) == 0;
-        if starts {
-            (self.burst_key, self.burst_left) = (self.key(), BURST * self.workers);
+        if is_healed {
+            return Pause { duration: self.rng.duration_within(PAUSE), starts_burst: false };
         }
-        let pause = self.rng.duration_within(if self.burst_left > 0 && !is_healed { BURST_PAUSE } else { PAUSE });
-        (if is_healed { pause } else { pause / self.speedup(has_failed) }, starts)
+
+        let starts_burst = self.burst_operations_left == 0 && self.rng.below(BURST_EVERY) == 0;
+        if starts_burst {
+            self.burst_key = self.random_key();
+            self.burst_operations_left = BURST_OPERATIONS_PER_WORKER * self.worker_count;
+        }
+
+        let bounds = if self.burst_operations_left > 0 { BURST_PAUSE } else { PAUSE };
+        let duration = self.rng.duration_within(bounds);
+        let speedup = self.advance_rush(has_failed);
+        Pause { duration: duration / speedup, starts_burst }
     }
 
     fn reader_pause(&self, usual: Nanos) -> Nanos {
-        if self.rush_left > Some(0) { usual / RUSH_HASTE[0] } else { usual }
+        if self.rush_successes_left > 0 { usual / RUSH_SPEEDUP_AFTER_SUCCESS } else { usual }
     }
 
     fn allow_deletes(&mut self) {
@@ -204,179 +511,117 @@ impl Generator for Registers {
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
         if self.is_probing() {
-            return (Operation { key: self.keys, action: Action::Read }, None);
+            return (Operation { key: self.probe_key(), action: Action::Read }, None);
         }
-        self.value += 1;
-        if is_healed {
-            // An even number has no padding.
-            self.value += self.value % 2;
-            let action = match (self.finished.checked_sub(self.keys), self.seen[0][0]) {
-                (Some(0), _) => Action::Write(self.value),
-                (Some(2), Some(old)) if self.rng.below(2) == 0 => Action::Cas(old, self.value),
-                _ => Action::Read,
-            };
-            let key = match action {
-                Action::Write(_) => self.stuck_key().unwrap_or(0),
-                _ if self.finished < self.keys => self.finished,
-                _ => 0,
-            };
-            return (Operation { key, action }, Some(self.finished));
-        }
-        let is_burst = self.burst_left > 0;
-        self.burst_left = self.burst_left.saturating_sub(1);
-        let key = if is_burst { self.burst_key } else { self.key() };
-        let [newest, stale] = self.seen[key as usize].map(|value| value.filter(|_| self.has_cas));
-        let (is_quiet, has_value) = (self.has_delete && key % 3 == 2, self.seen[key as usize][0].is_some());
-        let action = match (self.rng.below(16), newest) {
-            _ if is_quiet && self.rng.below(QUIET_EVERY) > 0 => Action::Read,
-            (0..8, _) if is_quiet && has_value => Action::Delete,
-            _ if is_quiet => Action::Write(self.value),
-            _ if self.has_delete && has_value && self.rng.below(DELETE_EVERY) == 0 => Action::Delete,
-            (0..4, _) => Action::Read,
-            (4..8, Some(old)) if is_burst => Action::Cas(old, self.value),
-            (4..8, _) => Action::Read,
-            (8..11, Some(old)) => Action::Cas(old, self.value),
-            (11, Some(old)) => Action::Cas(stale.unwrap_or(old), self.value),
-            (12, Some(_)) => {
-                self.impossible.insert(self.value);
-                self.value += 1;
-                Action::Cas(self.value - 1, self.value)
-            }
-            _ => Action::Write(self.value),
-        };
-        (Operation { key, action }, None)
+
+        self.last_number += 1;
+        if is_healed { (self.final_operation(), Some(self.final_steps_done)) } else { (self.random_operation(), None) }
     }
 
     fn name_and_argument(&self, operation: Operation) -> (&'static str, Value) {
         (operation.name(), operation.value())
     }
 
-    fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome {
-        let kind = KINDS.iter().position(|name| *name == operation.name()).expect("each action has a name");
-        self.tallies[kind].last = Some(text.to_owned());
+    fn complete(&mut self, operation: Operation, final_step: Option<u32>, reply: &Reply, text: &str) -> Outcome {
+        self.tally_mut(operation.action).last_reply = Some(text.to_owned());
         if let Action::Write(_) = operation.action {
-            let count = &mut self.unwritten[operation.key as usize];
-            *count = if *reply == Reply::Done { 0 } else { *count + 1 };
+            let failures = &mut self.failed_writes[operation.key as usize];
+            *failures = if *reply == Reply::Done { 0 } else { *failures + 1 };
         }
-        let ended = |kind, has_error| Outcome { kind, value: operation.value(), has_error };
-        let (value, seen) = match (reply, operation.action) {
-            (Reply::Value(None), _) | (Reply::Done, Action::Delete) => (Value::Null, None),
-            (Reply::Value(Some(value)), _) => match self.number(value) {
-                Some(0) if self.padding > 0 && self.seen[operation.key as usize][0].is_some() => {
-                    let fix = "if the servers store only numbers, set padding = \"0B\"";
-                    self.mistake = Some(format!("a read returned 0, which no client wrote; {fix}"));
-                    return ended("fail", true);
-                }
-                Some(0) if self.has_delete => (Value::Null, None),
-                Some(number) => (number.into(), Some(number)),
-                // The client has understood these servers before, so the value is damaged.
-                None if self.tallies[0].ok > 0 && !self.is_message(value) => (json!(self.damaged(value)), None),
-                None => {
-                    self.unreadable = Some(excerpt(&value.replace("xx", "")));
-                    self.tallies[kind].failed += 1;
-                    return ended("fail", true);
-                }
-            },
-            (Reply::Done, Action::Write(new) | Action::Cas(_, new)) => (operation.value(), Some(new)),
-            (Reply::Mismatch, _) => {
-                self.tallies[kind].empty += 1;
-                return ended("fail", true);
-            }
-            (Reply::Unknown, Action::Write(_) | Action::Cas(..) | Action::Delete) => {
-                self.tallies[kind].unknown += 1;
-                return ended("info", true);
-            }
-            _ => {
-                self.tallies[kind].failed += 1;
-                return ended("fail", true);
-            }
+
+        let content = match self.interpret_reply(operation, reply) {
+            Ok(content) => content,
+            Err(kind) => return Outcome { kind, value: operation.value(), has_error: true },
         };
-        if let Action::Cas(old, _) = operation.action {
-            let is_possible = usize::from(!self.impossible.contains(&old));
-            self.successes[is_possible]
-                .push(text.chars().filter(|letter| !letter.is_ascii_digit() && *letter != 'x').collect());
+        self.record_success(operation, &content, text);
+        if final_step == Some(self.final_steps_done) && self.completes_final_step(operation) {
+            self.final_steps_done += 1;
         }
-        // A number 0 is what some servers answer for a missing key.
-        let tally = &mut self.tallies[kind];
-        let is_empty = operation.action == Action::Read && (value.is_null() || seen == Some(0));
-        *(if is_empty { &mut tally.empty } else { &mut tally.ok }) += 1;
-        let values = &mut self.seen[operation.key as usize];
-        if values[0] != seen {
-            *values = [seen.filter(|number| *number > 0), values[0]];
-        }
-        self.has_probed |= operation.key == self.keys;
-        let is_step = match self.finished.checked_sub(self.keys) {
-            Some(0) => operation.key == 0 && self.stuck_key().is_none(),
-            Some(2) => matches!(operation.action, Action::Cas(..)),
-            _ => true,
-        };
-        self.finished += u32::from(last == Some(self.finished) && is_step);
-        Outcome { kind: "ok", value, has_error: false }
+
+        // The history has the argument of a change, and the result of a read.
+        let value = if *reply == Reply::Done { operation.value() } else { content.to_json() };
+        Outcome { kind: Completion::Ok, value, has_error: false }
     }
 
     fn is_done(&self) -> bool {
-        self.mistake.is_some() || self.has_used_each_kind() && !self.is_probing()
+        self.fatal_error.is_some() || (self.are_final_steps_done() && !self.is_probing())
     }
 
     fn awaited_operation(&self) -> &'static str {
-        KINDS[match self.finished.checked_sub(self.keys) {
-            Some(0) => 1,
-            Some(2) => 2,
-            _ => 0,
-        }]
+        match self.current_final_step() {
+            FinalStep::Write => "write",
+            FinalStep::Cas => "cas",
+            _ => "read",
+        }
     }
 
-    fn config_error(&self, error: &str) -> Option<String> {
-        let [read, write, cas, _] = &self.tallies;
-        let last = |tally: &Tally| {
-            tally.last.as_ref().map_or_else(|| format!("last error: {error}"), |last| format!("last reply: {last}"))
-        };
-        let [impossible, possible] = &self.successes;
-        // If compare-and-sets with a wrong old value get another reply than correct ones, that reply probably means a mismatch.
-        let says_no = impossible
-            .first()
-            .filter(|_| impossible.len() >= SAMPLES && possible.iter().any(|text| !impossible.contains(text)));
-        Some(match self.unreadable.as_ref().filter(|_| read.ok == 0) {
-            _ if self.mistake.is_some() => return self.mistake.clone(),
-            Some(value) => format!("cannot read the value in the reply {value}; `answer` says where it is in JSON"),
-            None if write.ok == 0 && write.last.is_some() || read.last.is_none() => {
-                format!("no write succeeded; {}", last(write))
+    fn config_error(&self, last_error: &str) -> Option<String> {
+        let Self { reads, writes, cas, .. } = self;
+        if self.fatal_error.is_some() {
+            return self.fatal_error.clone();
+        }
+        if reads.ok == 0
+            && let Some(value) = &self.unreadable_value
+        {
+            return Some(format!("cannot read the value in the reply {value}; `answer` says where it is in JSON"));
+        }
+
+        // Writes come before reads, because no read can find a value without them.
+        let all_writes_failed = writes.ok == 0 && writes.last_reply.is_some();
+        if all_writes_failed || reads.last_reply.is_none() {
+            return Some(format!("no write succeeded; {}", writes.quote_last_reply(last_error)));
+        }
+        if reads.ok == 0 {
+            // The reads may have failed only because the client does not know the reply for a missing key.
+            if reads.misses == 0 && self.inconclusive_reason().is_some() {
+                return None;
             }
-            None if read.ok == 0 && read.empty == 0 && self.inconclusive_reason().is_some() => return None,
-            None if read.ok == 0 => format!("no read found a value; {}", last(read)),
-            None if cas.ok == 0 && cas.last.is_some() && (cas.empty > 0 || !self.is_strict) => {
-                format!("no cas succeeded; {}", last(cas))
-            }
-            None => {
-                let reply = says_no?.trim_start_matches("status").trim();
-                format!("a cas with a wrong old value gets the reply {reply:?}; if that means no, add it to `mismatch`")
-            }
-        })
+            return Some(format!("no read found a value; {}", reads.quote_last_reply(last_error)));
+        }
+
+        // If there was not even a mismatch, `inconclusive_reason` reports this case instead.
+        let all_cas_failed = cas.ok == 0 && cas.last_reply.is_some();
+        if all_cas_failed && (cas.misses > 0 || !self.is_strict) {
+            return Some(format!("no cas succeeded; {}", cas.quote_last_reply(last_error)));
+        }
+        let reply = self.unrecognized_mismatch()?;
+        Some(format!("a cas with a wrong old value gets the reply {reply:?}; if that means no, add it to `mismatch`"))
     }
 
     fn inconclusive_reason(&self) -> Option<String> {
-        let [read, _, cas, _] = &self.tallies;
-        let awaits_unused_key = self.finished < self.keys && self.seen[self.finished as usize][0].is_none();
+        if !self.is_strict {
+            return None;
+        }
+
         let fix = "if that means that the key has no value, add it to `missing`";
-        Some(match (&self.unreadable, &read.last, &cas.last) {
-            _ if !self.is_strict => return None,
-            (Some(text), ..) => format!("cannot read the value in the reply {text}; {fix}, or else to `rejected`"),
-            (_, Some(last), _) if self.is_probing() || awaits_unused_key && self.may_misread_missing_keys() => {
-                format!("no read of an unused key succeeded; last reply: {last}; {fix}")
-            }
-            (.., Some(last)) if cas.ok == 0 => format!("no cas succeeded; last reply: {last}"),
-            _ => return None,
-        })
+        if let Some(text) = &self.unreadable_value {
+            return Some(format!("cannot read the value in the reply {text}; {fix}, or else to `rejected`"));
+        }
+
+        // A final read of a key without a value never succeeds if the client takes its reply for an error.
+        let awaits_unused_key =
+            matches!(self.current_final_step(), FinalStep::ReadKey(key) if self.newest_value(key).is_none());
+        let is_blocked = self.is_probing() || (awaits_unused_key && self.may_misread_missing_keys());
+        if is_blocked && let Some(reply) = &self.reads.last_reply {
+            return Some(format!("no read of an unused key succeeded; last reply: {reply}; {fix}"));
+        }
+
+        if self.cas.ok == 0
+            && let Some(reply) = &self.cas.last_reply
+        {
+            return Some(format!("no cas succeeded; last reply: {reply}"));
+        }
+        None
     }
 
     fn summary(&self) -> Option<String> {
-        let kind = |(name, tally): (&&str, &Tally)| {
-            let empty = if *name == "read" { "missing" } else { "mismatched" };
-            let others = [(tally.empty, empty), (tally.failed, "failed"), (tally.unknown, "unknown")];
-            let others = others.into_iter().filter(|(count, _)| *count > 0);
-            others.fold(format!("{name}: {} ok", tally.ok), |text, (count, word)| format!("{text}, {count} {word}"))
-        };
-        let all = KINDS.iter().zip(&self.tallies).zip([true, true, self.has_cas, self.has_delete]);
-        Some(Vec::from_iter(all.filter(|(_, is_used)| *is_used).map(|(one, _)| kind(one))).join("; "))
+        let mut parts = vec![self.reads.summary("read"), self.writes.summary("write")];
+        if self.has_cas {
+            parts.push(self.cas.summary("cas"));
+        }
+        if self.has_delete {
+            parts.push(self.deletes.summary("delete"));
+        }
+        Some(parts.join("; "))
     }
 }

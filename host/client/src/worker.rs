@@ -3,6 +3,7 @@
 use crate::dialect::Envelope;
 use crate::operation::{Action, Operation, Reply};
 use crate::readers::Contact;
+use crate::workload::Completion;
 use crate::{Client, Config, Etcd, REPLY_BYTES_MAX, describe_errno, report};
 use raftbox_observe::client_line::{ClientLine, DEFAULT_DELETE};
 use raftbox_programs::native::{Errno, Host, NEVER, Nanos, START, SocketId, SyscallError, SyscallResult};
@@ -11,8 +12,8 @@ use serde_json::{Value, json};
 /// A request that waits for its reply.
 struct Request {
     operation: Operation,
-    /// Its place among the final operations, if it is one of them.
-    last: Option<u32>,
+    /// The index of the final step that it attempts, if any.
+    final_step: Option<u32>,
     /// The highest revision of etcd at its start.
     floor: u64,
     unsent: Vec<u8>,
@@ -118,7 +119,7 @@ impl Client<'_> {
     }
 
     fn complete(&mut self, worker: &mut Worker, request: &Request, reply: &Reply, text: &str) -> SyscallResult {
-        let Request { operation, last, floor, ref received, .. } = *request;
+        let Request { operation, final_step, floor, ref received, .. } = *request;
         let server = self.plan.servers[worker.server].node;
         match worker.task {
             Task::TryDelete => {
@@ -146,10 +147,10 @@ impl Client<'_> {
         if *reply == Reply::Done {
             self.readers.written = Some((operation.key, self.process.now()));
         }
-        let outcome = self.workload.complete(operation, last, reply, text);
-        self.print(worker, outcome.kind, operation, &outcome.value, outcome.has_error.then_some(text))?;
+        let outcome = self.workload.complete(operation, final_step, reply, text);
+        self.print(worker, outcome.kind.as_str(), operation, &outcome.value, outcome.has_error.then_some(text))?;
         // The write can still happen, so the worker continues as another process.
-        worker.process += if outcome.kind == "info" { self.worker_count } else { 0 };
+        worker.process += if outcome.kind == Completion::Info { self.worker_count } else { 0 };
         Ok(())
     }
 
@@ -171,8 +172,9 @@ impl Client<'_> {
             self.disconnect(worker);
             worker.server = self.plan.next_server_index(worker.server);
         }
-        let (pause, has_burst) = self.workload.pause(self.is_healed(), self.readers.is_troubled);
-        (worker.task, worker.until) = (Task::Workload, now + pause);
+        let pause = self.workload.pause(self.is_healed(), self.readers.is_troubled);
+        worker.task = Task::Workload;
+        worker.until = now + pause.duration;
         if self.config.stale_reads && now >= START + self.plan.heals_after {
             self.audit(worker);
         } else if *reply == Reply::Done && self.delete_attempts_left > 0 && !self.is_healed() {
@@ -180,7 +182,7 @@ impl Client<'_> {
             self.delete_attempts_left -= 1;
             (worker.task, worker.until) = (Task::TryDelete, now);
         }
-        has_burst
+        pause.starts_burst
     }
 
     fn disconnect(&mut self, worker: &mut Worker) {
@@ -220,7 +222,7 @@ impl Client<'_> {
                 }
                 &mut Stage::Connecting(socket) => {
                     self.process.check_connected(socket)?;
-                    let (operation, last) = match worker.task {
+                    let (operation, final_step) = match worker.task {
                         Task::Workload => self.workload.next(self.is_healed() && self.audit_reads.is_empty()),
                         Task::Audit(key) => (Operation { key, action: Action::Read }, None),
                         Task::TryDelete => (Operation { key: self.config.keys, action: Action::Delete }, None),
@@ -237,7 +239,7 @@ impl Client<'_> {
                     let unsent = protocol.request(operation, text, Envelope { host, ids, dialect });
                     let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
                     worker.stage =
-                        Stage::Asking(socket, Request { operation, last, floor, unsent, received: Vec::new() });
+                        Stage::Asking(socket, Request { operation, final_step, floor, unsent, received: Vec::new() });
                 }
                 Stage::Asking(socket, request) if !request.unsent.is_empty() => {
                     let sent = self.process.send(*socket, &request.unsent)?;

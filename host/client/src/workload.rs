@@ -1,61 +1,106 @@
-//! A workload chooses the operations of the built-in client, and decides what their replies show.
+//! The interface of a *workload*, which chooses the client's operations and interprets their replies.
+//!
+//! All workers of a client share one [`Generator`]. It does no I/O. For each operation, a worker calls
+//! [`Generator::next`], sends the request, passes the reply to [`Generator::complete`], and then pauses.
+//! The worker prints the invocation and the [`Outcome`]. These lines are the *history*, which the checker reads.
+//!
+//! A workload has two phases. During the faults, its operations are random, and may fail. Once the cluster is *healed*,
+//! it goes through a fixed sequence of *final steps*, and repeats each one until it succeeds. That checks liveness.
 
 use crate::operation::{Operation, Reply};
 use raftbox_programs::native::Nanos;
 use serde_json::Value;
 
-/// The pause between two operations of a worker.
+/// The shortest and the longest usual pause between two operations of a worker.
 pub(crate) const PAUSE: (Nanos, Nanos) = (Nanos::from_millis(5), Nanos::from_millis(200));
 
-/// The entry of a reply in the history.
+/// The ways in which an operation can end, as Jepsen names them.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Completion {
+    /// The operation has succeeded.
+    Ok,
+    /// The operation had no effect.
+    Fail,
+    /// The operation may have had an effect, or may have one later.
+    Info,
+}
+
+impl Completion {
+    /// Returns the `type` of the line in the history.
+    pub(crate) fn as_str(self) -> &'static str {
+        match self {
+            Self::Ok => "ok",
+            Self::Fail => "fail",
+            Self::Info => "info",
+        }
+    }
+}
+
+/// The line of the history that ends an operation.
 pub(crate) struct Outcome {
-    pub(crate) kind: &'static str,
+    pub(crate) kind: Completion,
+    /// The result of a successful read, or else the argument of the operation.
     pub(crate) value: Value,
-    /// Whether the entry has the text of the reply.
+    /// Whether the line quotes the reply, as its `error`.
     pub(crate) has_error: bool,
 }
 
+/// The wait before a worker's next operation.
+pub(crate) struct Pause {
+    pub(crate) duration: Nanos,
+    /// Whether a *burst* begins: all workers end their pauses at once, so that their operations race.
+    pub(crate) starts_burst: bool,
+}
+
+/// A workload for one kind of data, such as registers or a queue.
 pub(crate) trait Generator: Send {
     /// Draws the remaining operations with another seed.
     fn reseed(&mut self, seed: u64);
 
-    /// Returns the text of a value.
+    /// Returns the text that the servers store for a value. The history has only the number.
     fn value_text(&self, value: u64) -> String;
 
-    /// Returns the pause of a worker after a reply, and whether all workers start a burst now. A failure ends a burst.
-    fn pause(&mut self, is_healed: bool, has_failed: bool) -> (Nanos, bool);
+    /// Draws the pause of a worker after an attempt. A failed attempt ends a burst.
+    fn pause(&mut self, is_healed: bool, has_failed: bool) -> Pause;
 
-    /// Lets it delete keys.
+    /// Lets the workload delete keys, because a server has accepted the default request for that.
     fn allow_deletes(&mut self) {}
 
-    /// Returns the pause of a reader after it has got a value.
+    /// Adjusts the pause of a *reader*, which is a worker that only reads, after a successful read.
     fn reader_pause(&self, usual: Nanos) -> Nanos {
         usual
     }
 
-    /// Returns the next operation. After the faults a fixed sequence of *final* operations must succeed; these come with their index in it.
+    /// Returns the next operation, and the index of the final step that it attempts, if any.
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>);
 
     /// Returns the name and the argument of an operation in the history.
     fn name_and_argument(&self, operation: Operation) -> (&'static str, Value);
 
-    /// Takes the reply to an operation. `last` is the index that `next` has returned with it.
-    fn complete(&mut self, operation: Operation, last: Option<u32>, reply: &Reply, text: &str) -> Outcome;
+    /// Records the reply to an operation. `text` is the reply as messages quote it.
+    ///
+    /// `final_step` is the index that `next` has returned. Several workers can attempt the same step, and a late reply
+    /// must not count for the following one.
+    fn complete(&mut self, operation: Operation, final_step: Option<u32>, reply: &Reply, text: &str) -> Outcome;
 
-    /// Whether nothing is left to do.
+    /// Whether the workload needs no more operations.
     fn is_done(&self) -> bool;
 
-    /// Returns the kind of operation that the final steps wait for.
+    /// Returns the name of the operation that the current final step waits for.
     fn awaited_operation(&self) -> &'static str;
 
-    /// Returns the mistake in the cluster file that the replies show. `error` is the last error of a connection.
-    fn config_error(&self, error: &str) -> Option<String>;
+    /// Returns the error in the user's cluster file that the replies suggest.
+    ///
+    /// The message quotes the client's `last_error` if the workload has no reply to quote.
+    fn config_error(&self, last_error: &str) -> Option<String>;
 
-    /// Describes replies that it has not understood, and the remedy. Unlike after a mistake, the history can still be checked.
+    /// Describes replies that the workload has not understood, and the remedy.
+    ///
+    /// Unlike after an error in the cluster file, the history can still be checked.
     fn inconclusive_reason(&self) -> Option<String> {
         None
     }
 
-    /// Returns the numbers of operations by kind and result, if it counts them.
+    /// Returns a line with the numbers of operations by kind and result, if the workload counts them.
     fn summary(&self) -> Option<String>;
 }

@@ -2,8 +2,8 @@
 
 use crate::Config;
 use crate::operation::{Action, Operation, Reply};
-use crate::workload::{Generator, Outcome, PAUSE};
-use raftbox_programs::native::{Nanos, Purpose, RandomStream};
+use crate::workload::{Completion, Generator, Outcome, PAUSE, Pause};
+use raftbox_programs::native::{Purpose, RandomStream};
 use serde_json::{Value, json};
 
 pub(crate) struct PlainRegisters {
@@ -35,8 +35,8 @@ impl Generator for PlainRegisters {
         value.to_string()
     }
 
-    fn pause(&mut self, _: bool, _: bool) -> (Nanos, bool) {
-        (self.rng.duration_within(PAUSE), false)
+    fn pause(&mut self, _: bool, _: bool) -> Pause {
+        Pause { duration: self.rng.duration_within(PAUSE), starts_burst: false }
     }
 
     fn next(&mut self, is_healed: bool) -> (Operation, Option<u32>) {
@@ -67,12 +67,14 @@ impl Generator for PlainRegisters {
                 (number.map_or_else(|| json!(text), Value::from), number)
             }
             (Reply::Done, Action::Write(new) | Action::Cas(_, new)) => (operation.value(), Some(new)),
-            (Reply::Unknown, Action::Write(_) | Action::Cas(..)) => return outcome("info", operation.value()),
-            _ => return outcome("fail", operation.value()),
+            (Reply::Unknown, Action::Write(_) | Action::Cas(..)) => {
+                return outcome(Completion::Info, operation.value());
+            }
+            _ => return outcome(Completion::Fail, operation.value()),
         };
         self.seen[operation.key as usize] = seen;
         self.finished += u32::from(last == Some(self.finished));
-        outcome("ok", value)
+        outcome(Completion::Ok, value)
     }
 
     fn is_done(&self) -> bool {
