@@ -1,8 +1,21 @@
-//! The built-in client's requests outside the history (*background*): those of `admin`, and the polling of each server's state.
+//! The requests that the client sends beside its workload. They are not in the history of operations.
+//!
+//! The user's cluster file can ask for two kinds:
+//!
+//! - Each request of `admin`, such as a compaction, is sent at random times during the random faults. It goes to a
+//!   random server. After a failure it goes to the next one, until each active server has had one attempt.
+//! - The request `state` polls each server. The client prints each new reply for the checker, and keeps running until
+//!   the servers have converged. The optional rule `applied` finds the applied index in such a reply.
+//!
+//! There is one [`Job`] for each request of `admin`, and one for each polled server. The client's loop calls
+//! [`BackgroundRequests::advance`] in each turn. The client is *idle* once its workload has ended.
+//!
+//! The *operator* is the simulated administrator who changes the members, and the *roster* has the result. Each of the
+//! `quirks` keeps the behaviour of an old release for its saved runs.
 
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
-use crate::{Config, POLL_INTERVAL, Plan};
+use crate::{Config, POLL_INTERVAL, Plan, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::logs::progress::{APPLIED, Goal, Progress};
 use raftbox_observe::roster::Roster;
@@ -12,71 +25,90 @@ use raftbox_scenario::placeholder::fill_node;
 use std::collections::BTreeSet;
 use std::ops::Range;
 
-/// The time between two questions for the state of a server.
-const ASK_EVERY: Nanos = Nanos::from_millis(200);
+/// The pause between two requests for the state of a server.
+const STATE_INTERVAL: Nanos = Nanos::from_millis(200);
+/// The pause before a failed request of `admin` goes to the next server.
+const RETRY_DELAY: Nanos = Nanos::new(1);
 /// The most bytes of a state that are printed.
-const STATE_MAX: usize = 1_000;
-/// The most revisions by which `{revision}` is behind the newest one.
-const REVISIONS_BACK: u64 = 8;
+const STATE_BYTES_MAX: usize = 1_000;
+/// The placeholder `{revision}` becomes one of this many newest revisions of etcd.
+const RECENT_REVISIONS: u64 = 8;
 
-enum Job {
-    /// The request at this place in the settings, with the number of servers that have refused it.
-    Admin(usize, usize),
+#[derive(Clone, Copy)]
+enum JobKind {
+    /// Sends the request with this index in `Config::admin`.
+    Admin(usize),
+    /// Polls the state of one server.
     State,
 }
 
-struct Errand {
-    job: Job,
-    /// Its server, as a place in the plan.
-    server: usize,
-    /// The time of its next request.
-    next: Nanos,
+/// A request that is sent repeatedly, one call at a time.
+struct Job {
+    kind: JobKind,
+    /// An index into `Plan::servers`. A job of `admin` chooses it for each call.
+    server_index: usize,
+    next_call_at: Nanos,
     call: Option<Rpc>,
-    /// Whether that request was sent after the last operation.
-    is_fresh: bool,
+    /// Whether the client was idle at the start of the call.
+    began_when_idle: bool,
+    /// The number of servers at which the current request of `admin` has failed.
+    failed_attempts: usize,
+}
+
+impl Job {
+    fn new(kind: JobKind, next_call_at: Nanos) -> Self {
+        Self { kind, server_index: 0, next_call_at, call: None, began_when_idle: false, failed_attempts: 0 }
+    }
+
+    fn next_wakeup(&self) -> Nanos {
+        match &self.call {
+            Some(call) => call.deadline,
+            None => self.next_call_at,
+        }
+    }
+}
+
+/// The inputs of one call of [`BackgroundRequests::advance`].
+struct Turn<'a> {
+    process: &'a mut NativeProcess,
+    config: &'a Config,
+    plan: &'a Plan,
+    is_idle: bool,
+    etcd_revision: u64,
 }
 
 pub(crate) struct BackgroundRequests {
-    all: Vec<Errand>,
+    jobs: Vec<Job>,
     rng: RandomStream,
+    /// The last state and the applied index of each server.
     progress: Progress,
-    /// The servers that have told their state after the last operation, and the entries that all must reach.
-    fresh: BTreeSet<u32>,
-    goal: Option<Goal>,
-    /// The last failure of the question for the state.
-    error: String,
-}
-
-/// Returns a reply as one line. Only a hash remains of a long one.
-fn state(reply: &str) -> String {
-    match reply.len() {
-        0..=STATE_MAX => Vec::from_iter(reply.split_whitespace()).join(" "),
-        bytes => format!("{bytes} bytes with the hash {:016x}", raftbox_abi::hash(reply.as_bytes())),
-    }
+    /// The servers that have answered a request for their state which began when the client was idle.
+    polled_when_idle: BTreeSet<u32>,
+    /// The applied index that all members must reach, once it is fixed.
+    fixed_goal: Option<Goal>,
+    last_state_error: Option<String>,
 }
 
 impl BackgroundRequests {
     pub(crate) fn new(config: &Config, plan: &Plan, seed: u64, now: Nanos) -> Self {
         let mut rng = RandomStream::new(seed, Purpose::Member);
-        let admin = config
-            .admin
-            .iter()
-            .enumerate()
-            .map(|(place, (_, every))| (Job::Admin(place, 0), 0, pause(&mut rng, *every)));
-        let asked = (0..plan.servers.len()).filter(|_| config.state.is_some());
-        let all = admin.chain(asked.map(|server| (Job::State, server, Nanos::ZERO)));
-        let all = all
-            .map(|(job, server, pause)| Errand {
-                job,
-                server,
-                next: now.saturating_add(pause),
-                call: None,
-                is_fresh: false,
-            })
-            .collect();
+        let mut jobs = Vec::new();
+        for (admin_index, (_, mean_interval)) in config.admin.iter().enumerate() {
+            let first_call_at = now.saturating_add(random_interval(&mut rng, *mean_interval));
+            jobs.push(Job::new(JobKind::Admin(admin_index), first_call_at));
+        }
+        if config.state.is_some() {
+            for server_index in 0..plan.servers.len() {
+                jobs.push(Job { server_index, ..Job::new(JobKind::State, now) });
+            }
+        }
+
         let rules = config.applied.iter().map(|rule| (APPLIED, rule.clone())).collect();
-        let progress = Progress::new(rules, false, plan.servers.iter().map(|server| server.node).collect());
-        Self { all, rng, progress, fresh: BTreeSet::new(), goal: None, error: String::new() }
+        let has_built_in_rules = false;
+        let servers = plan.servers.iter().map(|server| server.node).collect();
+        let progress = Progress::new(rules, has_built_in_rules, servers);
+
+        Self { jobs, rng, progress, polled_when_idle: BTreeSet::new(), fixed_goal: None, last_state_error: None }
     }
 
     pub(crate) fn reseed(&mut self, seed: u64) {
@@ -84,178 +116,254 @@ impl BackgroundRequests {
     }
 
     /// Forgets the state of each server that the operator has replaced since the plan got its roster.
-    pub(crate) fn follow(&mut self, plan: &Plan, roster: &Roster) {
-        let is_replaced = |node| roster.server(node).installs != plan.roster.server(node).installs;
-        for host in plan.servers.iter().filter(|host| is_replaced(host.node)) {
-            self.progress.forget(host.node);
-            self.fresh.remove(&host.node);
+    pub(crate) fn forget_replaced_servers(&mut self, plan: &Plan, new_roster: &Roster) {
+        for host in &plan.servers {
+            if new_roster.server(host.node).installs != plan.roster.server(host.node).installs {
+                self.progress.forget(host.node);
+                self.polled_when_idle.remove(&host.node);
+            }
         }
     }
 
-    /// Returns the next time at which it has something to do.
+    /// Returns the next time at which a call starts or times out.
     pub(crate) fn next_wakeup(&self) -> Nanos {
-        self.all
-            .iter()
-            .map(|errand| errand.call.as_ref().map_or(errand.next, |call| call.deadline))
-            .fold(NEVER, Nanos::min)
+        self.jobs.iter().map(Job::next_wakeup).fold(NEVER, Nanos::min)
     }
 
-    /// Does all that it can do without waiting. `is_idle` says whether the operations have ended, and `revision` is that of etcd.
+    /// Starts the calls that are due, and handles the replies that have arrived. It never waits.
     pub(crate) fn advance(
         &mut self,
         process: &mut NativeProcess,
         config: &Config,
         plan: &Plan,
         is_idle: bool,
-        revision: u64,
+        etcd_revision: u64,
     ) -> SyscallResult {
-        let mut all = std::mem::take(&mut self.all);
-        for errand in &mut all {
-            if errand.call.is_none() && process.now() >= errand.next {
-                errand.call = self.begin(errand, process, config, plan, is_idle, revision)?;
-                errand.is_fresh = is_idle;
+        let mut turn = Turn { process, config, plan, is_idle, etcd_revision };
+
+        // Take the jobs out, so that a job and the rest of `self` can change together.
+        let mut jobs = std::mem::take(&mut self.jobs);
+        for job in &mut jobs {
+            if job.call.is_none() && turn.process.now() >= job.next_call_at {
+                self.start_or_postpone(job, &mut turn)?;
             }
-            let Some(call) = &mut errand.call else { continue };
-            let Some((is_ok, text)) = call.poll_reply(process, config)? else { continue };
-            if let Some(call) = errand.call.take() {
-                self.fresh
-                    .extend((errand.is_fresh && is_ok && matches!(errand.job, Job::State)).then_some(call.server));
-                call.close(process);
-            }
-            self.end(errand, process, config, plan, is_ok, &text)?;
+            self.poll_call(job, &mut turn)?;
         }
-        self.all = all;
+        self.jobs = jobs;
         Ok(())
     }
 
-    fn begin(
-        &mut self,
-        errand: &mut Errand,
-        process: &mut NativeProcess,
-        config: &Config,
-        plan: &Plan,
-        is_idle: bool,
-        revision: u64,
-    ) -> SyscallResult<Option<Rpc>> {
-        let now = process.now();
-        let window = window(config, plan);
-        let request = match errand.job {
-            Job::Admin(..) if now >= window.as_ref().map_or(START + plan.heals_after, |window| window.end) => {
-                errand.next = NEVER;
-                return Ok(None);
-            }
-            Job::Admin(place, _) if window.as_ref().is_none_or(|window| now < window.start) => {
-                let first =
-                    |window: Range<Nanos>| window.start.saturating_add(pause(&mut self.rng, config.admin[place].1));
-                errand.next = window.map_or(now + POLL_INTERVAL, first);
-                return Ok(None);
-            }
-            Job::Admin(place, refusals) => {
-                let mut any = || plan.random_server_index(&mut self.rng);
-                errand.server = if refusals == 0 { any() } else { plan.next_server_index(errand.server) };
-                let (request, node) =
-                    (&config.admin[place].0, plan.roster.server(plan.servers[any()].node).number.into());
-                let request = match !config.dialect.quirks.basic_placeholders {
-                    true => fill_node(request, node),
-                    false => request.replace("{node}", &node.to_string()),
-                };
-                let revision = revision.saturating_sub(self.rng.below(REVISIONS_BACK)).max(1);
-                let request = request.replace("{revision}", &revision.to_string());
-                // Shrinking makes a step of this line.
-                if plan.has_operator && !request.contains('\n') {
-                    let server = plan.servers[errand.server].node;
-                    super::report(process, &ClientLine::Sends { server, request: request.clone() })?;
-                }
-                request
-            }
-            // Replies without an index can be compared only when nothing changes any more.
-            Job::State
-                if !is_idle && config.applied.is_none() || !plan.active_server_indexes().contains(&errand.server) =>
-            {
-                errand.next = now + ASK_EVERY;
-                return Ok(None);
-            }
-            Job::State => config.state.clone().unwrap_or_default(),
+    /// Starts the call of a job that is due, or gives the job a later time.
+    fn start_or_postpone(&mut self, job: &mut Job, turn: &mut Turn<'_>) -> SyscallResult {
+        let Turn { config, plan, .. } = *turn;
+        if let Some(later) = self.postponed_until(job, turn) {
+            job.next_call_at = later;
+            return Ok(());
+        }
+
+        let request = match job.kind {
+            JobKind::Admin(admin_index) => self.prepare_admin_request(job, admin_index, turn)?,
+            JobKind::State => config.state.clone().unwrap_or_default(),
         };
-        Rpc::start(process, config, plan.servers[errand.server], &request).map(Some)
+        job.call = Some(Rpc::start(turn.process, config, plan.servers[job.server_index], &request)?);
+        job.began_when_idle = turn.is_idle;
+        Ok(())
     }
 
-    fn end(
+    /// Returns the next time for a job, if it must not run in this turn.
+    fn postponed_until(&mut self, job: &Job, turn: &Turn<'_>) -> Option<Nanos> {
+        let Turn { config, plan, .. } = *turn;
+        let now = turn.process.now();
+
+        match job.kind {
+            JobKind::Admin(admin_index) => match admin_window(config, plan) {
+                // The random faults have not begun. After the healing, they never will.
+                None if now >= START + plan.heals_after => Some(NEVER),
+                None => Some(now + POLL_INTERVAL),
+                Some(window) if now >= window.end => Some(NEVER),
+                Some(window) if now < window.start => {
+                    let (_, mean_interval) = config.admin[admin_index];
+                    Some(window.start.saturating_add(random_interval(&mut self.rng, mean_interval)))
+                }
+                Some(_) => None,
+            },
+            JobKind::State => {
+                // Replies without an index can be compared only when nothing changes any more.
+                let is_comparable = turn.is_idle || config.applied.is_some();
+                if is_comparable && plan.active_server_indexes().contains(&job.server_index) {
+                    None
+                } else {
+                    Some(now + STATE_INTERVAL)
+                }
+            }
+        }
+    }
+
+    /// Chooses the server for a request of `admin`, and returns the request with its placeholders filled.
+    fn prepare_admin_request(
         &mut self,
-        errand: &mut Errand,
-        process: &mut NativeProcess,
-        config: &Config,
-        plan: &Plan,
-        is_ok: bool,
+        job: &mut Job,
+        admin_index: usize,
+        turn: &mut Turn<'_>,
+    ) -> SyscallResult<String> {
+        let Turn { config, plan, .. } = *turn;
+        job.server_index = if job.failed_attempts == 0 {
+            plan.random_server_index(&mut self.rng)
+        } else {
+            plan.next_server_index(job.server_index)
+        };
+
+        // `{node}` names a random server, which need not be the one that gets the request.
+        let (template, _) = &config.admin[admin_index];
+        let named_host = plan.random_server(&mut self.rng);
+        let node = plan.roster.server(named_host.node).number;
+        let request = if config.dialect.quirks.basic_placeholders {
+            template.replace("{node}", &node.to_string())
+        } else {
+            fill_node(template, node.into())
+        };
+        let revision = turn.etcd_revision.saturating_sub(self.rng.below(RECENT_REVISIONS)).max(1);
+        let request = request.replace("{revision}", &revision.to_string());
+
+        // When a failing run is shrunk, this line becomes a scripted step, in which the operator sends the request.
+        if plan.has_operator && !request.contains('\n') {
+            let server = plan.servers[job.server_index].node;
+            report(turn.process, &ClientLine::Sends { server, request: request.clone() })?;
+        }
+        Ok(request)
+    }
+
+    /// Ends the call of a job if it has a reply or has failed, and schedules the next one.
+    fn poll_call(&mut self, job: &mut Job, turn: &mut Turn<'_>) -> SyscallResult {
+        let Some(call) = &mut job.call else { return Ok(()) };
+        let Some((succeeds, text)) = call.poll_reply(turn.process, turn.config)? else { return Ok(()) };
+        if let Some(call) = job.call.take() {
+            call.close(turn.process);
+        }
+
+        match job.kind {
+            JobKind::Admin(admin_index) => self.handle_admin_reply(job, admin_index, turn, succeeds, &text),
+            JobKind::State => self.handle_state_reply(job, turn, succeeds, &text),
+        }
+    }
+
+    fn handle_admin_reply(
+        &mut self,
+        job: &mut Job,
+        admin_index: usize,
+        turn: &mut Turn<'_>,
+        succeeds: bool,
         text: &str,
     ) -> SyscallResult {
-        let (now, server) = (process.now(), plan.servers[errand.server].node);
-        errand.next = now + ASK_EVERY;
-        let line = match &mut errand.job {
-            Job::Admin(_, refusals) if !is_ok && *refusals + 1 < plan.active_server_indexes().len() => {
-                (*refusals, errand.next) = (*refusals + 1, now + Nanos::new(1));
-                return Ok(());
-            }
-            Job::Admin(place, refusals) => {
-                let (request, every) = &config.admin[*place];
-                (*refusals, errand.next) = (0, now.saturating_add(pause(&mut self.rng, *every)));
-                let others = config.admin.iter().filter(|_| !config.dialect.quirks.ambiguous_admin_names);
-                let name = Admin::name(request, others.map(|(other, _)| other.as_str()));
-                ClientLine::Request { name, succeeds: is_ok, server, reply: excerpt(text) }
-            }
-            Job::State if !is_ok => {
-                self.error = format!("s{server}: {}", excerpt(text));
-                return Ok(());
-            }
-            Job::State if self.progress.states().get(&server) == Some(&state(text)) => return Ok(()),
-            Job::State => {
-                // The client cannot see restarts, which can lower an index. So it treats each reply as the first after a restart.
-                if !config.dialect.quirks.ignores_index_regressions {
-                    self.progress.restart(server);
-                }
-                self.progress.read_state(server, &state(text));
-                ClientLine::State { server, state: state(text) }
-            }
-        };
-        process.print(format!("{line}\n").as_bytes())
+        let Turn { config, plan, .. } = *turn;
+        let now = turn.process.now();
+
+        // Another server may accept the request. Only the result of the last attempt is printed.
+        if !succeeds && job.failed_attempts + 1 < plan.active_server_indexes().len() {
+            job.failed_attempts += 1;
+            job.next_call_at = now + RETRY_DELAY;
+            return Ok(());
+        }
+
+        let (template, mean_interval) = &config.admin[admin_index];
+        job.failed_attempts = 0;
+        job.next_call_at = now.saturating_add(random_interval(&mut self.rng, *mean_interval));
+
+        // The printed name must distinguish the request from similar ones.
+        let siblings = if config.dialect.quirks.ambiguous_admin_names { &[] } else { config.admin.as_slice() };
+        let name = Admin::name(template, siblings.iter().map(|(request, _)| request.as_str()));
+        let server = plan.servers[job.server_index].node;
+        report(turn.process, &ClientLine::Request { name, succeeds, server, reply: excerpt(text) })
     }
 
-    /// Whether all members have the same state, or have reached the same index, since the last operation.
+    fn handle_state_reply(&mut self, job: &mut Job, turn: &mut Turn<'_>, succeeds: bool, text: &str) -> SyscallResult {
+        let server = turn.plan.servers[job.server_index].node;
+        job.next_call_at = turn.process.now() + STATE_INTERVAL;
+        if !succeeds {
+            self.last_state_error = Some(format!("s{server}: {}", excerpt(text)));
+            return Ok(());
+        }
+
+        if job.began_when_idle {
+            self.polled_when_idle.insert(server);
+        }
+        let state = state_as_line(text);
+        if self.progress.states().get(&server) == Some(&state) {
+            return Ok(());
+        }
+
+        // The client cannot see restarts, which can lower an index. So each reply counts as the first after a restart.
+        if !turn.config.dialect.quirks.ignores_index_regressions {
+            self.progress.restart(server);
+        }
+        self.progress.read_state(server, &state);
+        report(turn.process, &ClientLine::State { server, state })
+    }
+
+    /// Whether the members have converged since the last operation, or the client does not poll them.
     ///
-    /// The checker fixes that index when the clients end, or in the middle of `settle`. Until then it follows each reply, and so must this.
+    /// With the rule `applied`, all must have reached the highest applied index. Otherwise their states must be equal.
     pub(crate) fn is_done(&mut self, config: &Config, plan: &Plan, now: Nanos) -> bool {
-        let is_member = |node: &u32| plan.roster.server(*node).is_member();
-        let members = || self.progress.members().iter().filter(|node| is_member(node));
-        if config.state.is_none() || plan.roster.is_busy || members().any(|node| !self.fresh.contains(node)) {
-            return config.state.is_none();
+        if config.state.is_none() {
+            return true;
         }
-        let newest = self.progress.goal();
-        let is_fixed = now > START + plan.heals_after + plan.settle / 2;
-        let goal = if is_fixed { self.goal.get_or_insert(newest) } else { &newest };
-        match config.applied {
-            Some(_) => self.progress.lags(goal).all(|lag| !is_member(&lag.node)),
-            None => BTreeSet::from_iter(members().filter_map(|node| self.progress.states().get(node))).len() == 1,
+
+        let is_member = |node: u32| plan.roster.server(node).is_member();
+        let members = self.progress.members().iter().filter(|node| is_member(**node));
+        if plan.roster.is_busy || members.clone().any(|node| !self.polled_when_idle.contains(node)) {
+            return false;
+        }
+
+        // The checker fixes the index when the clients end, or halfway from the healing to the end of the run.
+        // Until then its goal follows each reply, and so must this one.
+        let newest_goal = self.progress.goal();
+        let is_goal_fixed = now > START + plan.heals_after + plan.settle / 2;
+        let goal = if is_goal_fixed { self.fixed_goal.get_or_insert(newest_goal) } else { &newest_goal };
+
+        if config.applied.is_some() {
+            !self.progress.lags(goal).any(|lag| is_member(lag.node))
+        } else {
+            let distinct_states: BTreeSet<_> = members.filter_map(|node| self.progress.states().get(node)).collect();
+            distinct_states.len() == 1
         }
     }
 
-    /// Returns the mistake in the cluster file that the replies show.
-    pub(crate) fn config_error(&self, config: &Config) -> Option<String> {
-        (config.state.is_some() && self.progress.states().is_empty() && !self.error.is_empty())
-            .then(|| format!("no server has answered `state`; last error: {}", self.error))
+    /// Blames the cluster file if its request `state` has failed, and no server has a known state.
+    pub(crate) fn config_error(&self) -> Option<String> {
+        if !self.progress.states().is_empty() {
+            return None;
+        }
+        let error = self.last_state_error.as_ref()?;
+        Some(format!("no server has answered `state`; last error: {error}"))
     }
 }
 
-/// Returns the time for the requests of `admin`, once its start is known.
-fn window(config: &Config, Plan { window, roster, heals_after: healed, .. }: &Plan) -> Option<Range<Nanos>> {
+/// Returns a reply as one line. Only a hash remains of a long one.
+fn state_as_line(reply: &str) -> String {
+    if reply.len() > STATE_BYTES_MAX {
+        return format!("{} bytes with the hash {:016x}", reply.len(), raftbox_abi::hash(reply.as_bytes()));
+    }
+    Vec::from_iter(reply.split_whitespace()).join(" ")
+}
+
+/// Returns the period of the requests of `admin`, which is that of the random faults, once its start is known.
+fn admin_window(config: &Config, plan: &Plan) -> Option<Range<Nanos>> {
+    let healed_at = START + plan.heals_after;
     if config.dialect.quirks.admin_ignores_fault_window {
-        return Some(Nanos::ZERO..START + *healed);
+        return Some(Nanos::ZERO..healed_at);
     }
-    let start = if window.waits { roster.faults_began? } else { 0 };
-    let time = |after: u64| START + Nanos::saturating_from_micros(start + after).min(*healed);
-    Some(time(window.from)..if window.until == 0 { START + *healed } else { time(window.until) })
+
+    // The faults can wait for a condition, such as the end of the setup. Their window then counts from that time.
+    let window = &plan.window;
+    let origin_micros = if window.waits { plan.roster.faults_began? } else { 0 };
+    let to_time = |micros: u64| START + Nanos::saturating_from_micros(origin_micros + micros).min(plan.heals_after);
+
+    let is_open_ended = window.until == 0;
+    let end = if is_open_ended { healed_at } else { to_time(window.until) };
+    Some(to_time(window.from)..end)
 }
 
-/// Draws the time until the next request.
-fn pause(rng: &mut RandomStream, every: u64) -> Nanos {
-    Nanos::new((every / 2).saturating_add(rng.below(every.max(1))))
+/// Draws an interval between 0.5 and 1.5 times the mean.
+fn random_interval(rng: &mut RandomStream, mean_nanos: u64) -> Nanos {
+    Nanos::new((mean_nanos / 2).saturating_add(rng.below(mean_nanos.max(1))))
 }

@@ -382,7 +382,7 @@ impl Client<'_> {
             let seed = self.process.seed();
             self.process.yield_to_cluster(until).await?;
             if let Some(roster) = self.process.roster() {
-                self.background.follow(&self.plan, roster);
+                self.background.forget_replaced_servers(&self.plan, roster);
                 self.plan.roster = *roster;
             }
             if self.process.seed() != seed {
@@ -405,7 +405,7 @@ impl Client<'_> {
             .success_forms
             .config_error()
             .or_else(|| self.workload.config_error(&self.last_error).filter(|_| has_operations));
-        let mut of_errands = self.background.config_error(&self.config);
+        let mut of_errands = self.background.config_error();
         if let Some(mistake) = mistake.or_else(|| of_errands.take_if(|_| !self.config.dialect.is_strict())) {
             return report(self.process, &ClientLine::Mistake(mistake));
         }
