@@ -53,7 +53,7 @@ pub(crate) struct Worker {
 }
 
 impl Worker {
-    pub(crate) fn new(process: u64, (server, task): (usize, Task)) -> Self {
+    pub(crate) fn new(process: u64, server: usize, task: Task) -> Self {
         Self { process, server, idle: None, stage: Stage::Pausing, until: Nanos::ZERO, task }
     }
 
@@ -192,13 +192,13 @@ impl Client<'_> {
     /// Lets stale servers catch up for half of `settle`, and then has a worker read the next key at the next server.
     fn audit(&mut self, worker: &mut Worker) {
         let (now, members) = (self.process.now(), self.plan.active_server_indexes());
-        let next = std::iter::from_fn(|| self.audit_reads.pop()).find(|(_, place)| members.contains(place));
+        let next = std::iter::from_fn(|| self.audit_reads.pop()).find(|read| members.contains(&read.server_index));
         worker.until =
             if next.is_some() { now } else { worker.until }.max(START + self.plan.heals_after + self.plan.settle / 2);
-        worker.task = next.map_or(Task::Workload, |(key, _)| Task::Audit(key));
-        if let Some((_, place)) = next {
+        worker.task = next.map_or(Task::Workload, |read| Task::Audit(read.key));
+        if let Some(read) = next {
             self.disconnect(worker);
-            worker.server = place;
+            worker.server = read.server_index;
         }
     }
 

@@ -1,0 +1,95 @@
+//! The settings of the built-in client, which come from the user's cluster file.
+//!
+//! A run has one WebAssembly module for each program. The built-in client has no module, so its encoded [`Config`]
+//! takes that place, also in a saved run. The names of the fields are therefore a stored format.
+
+use crate::REPLY_BYTES_MAX;
+use crate::dialect::Dialect;
+use crate::protocol::Protocol;
+use raftbox_scenario::Workload;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+
+/// The start of an encoded client. Run files contain it. A new behaviour needs a field in [`crate::Quirks`].
+const MAGIC: &[u8] = b"raftbox client 1\n";
+
+/// The settings of a client.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Config {
+    /// The form of requests and replies.
+    pub protocol: Protocol,
+    /// The port of the servers.
+    pub port: u16,
+    /// The numbers of the servers that it uses. It uses all if there are none.
+    pub servers: Vec<u32>,
+    /// The number of operations at a time.
+    pub workers: u32,
+    /// The number of keys.
+    pub keys: u32,
+    /// The time that it waits for a reply, in nanoseconds.
+    pub timeout: u64,
+    /// The most bytes that follow the number in a value.
+    #[serde(default)]
+    pub padding: u64,
+    /// The ways in which the servers differ from the protocol.
+    #[serde(default)]
+    pub dialect: Dialect,
+    /// The kind of data.
+    #[serde(default)]
+    pub kind: Workload,
+    /// The requests that administer the servers, each with the mean time between two of them, in nanoseconds.
+    #[serde(default)]
+    pub admin: Vec<(String, u64)>,
+    /// The request for the state of a server.
+    #[serde(default)]
+    pub state: Option<String>,
+    /// The rule that finds the applied index in that state.
+    #[serde(default)]
+    pub applied: Option<String>,
+    /// The operator's request for the members.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub list: Option<String>,
+    /// The request that forms the cluster, instead of a workload.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub setup: Option<String>,
+    /// Whether a read may return an old value.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub stale_reads: bool,
+}
+
+impl Config {
+    /// Returns bytes that take the place of a module.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        [MAGIC, json!(self).to_string().as_bytes()].concat()
+    }
+
+    /// Reverses [`Self::encode`]. Returns `None` for other bytes, and for settings with which no client can run.
+    pub(crate) fn decode(bytes: &[u8]) -> Option<Self> {
+        let config: Self = serde_json::from_slice(bytes.strip_prefix(MAGIC)?).ok()?;
+        if config.keys == 0 || config.padding > REPLY_BYTES_MAX as u64 {
+            return None;
+        }
+        Some(config)
+    }
+
+    /// Whether the client tests if the servers know the protocol's default request to delete a key.
+    pub(crate) fn tries_default_delete(&self) -> bool {
+        let has_default = match &self.protocol {
+            Protocol::Etcd => true,
+            // Custom requests can rename a key, and the default delete would miss it.
+            Protocol::Redis(read, write, _) => [read, write] == Protocol::REDIS,
+            Protocol::Http(..) => false,
+        };
+        let Dialect { delete, quirks, .. } = &self.dialect;
+        has_default && delete.is_none() && self.kind == Workload::Register && !quirks.no_default_deletes
+    }
+
+    /// Whether each server gets a *reader*: an extra worker that only reads there, to catch stale reads.
+    pub(crate) fn has_readers(&self, server_count: usize) -> bool {
+        let has_reads = matches!(self.kind, Workload::Register | Workload::Set | Workload::Log);
+        // A client with one worker never has two operations at a time.
+        let allows_concurrency = self.workers > 1;
+        has_reads && server_count > 1 && allows_concurrency && !self.dialect.quirks.no_readers
+    }
+}
