@@ -1,8 +1,19 @@
-//! The checks that only etcd gets: revisions, watches and transactions.
+//! The extra checks for servers with the protocol of etcd.
+//!
+//! etcd numbers the changes of its store with *revisions*, and each reply has the current one. A *watch* streams the
+//! changes from some revision on, unless a *compaction* has discarded them. The client checks three properties itself:
+//!
+//! - `REVISIONS`: revisions never go back, and all replies agree on the change of each revision.
+//! - `WATCH`: a watch delivers each change once, in order.
+//! - `TRANSACTIONS`: a transaction changes both of its keys, or none.
+//!
+//! The workers pass their replies to [`Etcd::record_reply`]. The client's loop calls [`Etcd::advance`], which drives
+//! the watches and the transactions, and prints violations. [`Etcd::finish`] prints the remaining verdicts. A property
+//! that the run has hardly tested is *inconclusive*, and does not pass.
 //!
 //! | file | contents |
 //! |---|---|
-//! | `revisions` | the change that each revision has made |
+//! | `revision_log` | the change that each revision has made |
 //! | `watch` | a watch of all keys of the client |
 //! | `transactions` | transactions on a pair of keys |
 
@@ -15,29 +26,40 @@ use crate::{Config, Plan, http, report};
 use raftbox_observe::client_line::ClientLine;
 use raftbox_observe::client_line::etcd::{REVISIONS, TRANSACTIONS, WATCH, WATCH_REQUEST};
 use raftbox_programs::native::{Nanos, NativeProcess, Purpose, RandomStream, SyscallResult};
-use revision_log::{Change, RevisionLog};
+use revision_log::{Change, RevisionLog, parse_number};
 use serde_json::Value;
 use transactions::Transactions;
-use watch::Watch;
+use watch::{Resume, Watch};
+
+/// The result for one property, with the text for the user.
+enum CheckResult {
+    Holds(String),
+    Violated(String),
+    Inconclusive(String),
+}
 
 pub(crate) struct Etcd {
+    /// Compares all that replies and watches say about each revision, and collects the violations.
     revisions: RevisionLog,
-    /// The first watch follows all changes. The second one restarts near the newest revision each time that it connects.
-    watches: [Watch; 2],
+    /// Follows all changes, from the first revision on.
+    full_watch: Watch,
+    /// Restarts near the newest revision each time that it connects.
+    recent_watch: Watch,
     transactions: Transactions,
     rng: RandomStream,
-    /// The properties whose result is printed.
-    printed: Vec<&'static str>,
+    /// The properties whose verdict is printed. Until `finish`, these are the violated ones.
+    reported_properties: Vec<&'static str>,
 }
 
 impl Etcd {
     pub(crate) fn new(config: &Config, plan: &Plan, seed: u64) -> Self {
         Self {
             revisions: RevisionLog::new(config.dialect.quirks),
-            watches: [false, true].map(Watch::new),
+            full_watch: Watch::new(Resume::WhereItStopped),
+            recent_watch: Watch::new(Resume::NearNewest),
             transactions: Transactions::new(plan.client),
             rng: RandomStream::new(seed, Purpose::Etcd),
-            printed: Vec::new(),
+            reported_properties: Vec::new(),
         }
     }
 
@@ -45,38 +67,46 @@ impl Etcd {
         self.rng = RandomStream::new(seed, Purpose::Etcd);
     }
 
-    /// Returns the highest revision in a reply.
+    /// Returns the highest revision in any reply so far.
     pub(crate) fn revision(&self) -> u64 {
         self.revisions.highest
     }
 
-    /// Returns the next time at which it has something to do.
+    /// Returns the next time at which a request starts or times out.
     pub(crate) fn next_wakeup(&self) -> Nanos {
-        self.watches.iter().map(Watch::next_wakeup).fold(self.transactions.next_wakeup(), Nanos::min)
+        let watch_wakeup = self.full_watch.next_wakeup().min(self.recent_watch.next_wakeup());
+        watch_wakeup.min(self.transactions.next_wakeup())
     }
 
-    /// Records the reply to an operation. `floor` is the highest revision that the client had seen when it sent the request.
+    /// Records the HTTP response to an operation of the workload.
+    ///
+    /// `floor` is the highest revision that the client knew when it sent the request. The reply must not be below it.
     pub(crate) fn record_reply(
         &mut self,
         server: u32,
         operation: Operation,
-        text: &dyn Fn(u64) -> String,
+        value_text: &dyn Fn(u64) -> String,
         floor: u64,
-        bytes: &[u8],
+        response: &[u8],
     ) {
-        let Ok(Some((200, body))) = http::response(bytes, true) else { return };
+        // The operation has ended, so no more bytes follow.
+        let is_closed = true;
+        let Ok(Some((200, body))) = http::response(response, is_closed) else { return };
         let body: Value = serde_json::from_str(&body).unwrap_or_default();
-        let written = match operation.action {
-            Action::Write(new) => Some(text(new)),
-            Action::Cas(_, new) if body["succeeded"] == true => Some(text(new)),
-            Action::Delete if revision_log::parse_number(&body["deleted"]) == Some(1) => Some(String::new()),
+
+        // A deletion is a change to the empty value. A failed comparison or a delete of a missing key changes nothing.
+        let new_value = match operation.action {
+            Action::Write(new) => Some(value_text(new)),
+            Action::Cas(_, new) if body["succeeded"] == true => Some(value_text(new)),
+            Action::Delete if parse_number(&body["deleted"]) == Some(1) => Some(String::new()),
             _ => None,
         };
-        let written = written.map(|new| Change::new(operation.key(), &new));
-        self.revisions.record_reply(server, operation.name(), floor, &body, &body["kvs"][0], written);
+        let written = new_value.map(|value| Change::new(operation.key(), &value));
+        let read = &body["kvs"][0];
+        self.revisions.record_reply(server, operation.name(), floor, &body, read, written);
     }
 
-    /// Does all that it can do without waiting. `is_idle` says whether the operations have ended.
+    /// Sends and receives without waiting, and prints new violations. `is_idle` says whether the workload has ended.
     pub(crate) fn advance(
         &mut self,
         process: &mut NativeProcess,
@@ -84,79 +114,30 @@ impl Etcd {
         plan: &Plan,
         is_idle: bool,
     ) -> SyscallResult {
-        let Self { revisions, watches, transactions, rng, .. } = self;
-        transactions.advance(process, config, plan, revisions, rng, is_idle)?;
-        watches.iter_mut().try_for_each(|watch| watch.advance(process, config, plan, revisions, rng))?;
-        for (property, what) in std::mem::take(&mut self.revisions.violations) {
-            self.print(process, property, false, &what)?;
+        self.transactions.advance(process, config, plan, &mut self.revisions, &mut self.rng, is_idle)?;
+        self.full_watch.advance(process, config, plan, &mut self.revisions, &mut self.rng)?;
+        self.recent_watch.advance(process, config, plan, &mut self.revisions, &mut self.rng)?;
+
+        for (property, text) in std::mem::take(&mut self.revisions.violations) {
+            self.report_once(process, property, CheckResult::Violated(text))?;
         }
         Ok(())
     }
 
-    fn print(&mut self, process: &mut NativeProcess, property: &'static str, holds: bool, text: &str) -> SyscallResult {
-        if self.printed.contains(&property) {
-            return Ok(());
-        }
-        self.printed.push(property);
-        report(process, &ClientLine::Check { property, holds, text: text.into() })
-    }
-
-    /// Whether the first watch has delivered all known changes. A server without watches need not.
+    /// Whether the client need not wait for the full watch any longer.
     pub(crate) fn is_done(&self) -> bool {
-        let [watch, _] = &self.watches;
-        let is_absent = !watch.has_worked && (watch.unsupported.is_some() || !self.revisions.is_strict());
-        is_absent || !self.printed.is_empty() || self.revisions.last_change() < watch.next_revision
+        let watch = &self.full_watch;
+        // A server must say that it has no watches. Only saved runs of old releases are not that strict.
+        let lacks_watches = !watch.has_worked && (watch.unsupported_by.is_some() || !self.revisions.is_strict());
+        let has_verdict = !self.reported_properties.is_empty();
+        let has_caught_up = self.revisions.last_change() < watch.next_revision;
+        lacks_watches || has_verdict || has_caught_up
     }
 
-    /// Returns the reason why the watches have shown too little.
-    fn doubt_of_watches(&self, config: &Config, has_waited: bool) -> Option<String> {
-        let [watch, other] = &self.watches;
-        let compacts = config.admin.iter().any(|(request, _)| request.contains("compact"));
-        Some(match (watch.unreadable.as_ref().or(other.unreadable.as_ref()), watch.compacted) {
-            (Some(event), _) => format!("cannot read the event {event}; expected `kv` with `key` and `mod_revision`"),
-            _ if !watch.has_worked && watch.unsupported.is_some() => return None,
-            _ if !watch.has_worked => {
-                "no server has created a watch; one without watches must answer 404 or 501".into()
-            }
-            // The watch had enough time, and still lacks changes. That is no doubt: `finish` reports it as a violation.
-            _ if !self.is_done() && has_waited => return None,
-            _ if !self.is_done() => "the run ended before the watch had all changes; set a longer `settle`".into(),
-            (_, Some(revision)) if !compacts => format!(
-                "the watch lost changes to a compaction at revision {revision}, which the client did not request; \
-                 if the servers compact by themselves, also add a compaction to `admin`"
-            ),
-            _ if watch.events + other.events == 0 => "no watch has delivered an event; compact less often".into(),
-            _ if !watch.is_live && !other.is_live && watch.stalls + other.stalls > 1 => {
-                "the watches delivered only changes from before their requests; try it without faults".into()
-            }
-            _ => return None,
-        })
-    }
-
-    /// Prints the checks that it could not make.
-    fn report_doubts(&mut self, process: &mut NativeProcess, config: &Config, has_waited: bool) -> SyscallResult {
-        if let [Watch { has_worked: false, unsupported: Some(server), .. }, _] = self.watches {
-            let (name, reply) = (WATCH_REQUEST.into(), "the server has no watches".into());
-            report(process, &ClientLine::Request { name, succeeds: false, server, reply })?;
-        }
-        let doubts = [
-            (
-                REVISIONS,
-                (self.revisions.highest == 0 || self.revisions.lacks_revision)
-                    .then(|| "replies lack `header.revision` or `mod_revision`".into()),
-            ),
-            (WATCH, self.doubt_of_watches(config, has_waited)),
-            (TRANSACTIONS, (self.transactions.answered == 0).then(|| "no transaction got a `response_range`".into())),
-        ];
-        for (property, why) in doubts {
-            let Some(why) = why else { continue };
-            self.printed.push(property);
-            report(process, &ClientLine::Undecided { property, why })?;
-        }
-        Ok(())
-    }
-
-    /// Prints the results. `has_waited` says whether the watch has had time for the last change.
+    /// Prints the verdicts of the properties that have none yet.
+    ///
+    /// `has_waited` says whether the watch has had time for the last change. `has_failed` says whether the workload's
+    /// final operations have failed.
     pub(crate) fn finish(
         &mut self,
         process: &mut NativeProcess,
@@ -164,27 +145,127 @@ impl Etcd {
         has_waited: bool,
         has_failed: bool,
     ) -> SyscallResult {
-        let holds = self.is_done() || !has_waited;
-        if self.revisions.is_strict() && !has_failed && self.printed.is_empty() {
-            self.report_doubts(process, config, has_waited)?;
+        // This comes first, because any printed verdict makes `is_done` true.
+        let is_watch_stuck = has_waited && !self.is_done();
+
+        // Only a run that would otherwise pass needs to say what it has not tested.
+        if self.revisions.is_strict() && !has_failed && self.reported_properties.is_empty() {
+            self.report_untested_properties(process, config, has_waited)?;
         }
-        let [watch, _] = &self.watches;
-        let watch = watch.has_worked.then(|| match holds {
-            true => format!("{} events", watch.events),
-            false => {
-                format!("no watch delivers the changes from revision {} on, without any fault", watch.next_revision)
-            }
-        });
-        let counted = |count: usize, noun: &str| (count > 0).then(|| format!("{count} {noun}"));
-        let results = [
-            (REVISIONS, true, counted(self.revisions.change_count(), "changes")),
-            (WATCH, holds, watch),
-            (TRANSACTIONS, true, counted(self.transactions.answered, "transactions")),
-        ];
-        for (property, holds, text) in results {
-            text.map_or(Ok(()), |text| self.print(process, property, holds, &text))?;
+
+        let change_count = self.revisions.change_count();
+        if change_count > 0 {
+            self.report_once(process, REVISIONS, CheckResult::Holds(format!("{change_count} changes")))?;
+        }
+
+        if self.full_watch.has_worked {
+            let verdict = if is_watch_stuck {
+                let next = self.full_watch.next_revision;
+                CheckResult::Violated(format!(
+                    "no watch delivers the changes from revision {next} on, without any fault"
+                ))
+            } else {
+                CheckResult::Holds(format!("{} events", self.full_watch.event_count))
+            };
+            self.report_once(process, WATCH, verdict)?;
+        }
+
+        let answered = self.transactions.answered;
+        if answered > 0 {
+            self.report_once(process, TRANSACTIONS, CheckResult::Holds(format!("{answered} transactions")))?;
         }
         Ok(())
+    }
+
+    fn report_untested_properties(
+        &mut self,
+        process: &mut NativeProcess,
+        config: &Config,
+        has_waited: bool,
+    ) -> SyscallResult {
+        // This uses `is_done`, so it must precede the first verdict.
+        let watch_reason = self.inconclusive_watch_reason(config, has_waited);
+
+        // Servers need not have watches. The user sees that as a failed request, and not as a verdict.
+        if !self.full_watch.has_worked
+            && let Some(server) = self.full_watch.unsupported_by
+        {
+            let reply = "the server has no watches".into();
+            report(process, &ClientLine::Request { name: WATCH_REQUEST.into(), succeeds: false, server, reply })?;
+        }
+
+        if self.revisions.highest == 0 || self.revisions.lacks_revision {
+            let reason = "replies lack `header.revision` or `mod_revision`".into();
+            self.report_once(process, REVISIONS, CheckResult::Inconclusive(reason))?;
+        }
+        if let Some(reason) = watch_reason {
+            self.report_once(process, WATCH, CheckResult::Inconclusive(reason))?;
+        }
+        if self.transactions.answered == 0 {
+            let reason = "no transaction got a `response_range`".into();
+            self.report_once(process, TRANSACTIONS, CheckResult::Inconclusive(reason))?;
+        }
+        Ok(())
+    }
+
+    /// Returns the reason why the watches have shown too little for a verdict.
+    fn inconclusive_watch_reason(&self, config: &Config, has_waited: bool) -> Option<String> {
+        let full = &self.full_watch;
+        let recent = &self.recent_watch;
+        if let Some(event) = full.unreadable_event.as_ref().or(recent.unreadable_event.as_ref()) {
+            return Some(format!("cannot read the event {event}; expected `kv` with `key` and `mod_revision`"));
+        }
+
+        if !full.has_worked {
+            if full.unsupported_by.is_some() {
+                return None;
+            }
+            return Some("no server has created a watch; one without watches must answer 404 or 501".into());
+        }
+
+        if !self.is_done() {
+            // If the watch had enough time, `finish` reports the missing changes as a violation.
+            if has_waited {
+                return None;
+            }
+            return Some("the run ended before the watch had all changes; set a longer `settle`".into());
+        }
+
+        // The watch has caught up. But it may have done so by skipping changes, or only by connecting again.
+        let requests_compactions = config.admin.iter().any(|(request, _)| request.contains("compact"));
+        if !requests_compactions && let Some(revision) = full.last_compaction {
+            return Some(format!(
+                "the watch lost changes to a compaction at revision {revision}, which the client did not request; \
+                 if the servers compact by themselves, also add a compaction to `admin`"
+            ));
+        }
+        if full.event_count + recent.event_count == 0 {
+            return Some("no watch has delivered an event; compact less often".into());
+        }
+        if !full.has_live_event && !recent.has_live_event && full.stall_count + recent.stall_count > 1 {
+            return Some("the watches delivered only changes from before their requests; try it without faults".into());
+        }
+        None
+    }
+
+    /// Prints the verdict of a property, unless it already has one.
+    fn report_once(
+        &mut self,
+        process: &mut NativeProcess,
+        property: &'static str,
+        verdict: CheckResult,
+    ) -> SyscallResult {
+        if self.reported_properties.contains(&property) {
+            return Ok(());
+        }
+        self.reported_properties.push(property);
+
+        let line = match verdict {
+            CheckResult::Holds(text) => ClientLine::Check { property, holds: true, text },
+            CheckResult::Violated(text) => ClientLine::Check { property, holds: false, text },
+            CheckResult::Inconclusive(why) => ClientLine::Undecided { property, why },
+        };
+        report(process, &line)
     }
 }
 
@@ -198,18 +279,18 @@ mod tests {
             let config = Config { admin: vec![(admin.into(), 1)], ..crate::tests::config("register") };
             let mut etcd = Etcd::new(&config, &Plan::default(), 0);
             etcd.revisions.write(&[2]);
-            let [watch, _] = &mut etcd.watches;
-            (watch.has_worked, watch.events, watch.next_revision) = (true, 1, 3);
+            let watch = &mut etcd.full_watch;
+            (watch.has_worked, watch.event_count, watch.next_revision) = (true, 1, 3);
             change(watch);
-            etcd.doubt_of_watches(&config, false).unwrap_or_default()
+            etcd.inconclusive_watch_reason(&config, false).unwrap_or_default()
         };
         assert_eq!(doubt("", |_| {}), "");
-        assert_eq!(doubt("", |watch| (watch.has_worked, watch.unsupported) = (false, Some(1))), "");
-        assert_eq!(doubt("POST /v3/kv/compaction", |watch| watch.compacted = Some(2)), "");
-        assert!(doubt("", |watch| watch.compacted = Some(2)).contains("did not request"));
+        assert_eq!(doubt("", |watch| (watch.has_worked, watch.unsupported_by) = (false, Some(1))), "");
+        assert_eq!(doubt("POST /v3/kv/compaction", |watch| watch.last_compaction = Some(2)), "");
+        assert!(doubt("", |watch| watch.last_compaction = Some(2)).contains("did not request"));
         assert!(doubt("", |watch| watch.has_worked = false).contains("no server has created"));
         assert!(doubt("", |watch| watch.next_revision = 2).contains("`settle`"));
-        assert!(doubt("", |watch| watch.events = 0).contains("no watch has delivered"));
-        assert!(doubt("", |watch| watch.stalls = 2).contains("before their requests"));
+        assert!(doubt("", |watch| watch.event_count = 0).contains("no watch has delivered"));
+        assert!(doubt("", |watch| watch.stall_count = 2).contains("before their requests"));
     }
 }

@@ -1,10 +1,30 @@
-//! Watches the keys of the client, at one member of etcd after the other.
+//! Watches the client's keys at etcd, and checks that each change arrives once, in order.
+//!
+//! etcd numbers its changes with *revisions*. A watch is an HTTP request whose response streams the changes from some
+//! revision on, as one JSON message per line. A [`Watch`] stays at a random server for a while, and then connects
+//! again. The parent module drives it in each turn of the client.
+//!
+//! A watch can pass a revision without an event, because that revision may have changed a key outside the watch. Such
+//! a *gap* is a violation only if a change of the client's keys has that revision. The client may learn that later, so
+//! the [`RevisionLog`] keeps all gaps and changes, and compares them.
+//!
+//! ```text
+//! next_revision   message             result
+//! 5               event at 5          the change of 5 is recorded
+//! 6               event at 8          6 and 7 are gaps; the change of 8 is recorded
+//! 9               progress up to 10   9 and 10 are gaps
+//! 11              event at 8          violation: out of order
+//! 11              compacted at 20     the server has discarded 11 to 19, so they are no gaps
+//! ```
+//!
+//! Each transaction of the client changes a *pair* of keys, such as `kt1a` and `kt1b`, in one revision. Its other
+//! writes change one key. The checks under `is_strict` are off only in saved runs of old releases.
 
 #[cfg(test)]
 mod model;
 
 use super::revision_log::{Change, RevisionLog, describe_change, parse_change, parse_number};
-use super::transactions;
+use super::transactions::{is_pair_key, is_whole_pair};
 use crate::operation::excerpt;
 use crate::rpc::Rpc;
 use crate::{Config, Plan, http};
@@ -13,53 +33,110 @@ use base64::prelude::BASE64_STANDARD;
 use raftbox_observe::client_line::etcd::{TRANSACTIONS, WATCH, WATCH_REQUEST};
 use raftbox_programs::native::{Nanos, NativeProcess, RandomStream, SyscallResult};
 use serde_json::{Value, json};
+use std::ops::Range;
 
-/// The time for which a watch stays at one member, and the pause after it.
-const STAY: (Nanos, Nanos) = (Nanos::from_millis(500), Nanos::from_secs(3));
-const PAUSE: Nanos = Nanos::from_millis(100);
-/// The first key of the client, and the end of its keys.
-const KEYS: [&str; 2] = ["k", "l"];
-/// The most revisions between the newest one and the start of a watch that begins anew.
-const NEAR: u64 = 12;
-/// One of this many restarted watches also sends a `progress_request` at once.
-const ASKS_EVERY: u64 = 8;
-/// The time after its request from which the events of a watch count as new changes.
-const LIVE: Nanos = Nanos::from_millis(200);
+/// The shortest and the longest time for which a watch stays at one server.
+const STREAM_DURATION: (Nanos, Nanos) = (Nanos::from_millis(500), Nanos::from_secs(3));
+const RECONNECT_DELAY: Nanos = Nanos::from_millis(100);
+/// All keys of the client begin with `k`.
+const WATCHED_KEYS: Range<&str> = "k".."l";
+/// The most revisions between the newest one and the start of a watch that resumes near it.
+const RESUME_DISTANCE_MAX: u64 = 12;
+/// One of this many requests of such a watch also sends a `progress_request` at once.
+const PROGRESS_REQUEST_EVERY: u64 = 8;
+/// An event that arrives this long after the request counts as *live*: a new change, and not a replay of an old one.
+const LIVE_AFTER: Nanos = Nanos::from_millis(200);
+/// The position of the status in `HTTP/1.1 200 OK`.
+const STATUS_BYTES: Range<usize> = 9..12;
+const END_OF_HEADERS: &[u8] = b"\r\n\r\n";
+
+/// The revision at which a watch starts when it connects.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) enum Resume {
+    #[default]
+    WhereItStopped,
+    /// At a random revision shortly before or after the newest one.
+    NearNewest,
+}
+
+/// One request of a watch, with its streaming response.
+struct Stream {
+    call: Rpc,
+    requested_at: Nanos,
+    /// The start of the next message. It is `None` until the HTTP headers have arrived.
+    partial_message: Option<Vec<u8>>,
+}
+
+impl Stream {
+    /// Whether the HTTP status says that the server has no watches.
+    fn is_unsupported(&self) -> bool {
+        self.partial_message.is_none() && matches!(self.call.received.get(STATUS_BYTES), Some(b"404" | b"405" | b"501"))
+    }
+
+    /// Removes the complete messages from the received bytes. A line that is no JSON becomes `null`.
+    ///
+    /// Returns `None` if the response is no stream of messages, or has ended.
+    fn take_messages(&mut self) -> Option<Vec<Value>> {
+        let received = &mut self.call.received;
+        if self.partial_message.is_none() {
+            let Some(headers_len) = memchr::memmem::find(received, END_OF_HEADERS) else { return Some(Vec::new()) };
+            if !received.starts_with(b"HTTP/1.1 200") {
+                return None;
+            }
+            received.drain(..headers_len + END_OF_HEADERS.len());
+        }
+
+        // A chunk of HTTP can end in the middle of a message.
+        let body = self.partial_message.get_or_insert_default();
+        body.extend(http::take_chunks(received)?);
+        let complete_len = body.iter().rposition(|byte| *byte == b'\n').map_or(0, |newline| newline + 1);
+        let complete = body.drain(..complete_len);
+
+        let lines = complete.as_slice().split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
+        Some(lines.map(|line| serde_json::from_slice(line).unwrap_or_default()).collect())
+    }
+}
 
 #[derive(Default)]
 pub(super) struct Watch {
-    begins_anew: bool,
-    /// The request, with the text of its unfinished message once its head has come.
-    call: Option<(Rpc, Option<Vec<u8>>)>,
-    /// The time of the current request, or of the next one.
-    due: Nanos,
-    /// The first revision of the request, and the first one that the watch has not passed.
-    start: u64,
+    resume: Resume,
+    stream: Option<Stream>,
+    /// The time of the next request, while there is no stream.
+    reconnect_at: Nanos,
+    /// The first revision that the current request asks for.
+    start_revision: u64,
+    /// The first revision that the watch has not passed.
     pub(super) next_revision: u64,
-    pub(super) events: usize,
+
+    // From the remaining fields, the parent decides whether the run has tested watches well enough.
+    pub(super) event_count: usize,
+    /// Whether a server has confirmed the watch, or has delivered an event.
     pub(super) has_worked: bool,
     /// A server that has answered that it has no watches.
-    pub(super) unsupported: Option<u32>,
-    /// Whether it has delivered a new change, and how many of its requests advanced, but timed out before the last known change.
-    pub(super) is_live: bool,
-    pub(super) stalls: usize,
-    /// The last compaction that has taken revisions from it.
-    pub(super) compacted: Option<u64>,
-    /// The first event that it could not read.
-    pub(super) unreadable: Option<String>,
+    pub(super) unsupported_by: Option<u32>,
+    pub(super) has_live_event: bool,
+    /// The number of streams that advanced, but timed out before the last known change.
+    pub(super) stall_count: usize,
+    /// The revision of the last compaction that made the watch skip revisions.
+    pub(super) last_compaction: Option<u64>,
+    /// The first event that the client could not parse.
+    pub(super) unreadable_event: Option<String>,
 }
 
 impl Watch {
-    pub(super) fn new(begins_anew: bool) -> Self {
-        Self { begins_anew, next_revision: 1, ..Self::default() }
+    pub(super) fn new(resume: Resume) -> Self {
+        Self { resume, next_revision: 1, ..Self::default() }
     }
 
-    /// Returns the next time at which it has something to do.
+    /// Returns the time at which the watch leaves its server, or connects again.
     pub(super) fn next_wakeup(&self) -> Nanos {
-        self.call.as_ref().map_or(self.due, |(call, _)| call.deadline)
+        match &self.stream {
+            Some(stream) => stream.call.deadline,
+            None => self.reconnect_at,
+        }
     }
 
-    /// Does all that it can do without waiting.
+    /// Connects if that is due, and checks the messages that have arrived. It never waits.
     pub(super) fn advance(
         &mut self,
         process: &mut NativeProcess,
@@ -69,152 +146,196 @@ impl Watch {
         rng: &mut RandomStream,
     ) -> SyscallResult {
         let now = process.now();
-        if self.call.is_none() && now >= self.due {
-            let request = self.request(revisions.highest, rng);
+        if self.stream.is_none() && now >= self.reconnect_at {
+            let request = self.prepare_request(revisions.highest, rng);
             let mut call = Rpc::start(process, config, plan.random_server(rng), &request)?;
-            call.deadline = now + rng.duration_within(STAY);
-            (self.call, self.due) = (Some((call, None)), now);
+            call.deadline = now + rng.duration_within(STREAM_DURATION);
+            self.stream = Some(Stream { call, requested_at: now, partial_message: None });
         }
-        let Some((mut call, mut text)) = self.call.take() else { return Ok(()) };
-        let has_ended = call.advance(process)?;
-        if text.is_none() && matches!(call.received.get(9..12), Some(b"404" | b"405" | b"501")) {
-            self.unsupported = Some(call.server);
+
+        let Some(mut stream) = self.stream.take() else { return Ok(()) };
+        let has_ended = stream.call.advance(process)?;
+        let events_before = self.event_count;
+        let can_continue = self.check_stream(&mut stream, revisions);
+
+        // A server that only replays old changes has no live events, and its streams stall.
+        if self.event_count > events_before && now > stream.requested_at + LIVE_AFTER {
+            self.has_live_event = true;
         }
-        let events = self.events;
-        let all = messages(&mut call.received, &mut text);
-        if all.iter().flatten().any(Value::is_null) {
-            self.unreadable.get_or_insert_with(|| "a line that is no JSON".into());
+        let has_advanced = self.start_revision < self.next_revision;
+        if now >= stream.call.deadline && has_advanced && self.next_revision <= revisions.last_change() {
+            self.stall_count += 1;
         }
-        let goes_on = all.is_some_and(|all| {
-            all.iter().all(|message| self.check_message(call.server, &message["result"], revisions))
-        });
-        self.is_live |= self.events > events && now > self.due + LIVE;
-        self.stalls += usize::from(
-            now >= call.deadline && self.start < self.next_revision && self.next_revision <= revisions.last_change(),
-        );
-        if goes_on && !has_ended {
-            self.call = Some((call, text));
+
+        if can_continue && !has_ended {
+            self.stream = Some(stream);
         } else {
-            call.close(process);
-            self.due = now + PAUSE;
+            stream.call.close(process);
+            self.reconnect_at = now + RECONNECT_DELAY;
         }
         Ok(())
     }
 
-    fn request(&mut self, newest: u64, rng: &mut RandomStream) -> String {
-        if self.begins_anew {
-            self.next_revision = (newest + rng.below(2 * NEAR)).saturating_sub(NEAR).max(1);
+    /// Chooses the start revision of a new stream, and returns its request.
+    fn prepare_request(&mut self, newest_revision: u64, rng: &mut RandomStream) -> String {
+        let mut progress_request = "";
+        if self.resume == Resume::NearNewest {
+            let offset = rng.below(2 * RESUME_DISTANCE_MAX);
+            self.next_revision = (newest_revision + offset).saturating_sub(RESUME_DISTANCE_MAX).max(1);
+            if rng.below(PROGRESS_REQUEST_EVERY) == 0 {
+                progress_request = r#"{"progress_request":{}}"#;
+            }
         }
-        self.start = self.next_revision;
-        let [key, end] = KEYS.map(|key| BASE64_STANDARD.encode(key));
-        let create = json!({ "key": key, "range_end": end, "start_revision": self.start, "progress_notify": true });
-        let asks = self.begins_anew && rng.below(ASKS_EVERY) == 0;
-        let question = if asks { r#"{"progress_request":{}}"# } else { "" };
-        format!("{WATCH_REQUEST} {}{question}", json!({ "create_request": create }))
+        self.start_revision = self.next_revision;
+
+        let create = json!({
+            "key": BASE64_STANDARD.encode(WATCHED_KEYS.start),
+            "range_end": BASE64_STANDARD.encode(WATCHED_KEYS.end),
+            "start_revision": self.start_revision,
+            "progress_notify": true,
+        });
+        format!("{WATCH_REQUEST} {}{progress_request}", json!({ "create_request": create }))
     }
 
-    /// Takes a message. Returns whether the watch goes on.
+    /// Checks the new messages of a stream. Returns whether the stream can continue.
+    fn check_stream(&mut self, stream: &mut Stream, revisions: &mut RevisionLog) -> bool {
+        let server = stream.call.server;
+        if stream.is_unsupported() {
+            self.unsupported_by = Some(server);
+        }
+
+        let Some(messages) = stream.take_messages() else { return false };
+        if messages.iter().any(Value::is_null) {
+            self.unreadable_event.get_or_insert_with(|| "a line that is no JSON".into());
+        }
+        messages.iter().all(|message| self.check_message(server, &message["result"], revisions))
+    }
+
+    /// Checks one `WatchResponse` of etcd. Returns whether the stream can continue.
     fn check_message(&mut self, server: u32, message: &Value, revisions: &mut RevisionLog) -> bool {
-        self.has_worked |= message["created"] == true;
-        let who = format!("the watch at S{server}");
-        if let Some(revision) =
-            parse_number(&message["compact_revision"]).filter(|revision| *revision > self.next_revision)
+        // The subject of the sentences that describe violations.
+        let source = format!("the watch at S{server}");
+        let confirms_creation = message["created"] == true;
+        self.has_worked |= confirms_creation;
+
+        if let Some(compacted) = parse_number(&message["compact_revision"])
+            && compacted > self.next_revision
         {
-            revisions.record_compaction(&who, revision);
-            (self.next_revision, self.compacted) = (revision, Some(revision));
+            revisions.record_compaction(&source, compacted);
+            self.next_revision = compacted;
+            self.last_compaction = Some(compacted);
         }
         if message["canceled"] == true || !message.is_object() {
             return false;
         }
-        let mut events = Vec::new();
-        for event in message["events"].as_array().into_iter().flatten() {
-            match parse_change(&event["kv"]) {
-                read if !revisions.is_strict() => events.extend(read),
-                Some((revision, change)) => {
-                    let how = wrong_type(&event["type"], &change);
-                    revisions.violations.extend(
-                        how.map(|kind| (WATCH, format!("{who} delivers {} as a {kind}", describe_change(&change)))),
-                    );
-                    events.push((revision, change));
-                    self.has_worked = true;
-                }
-                None => {
-                    self.unreadable.get_or_insert_with(|| excerpt(&event.to_string()));
-                    return false;
-                }
-            }
+
+        let Some(events) = self.parse_events(&source, message, revisions) else { return false };
+        for same_revision in events.chunk_by(|(revision, _), (next, _)| revision == next) {
+            self.check_revision(&source, same_revision, revisions);
         }
-        // A message without events says that the watch has sent all up to its revision.
-        let progress =
-            parse_number(&message["header"]["revision"]).filter(|_| events.is_empty() && message["created"] != true);
-        for group in events.chunk_by(|one, other| one.0 == other.0) {
-            let (revision, ref first) = group[0];
-            let mistake = match revision {
-                _ if revision < self.start => Some(format!("before its start at {}", self.start)),
-                _ if revision < self.next_revision => Some(format!("after revision {}", self.next_revision - 1)),
-                _ => None,
-            };
-            revisions
-                .violations
-                .extend(mistake.map(|how| (WATCH, format!("{who} delivers revision {revision} {how}"))));
-            revisions.record_gap(&who, self.next_revision..revision, "passes");
-            if revisions.is_strict() {
-                check_further_events(&who, group, revisions);
-            }
-            if transactions::is_pair_key(&first.key) && !transactions::is_whole_pair(group) {
-                let what = format!("{who} delivers only a part of a transaction, {}", describe_change(first));
-                revisions.violations.push((TRANSACTIONS, what));
-            } else {
-                revisions.record_change(&who, true, revision, first);
-            }
-            (self.next_revision, self.events) =
-                (self.next_revision.max(revision.saturating_add(1)), self.events + group.len());
-        }
-        if let Some(end) = progress.map(|revision| revision.saturating_add(1)) {
-            revisions.record_gap(&who, self.next_revision..end, "reports progress past");
+
+        // A progress notification promises that the server has sent all changes up to its revision.
+        let is_progress = events.is_empty() && !confirms_creation;
+        if is_progress && let Some(revision) = parse_number(&message["header"]["revision"]) {
+            let end = revision.saturating_add(1);
+            revisions.record_gap(&source, self.next_revision..end, "reports progress past");
             self.next_revision = self.next_revision.max(end);
         }
         true
     }
-}
 
-/// Returns the type of an event if it does not fit its change. Another program can put an empty value, but not into a pair.
-fn wrong_type(kind: &Value, change: &Change) -> Option<String> {
-    if kind.is_null() || *kind == "PUT" || *kind == 0 {
-        return (change.bytes == 0 && transactions::is_pair_key(&change.key)).then(|| "PUT".into());
+    /// Returns the revision and the change of each event, and checks its type. Returns `None` if one is unreadable.
+    fn parse_events(
+        &mut self,
+        source: &str,
+        message: &Value,
+        revisions: &mut RevisionLog,
+    ) -> Option<Vec<(u64, Change)>> {
+        let raw_events = message["events"].as_array().into_iter().flatten();
+        if !revisions.is_strict() {
+            return Some(raw_events.filter_map(|event| parse_change(&event["kv"])).collect());
+        }
+
+        let mut events = Vec::new();
+        for event in raw_events {
+            let Some((revision, change)) = parse_change(&event["kv"]) else {
+                self.unreadable_event.get_or_insert_with(|| excerpt(&event.to_string()));
+                return None;
+            };
+            if let Some(event_type) = wrong_event_type(&event["type"], &change) {
+                let text = format!("{source} delivers {} as a {event_type}", describe_change(&change));
+                revisions.violations.push((WATCH, text));
+            }
+            events.push((revision, change));
+            self.has_worked = true;
+        }
+        Some(events)
     }
-    let is_deletion = (*kind == "DELETE" || *kind == 1) && change.bytes == 0;
-    (!is_deletion).then(|| excerpt(kind.to_string().trim_matches('"')))
+
+    /// Checks the events of one revision, and moves the watch past it.
+    fn check_revision(&mut self, source: &str, events: &[(u64, Change)], revisions: &mut RevisionLog) {
+        let (revision, ref first) = events[0];
+
+        if revision < self.start_revision {
+            let text = format!("{source} delivers revision {revision} before its start at {}", self.start_revision);
+            revisions.violations.push((WATCH, text));
+        } else if revision < self.next_revision {
+            let text = format!("{source} delivers revision {revision} after revision {}", self.next_revision - 1);
+            revisions.violations.push((WATCH, text));
+        }
+        revisions.record_gap(source, self.next_revision..revision, "passes");
+
+        if revisions.is_strict() {
+            check_extra_events(source, events, revisions);
+        }
+
+        // Both changes of a transaction must arrive in one message. The log keeps only the first change of a revision.
+        if is_pair_key(&first.key) && !is_whole_pair(events) {
+            let text = format!("{source} delivers only a part of a transaction, {}", describe_change(first));
+            revisions.violations.push((TRANSACTIONS, text));
+        } else {
+            let is_from_watch = true;
+            revisions.record_change(source, is_from_watch, revision, first);
+        }
+
+        self.next_revision = self.next_revision.max(revision.saturating_add(1));
+        self.event_count += events.len();
+    }
 }
 
-/// Checks the events of a revision after its first one.
-fn check_further_events(who: &str, group: &[(u64, Change)], revisions: &mut RevisionLog) {
-    let (_, first) = &group[0];
-    let pair = first.key.strip_suffix('a').filter(|_| transactions::is_pair_key(&first.key));
-    let partner = pair.map(|pair| Change { key: format!("{pair}b"), ..first.clone() });
-    for (place, (revision, change)) in group.iter().enumerate().skip(1) {
-        if group[..place].iter().any(|(_, earlier)| earlier == change) {
-            revisions
-                .violations
-                .push((WATCH, format!("{who} delivers {} twice in revision {revision}", describe_change(change))));
-        } else if partner.as_ref() != Some(change) {
-            revisions.record_extra_change(who, *revision, change);
+/// Returns the type of an event if it does not fit its change.
+fn wrong_event_type(event_type: &Value, change: &Change) -> Option<String> {
+    // The JSON form of Protocol Buffers has the name or the number of a variant, and omits the default one.
+    let is_put = event_type.is_null() || *event_type == "PUT" || *event_type == 0;
+    let is_delete = *event_type == "DELETE" || *event_type == 1;
+    let is_empty = change.bytes == 0;
+
+    if is_put {
+        // Another program can put an empty value, but not into a pair.
+        if is_empty && is_pair_key(&change.key) { Some("PUT".into()) } else { None }
+    } else if is_delete && is_empty {
+        None
+    } else {
+        Some(excerpt(event_type.to_string().trim_matches('"')))
+    }
+}
+
+/// Checks the events of a revision after its first one. The client itself causes only one: the second key of a pair.
+fn check_extra_events(source: &str, events: &[(u64, Change)], revisions: &mut RevisionLog) {
+    let (_, first) = &events[0];
+    let expected_second = match first.key.strip_suffix('a') {
+        Some(pair) if is_pair_key(&first.key) => Some(Change { key: format!("{pair}b"), ..first.clone() }),
+        _ => None,
+    };
+
+    for (index, (revision, change)) in events.iter().enumerate().skip(1) {
+        if events[..index].iter().any(|(_, earlier)| earlier == change) {
+            let text = format!("{source} delivers {} twice in revision {revision}", describe_change(change));
+            revisions.violations.push((WATCH, text));
+        } else if expected_second.as_ref() != Some(change) {
+            revisions.record_extra_change(source, *revision, change);
         }
     }
-}
-
-/// Takes the complete messages out of a reply. Returns `None` if it is no stream of messages.
-fn messages(received: &mut Vec<u8>, text: &mut Option<Vec<u8>>) -> Option<Vec<Value>> {
-    if let (None, Some(end)) = (&text, memchr::memmem::find(received, b"\r\n\r\n")) {
-        received.drain(..end + 4).as_slice().strip_prefix(b"HTTP/1.1 200")?;
-        *text = Some(Vec::new());
-    }
-    let Some(text) = text else { return Some(Vec::new()) };
-    text.extend(http::take_chunks(received)?);
-    let end = text.iter().rposition(|byte| *byte == b'\n').map_or(0, |end| end + 1);
-    let whole = text.drain(..end);
-    let lines = whole.as_slice().split(|byte| *byte == b'\n').filter(|line| !line.is_empty());
-    Some(lines.map(|line| serde_json::from_slice(line).unwrap_or_default()).collect())
 }
 
 #[cfg(test)]
@@ -243,7 +364,7 @@ mod tests {
         ] {
             for (before, after) in [(&[2, 3][..], &[][..]), (&[], &[2, 3])] {
                 let (mut revisions, mut watch) =
-                    (RevisionLog::default(), Watch { start, next_revision: start, ..Watch::default() });
+                    (RevisionLog::default(), Watch { start_revision: start, next_revision: start, ..Watch::default() });
                 revisions.write(before);
                 messages.iter().for_each(|message| _ = watch.check_message(1, message, &mut revisions));
                 revisions.write(after);
@@ -257,7 +378,7 @@ mod tests {
         let events = ["kt1a", "kt1b"].map(|key| json!({ "type": "DELETE", "kv": pair(key, "", 1) }));
         for (count, violated) in [(2, &[][..]), (1, &[TRANSACTIONS])] {
             let mut revisions = RevisionLog::default();
-            Watch::new(false).check_message(1, &json!({ "events": events[..count] }), &mut revisions);
+            Watch::new(Resume::WhereItStopped).check_message(1, &json!({ "events": events[..count] }), &mut revisions);
             assert_eq!(revisions.violated(), violated);
         }
     }

@@ -39,7 +39,7 @@ fn is_allowed(log: &[Value], mut next: u64, messages: &[Value]) -> bool {
 /// The checker. It gets the replies up to the revision `early` before the stream, and the others after it.
 fn is_accepted(log: &[Vec<Value>], start: u64, messages: &[Value], early: u64) -> bool {
     let (mut revisions, mut watch) =
-        (RevisionLog::default(), Watch { start, next_revision: start, ..Watch::default() });
+        (RevisionLog::default(), Watch { start_revision: start, next_revision: start, ..Watch::default() });
     for (revision, written) in log.iter().map(|events| parse_change(&events[0]["kv"]).unwrap()) {
         let floor = if revision > NEWEST { revisions.highest } else { 0 };
         revisions.record_reply(
