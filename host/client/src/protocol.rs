@@ -1,21 +1,36 @@
-//! The requests of the built-in client in each protocol, and the meaning of replies.
+//! Turns the client's requests into bytes, and the servers' bytes into replies. It does no I/O.
+//!
+//! There are two kinds of requests:
+//!
+//! - An [`Operation`] of the workload. A worker calls [`Protocol::encode_operation`] and [`Protocol::parse_reply`].
+//!   The resulting [`Reply`] says whether the operation had an effect: certainly, certainly not, or perhaps.
+//! - Any other request, given as text, such as `POST /snapshot`. [`Protocol::encode`] and [`Protocol::decode`] handle
+//!   these, and only distinguish success from failure.
+//!
+//! For HTTP and Redis, the user's cluster file has a *template* for each operation, such as `PUT /{key} {value}`. Its
+//! [`Dialect`] can override the usual meaning of a reply. An [`Envelope`] has the rest of a request: the host, the
+//! headers and the ids. Each of the `quirks` keeps the behaviour of an old release for its saved runs.
+//!
+//! | file | contents |
+//! |---|---|
+//! | `etcd_json` | the fixed requests and replies of etcd |
+//! | `redis` | the wire format of Redis |
+
+mod etcd_json;
+mod redis;
 
 use crate::dialect::{Dialect, Envelope};
 use crate::operation::{Action, Operation, Reply, excerpt};
 use crate::{http, reply_heuristics};
-use base64::Engine as _;
-use base64::prelude::BASE64_STANDARD;
 use raftbox_scenario::placeholder;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
-
-/// The errors by which Redis servers reject a command. [`Dialect::reconsider`] has the exceptions.
-const REJECTIONS: [&str; 7] = ["MOVED", "ASK", "READONLY", "LOADING", "CLUSTERDOWN", "NOAUTH", "ERR unknown command"];
 
 /// The most bytes that follow the number in a value. Such a value covers several sectors and packets.
 const PADDING: u64 = 2_000;
 
-/// A protocol. Its texts are the requests to read, to write and to compare-and-set, with `{key}`, `{value}` and `{old}`.
+/// A protocol. Its texts are the templates to read, to write and to compare-and-set, in this order.
+///
+/// They can contain `{key}`, `{value}` and `{old}`.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Protocol {
     /// Version 3 of etcd's API, as JSON over HTTP.
@@ -31,102 +46,127 @@ impl Protocol {
     pub const REDIS: [&str; 2] = ["GET {key}", "SET {key} {value}"];
 
     pub(crate) fn has_cas(&self) -> bool {
-        matches!(self, Self::Etcd | Self::Redis(_, _, Some(_)) | Self::Http(_, _, Some(_)))
+        match self {
+            Self::Etcd => true,
+            Self::Redis(_, _, cas) | Self::Http(_, _, cas) => cas.is_some(),
+        }
     }
 
-    /// Returns the most bytes that follow the number in a value, unless the user says otherwise. A value in a path, or a bare number in
-    /// JSON, has none.
+    /// Returns the most bytes that follow the number in a value, as in `17xxxx`, unless the user says otherwise.
+    ///
+    /// A value in a path, or a bare number in JSON, has none.
     #[must_use]
     pub fn padding(&self) -> u64 {
         let Self::Http(_, write, cas) = self else { return PADDING };
-        let takes_text = |request: &String| {
-            let (path, body) = first_word(first_word(request).1);
-            let is_bare = |field: &&str| {
-                body.starts_with(['{', '['])
-                    && body != *field
-                    && body.contains(*field)
-                    && !body.contains(&format!("\"{field}\""))
-            };
-            !path.contains("{value}") && !["{value}", "{old}"].iter().any(is_bare)
-        };
-        if std::iter::once(write).chain(cas).all(takes_text) { PADDING } else { 0 }
+        if allows_padding(write) && cas.as_deref().is_none_or(allows_padding) { PADDING } else { 0 }
     }
 
-    /// Returns the request for an operation. `text` returns the text of a value.
-    pub(crate) fn request(
+    /// Returns the request for an operation. `value_text` turns the number of a value into the text to store.
+    pub(crate) fn encode_operation(
         &self,
         operation: Operation,
-        text: &dyn Fn(u64) -> String,
+        value_text: &dyn Fn(u64) -> String,
         envelope: Envelope<'_>,
     ) -> Vec<u8> {
         let (Self::Redis(read, write, cas) | Self::Http(read, write, cas)) = self else {
-            let (path, body) = etcd_request(operation, text);
+            let (path, body) = etcd_json::path_and_body(operation, value_text);
             return http::request("POST", path, &body.to_string(), envelope);
         };
-        let (request, old, new) = match operation.action {
-            Action::Read => (read.as_str(), 0, 0),
-            Action::Delete => (envelope.dialect.delete.as_deref().unwrap_or("DEL {key}"), 0, 0),
-            Action::Write(new) | Action::Acquire(new) => (write.as_str(), 0, new),
-            Action::Cas(old, new) => (cas.as_deref().unwrap_or_default(), old, new),
+
+        let template = match operation.action {
+            Action::Read => read.as_str(),
+            Action::Write(_) | Action::Acquire(_) => write.as_str(),
+            Action::Cas(..) => cas.as_deref().unwrap_or_default(),
+            // The default is for Redis. With HTTP, the client deletes only if the user gives a template.
+            Action::Delete => envelope.dialect.delete.as_deref().unwrap_or("DEL {key}"),
         };
-        let values = [("{key}", operation.key()), ("{old}", text(old)), ("{value}", text(new))];
-        let request =
-            values.iter().fold(request.to_owned(), |request, (name, value)| match envelope.has_placeholders() {
-                true => placeholder::replace(&request, name, value),
-                false => request.replace(name, value),
-            });
+
+        // A placeholder for which the operation has no value becomes 0.
+        let (old, new) = match operation.action {
+            Action::Read | Action::Delete => (0, 0),
+            Action::Write(new) | Action::Acquire(new) => (0, new),
+            Action::Cas(old, new) => (old, new),
+        };
+        let mut request = template.to_owned();
+        for (name, value) in [("{key}", operation.key()), ("{old}", value_text(old)), ("{value}", value_text(new))] {
+            request = if envelope.dialect.quirks.basic_placeholders {
+                request.replace(name, &value)
+            } else {
+                placeholder::replace(&request, name, &value)
+            };
+        }
         self.encode(&request, envelope)
     }
 
-    /// Returns a request as the cluster file has it, without placeholders.
+    /// Encodes a request in the syntax of the cluster file. Only the placeholders for the envelope's ids may be left.
     pub(crate) fn encode(&self, request: &str, envelope: Envelope<'_>) -> Vec<u8> {
-        let request = &envelope.fill(request);
+        let request = envelope.fill(request);
         if let Self::Redis(..) = self {
-            let words: Vec<String> =
-                words(request, envelope.dialect).map(|word| format!("${}\r\n{word}\r\n", word.len())).collect();
-            return format!("*{}\r\n{}", words.len(), words.concat()).into_bytes();
+            return redis::encode_command(&request, envelope.dialect);
         }
-        let (method, rest) = first_word(request);
-        let (path, body) = first_word(rest);
+
+        let (method, rest) = split_first_word(&request);
+        let (path, body) = split_first_word(rest);
         http::request(method, path, body, envelope)
     }
 
-    /// Returns whether the reply to such a request reports success, and its whole text. Returns `None` if it is incomplete.
+    /// Returns whether a reply reports success, and its whole text. Returns `None` if it is incomplete.
+    ///
+    /// `is_closed` says that no more bytes follow, which ends an HTTP body without a length.
     pub(crate) fn decode(&self, bytes: &[u8], is_closed: bool) -> Option<(bool, String)> {
         if let Self::Redis(..) = self {
-            return redis_reply(Action::Read, bytes).map(|(reply, text)| (matches!(reply, Reply::Value(_)), text));
+            // For a read, each reply except an error is a value.
+            let (reply, text) = redis::parse_reply(Action::Read, bytes)?;
+            let succeeds = matches!(reply, Reply::Value(_));
+            return Some((succeeds, text));
         }
-        Some(match http::response(bytes, is_closed).transpose()? {
-            Ok((200..300, body)) => (true, body),
-            Ok((status, body)) => (false, format!("status {status} {body}")),
-            Err(_) => (false, "this is no HTTP".into()),
-        })
+
+        match http::response(bytes, is_closed) {
+            Ok(None) => None,
+            Ok(Some((200..300, body))) => Some((true, body)),
+            Ok(Some((status, body))) => Some((false, format!("status {status} {body}"))),
+            Err(http::Invalid) => Some((false, "this is no HTTP".into())),
+        }
     }
 
-    /// Decodes a complete reply to the operator. The text of a success must not report a failure either, unless it is the list of members.
-    pub(crate) fn decode_for_operator(&self, bytes: &[u8], dialect: &Dialect, is_list: bool) -> Option<(bool, String)> {
-        let (succeeds, text) = self.decode(bytes, true)?;
-        let status = http::response(bytes, true).ok().flatten().map(|(status, _)| status);
-        Some(match status {
-            _ if is_list => (succeeds && dialect.configured_meaning(Action::Write(0), status, &text).is_none(), text),
-            Some(202) => (false, format!("status 202 {text}")),
-            _ if !succeeds => (false, text),
-            _ => match dialect.reconsider(Action::Write(0), status, &text, Reply::Done) {
-                Reply::Unclear if !dialect.quirks.unexplained_refusals => (
-                    false,
-                    format!(
-                        "{} (raftbox reads {} as an error)",
-                        text.trim_end(),
-                        reply_heuristics::failure_phrase(&text)
-                    ),
-                ),
-                reply => (reply == Reply::Done, text),
-            },
-        })
+    /// Like [`Self::decode`], for a complete reply to the *operator*, who changes the members of the cluster.
+    ///
+    /// A good status does not confirm a change: the text must not report a failure either.
+    pub(crate) fn decode_for_operator(
+        &self,
+        bytes: &[u8],
+        dialect: &Dialect,
+        is_member_list: bool,
+    ) -> Option<(bool, String)> {
+        let is_closed = true;
+        let (succeeds, text) = self.decode(bytes, is_closed)?;
+        let status = http::response(bytes, is_closed).ok().flatten().map(|(status, _)| status);
+        // The reply is judged like that to a write, whose value does not matter.
+        let action = Action::Write(0);
+
+        // A list of members is data, and can contain any word. So only the user's rules can make it a failure.
+        if is_member_list {
+            return Some((succeeds && dialect.configured_meaning(action, status, &text).is_none(), text));
+        }
+
+        // "202 Accepted" says that the server is not done yet.
+        if status == Some(202) {
+            return Some((false, format!("status 202 {text}")));
+        }
+        if !succeeds {
+            return Some((false, text));
+        }
+
+        let reply = dialect.reconsider(action, status, &text, Reply::Done);
+        if reply == Reply::Unclear && !dialect.quirks.unexplained_refusals {
+            let phrase = reply_heuristics::failure_phrase(&text);
+            return Some((false, format!("{} (raftbox reads {phrase} as an error)", text.trim_end())));
+        }
+        Some((reply == Reply::Done, text))
     }
 
-    /// Returns the reply in the bytes so far with its text for people, or `None` if it is incomplete.
-    pub(crate) fn reply(
+    /// Returns the meaning of the reply to an operation and an excerpt of it, or `None` if it is incomplete.
+    pub(crate) fn parse_reply(
         &self,
         operation: Operation,
         bytes: &[u8],
@@ -135,127 +175,69 @@ impl Protocol {
     ) -> Option<(Reply, String)> {
         let action = operation.action;
         if let Self::Redis(..) = self {
-            let (reply, text) = redis_reply(action, bytes)?;
-            // Redis answers DEL with a number. A server can answer each command that it does not know with OK.
-            if action == Action::Delete && dialect.delete.is_none() && reply == Reply::Done && !bytes.starts_with(b":")
-            {
-                return Some((Reply::Unknown, excerpt(&text)));
-            }
-            return Some((dialect.reconsider(action, None, &text, reply), excerpt(&text)));
+            return redis::parse_reply_in_dialect(action, bytes, dialect);
         }
+
         let Ok(response) = http::response(bytes, is_closed) else {
             return Some((Reply::Unknown, format!("this is no HTTP: {}", excerpt(&String::from_utf8_lossy(bytes)))));
         };
         let (status, body) = response?;
-        let reply = match (self, status, action) {
-            (Self::Etcd, 200, _) => etcd_reply(action, &body).unwrap_or(Reply::Unknown),
-            (Self::Etcd, ..) => Reply::Unknown,
-            // These say that the server is not done yet, or has stopped waiting.
-            (_, 202 | 408 | 499, _) => Reply::Unknown,
-            (_, 200..300, Action::Read) => Reply::Value(dialect.value(&operation.key(), &body)),
-            (_, 404, Action::Read) => Reply::Value(None),
-            (_, 410, Action::Read) if !dialect.quirks.gone_is_rejection => Reply::Value(None),
-            (_, 200..300, _) if action.is_conditional() && body.trim() == "false" => Reply::Mismatch,
-            (_, 200..300, _) => Reply::Done,
-            (_, 409 | 412, _) if action.is_conditional() => Reply::Mismatch,
-            (_, 307 | 308 | 400..500, _) => Reply::Rejected,
-            _ => Reply::Unknown,
+
+        let reply = if let Self::Etcd = self {
+            etcd_json::parse_reply(action, status, &body)
+        } else {
+            let usual = usual_http_meaning(operation, status, &body, dialect);
+            dialect.reconsider(action, Some(status), &body, usual)
         };
-        let reply = if let Self::Etcd = self { reply } else { dialect.reconsider(action, Some(status), &body, reply) };
         Some((reply, format!("status {status} {}", excerpt(&body)).trim().to_owned()))
     }
 }
 
-/// Splits a command of Redis into its words. A text in quotation marks is one word.
-fn words<'a>(mut command: &'a str, dialect: &Dialect) -> impl Iterator<Item = &'a str> {
-    std::iter::from_fn(move || {
-        command = command.trim();
-        let quote = command.chars().next()?;
-        let quoted = command.strip_prefix(['"', '\'']).and_then(|rest| rest.split_once(quote));
-        let word;
-        (word, command) = quoted.filter(|_| !dialect.quirks.no_quoted_words).unwrap_or_else(|| first_word(command));
-        Some(word)
-    })
-}
+/// Returns the meaning of a response by the conventions of HTTP.
+fn usual_http_meaning(operation: Operation, status: u16, body: &str, dialect: &Dialect) -> Reply {
+    let is_read = operation.action == Action::Read;
+    let is_conditional = operation.action.is_conditional();
 
-fn first_word(text: &str) -> (&str, &str) {
-    let text = text.trim();
-    text.split_once(char::is_whitespace).map_or((text, ""), |(word, rest)| (word, rest.trim()))
-}
+    match status {
+        // Accepted, Request Timeout, Client Closed Request: the server is not done yet, or has stopped waiting.
+        202 | 408 | 499 => Reply::Unknown,
 
-fn etcd_request(operation: Operation, text: &dyn Fn(u64) -> String) -> (&'static str, Value) {
-    let key = BASE64_STANDARD.encode(operation.key());
-    let encoded = |value: u64| BASE64_STANDARD.encode(text(value));
-    let put = |new| json!({ "key": key, "value": encoded(new) });
-    match operation.action {
-        Action::Delete => ("/v3/kv/deleterange", json!({ "key": key })),
-        Action::Read => ("/v3/kv/range", json!({ "key": key })),
-        Action::Write(new) | Action::Acquire(new) => ("/v3/kv/put", put(new)),
-        Action::Cas(old, new) => {
-            let compare = json!({ "key": key, "target": "VALUE", "value": encoded(old) });
-            ("/v3/kv/txn", json!({ "compare": [compare], "success": [{ "request_put": put(new) }] }))
-        }
+        200..300 if is_read => Reply::Value(dialect.value(&operation.key(), body)),
+        200..300 if is_conditional && body.trim() == "false" => Reply::Mismatch,
+        200..300 => Reply::Done,
+
+        // Not Found, Gone.
+        404 if is_read => Reply::Value(None),
+        410 if is_read && !dialect.quirks.gone_is_rejection => Reply::Value(None),
+        // Conflict, Precondition Failed.
+        409 | 412 if is_conditional => Reply::Mismatch,
+        // These two redirects ask the client to repeat the request elsewhere, so it had no effect.
+        307 | 308 | 400..500 => Reply::Rejected,
+        _ => Reply::Unknown,
     }
 }
 
-fn etcd_reply(action: Action, body: &str) -> Option<Reply> {
-    let body: Value = serde_json::from_str(body).ok().filter(|body: &Value| body["header"].is_object())?;
-    Some(match (action, body["kvs"][0]["value"].as_str()) {
-        (Action::Read, Some(value)) => {
-            let bytes = BASE64_STANDARD.decode(value).unwrap_or_else(|_| format!("no base64: {value}").into_bytes());
-            Reply::Value(Some(String::from_utf8_lossy(&bytes).into()))
-        }
-        (Action::Read, None) => Reply::Value(None),
-        (Action::Cas(..), _) if body["succeeded"] != true => Reply::Mismatch,
-        _ => Reply::Done,
-    })
+/// Whether the values in an HTTP template can be long texts.
+fn allows_padding(template: &str) -> bool {
+    let (_method, rest) = split_first_word(template);
+    let (path, body) = split_first_word(rest);
+    !path.contains("{value}") && !is_json_number(body, "{value}") && !is_json_number(body, "{old}")
 }
 
-/// Reads a value of Redis, and leaves the bytes after it. The elements of an array get spaces between them. An error is its line.
-fn redis_value(bytes: &mut &[u8], is_inner: bool) -> Option<Result<Option<String>, String>> {
-    let end = memchr::memmem::find(bytes, b"\r\n")?;
-    let line = String::from_utf8_lossy(&bytes[..end]).into_owned();
-    *bytes = &bytes[end + 2..];
-    Some(Ok(match line.split_at_checked(1).unwrap_or_default() {
-        ("$" | "*", "-1") | ("_", "") => None,
-        ("+" | ":", text) => Some(text.to_owned()),
-        ("$", length) if let Ok(length) = length.parse() => {
-            let (text, rest) = bytes.split_at_checked(length)?;
-            *bytes = rest.get(2..)?;
-            Some(String::from_utf8_lossy(text).into_owned())
-        }
-        ("*" | "~", count) if let (Ok(count), false) = (count.parse::<u32>(), is_inner) => {
-            let mut all = Vec::new();
-            for _ in 0..count {
-                match redis_value(bytes, true)? {
-                    Ok(element) => all.extend(element),
-                    error => return Some(error),
-                }
-            }
-            Some(all.join(" "))
-        }
-        _ => return Some(Err(line)),
-    }))
+/// Whether a body is JSON that has a placeholder without quotation marks, as in `{"v": {value}}`.
+fn is_json_number(body: &str, placeholder: &str) -> bool {
+    // A placeholder alone also begins with a brace.
+    let is_json = body.starts_with(['{', '[']) && body != placeholder;
+    is_json && body.contains(placeholder) && !body.contains(&format!("\"{placeholder}\""))
 }
 
-fn redis_reply(action: Action, mut bytes: &[u8]) -> Option<(Reply, String)> {
-    let value = match redis_value(&mut bytes, false)? {
-        Ok(value) => value,
-        Err(line) => {
-            let rejection =
-                line.strip_prefix('-').filter(|error| REJECTIONS.iter().any(|known| error.starts_with(known)));
-            return Some(
-                rejection.map_or_else(|| (Reply::Unknown, line.clone()), |error| (Reply::Rejected, error.into())),
-            );
-        }
-    };
-    let text = value.clone().unwrap_or_else(|| "nil".into());
-    let reply = match (action, value.as_deref()) {
-        (Action::Read, _) => Reply::Value(value),
-        (_, None | Some("0")) if action.is_conditional() => Reply::Mismatch,
-        _ => Reply::Done,
-    };
-    Some((reply, text))
+/// Returns the first word of a text and the rest, both trimmed.
+fn split_first_word(text: &str) -> (&str, &str) {
+    let text = text.trim();
+    match text.split_once(char::is_whitespace) {
+        Some((word, rest)) => (word, rest.trim()),
+        None => (text, ""),
+    }
 }
 
 #[cfg(test)]
@@ -271,7 +253,7 @@ mod tests {
     }
 
     fn request(protocol: &Protocol, dialect: &Dialect) -> String {
-        String::from_utf8(protocol.request(
+        String::from_utf8(protocol.encode_operation(
             Operation { key: 0, action: CAS },
             &|value| value.to_string(),
             Envelope { host: "s1", ids: Some([3, 4]), dialect },
@@ -281,7 +263,7 @@ mod tests {
 
     fn answered(protocol: &Protocol, dialect: &Dialect, action: Action, status: u16, body: &str) -> Reply {
         let bytes = format!("HTTP/1.0 {status} X\r\n\r\n{body}");
-        protocol.reply(Operation { key: 0, action }, bytes.as_bytes(), true, dialect).unwrap().0
+        protocol.parse_reply(Operation { key: 0, action }, bytes.as_bytes(), true, dialect).unwrap().0
     }
 
     #[test]
@@ -360,7 +342,7 @@ mod tests {
                 .map(|version| Dialect { quirks: Quirks::new(version), ..Dialect::default() });
             let operation = Operation { key: 0, action: CAS };
             assert_eq!(
-                dialects.map(|one| protocol.reply(operation, bytes.as_bytes(), true, &one).unwrap().0),
+                dialects.map(|one| protocol.parse_reply(operation, bytes.as_bytes(), true, &one).unwrap().0),
                 expected
             );
         }
@@ -410,8 +392,8 @@ mod tests {
             (CAS, "-ERR timeout\r\n", Reply::Unknown),
             (CAS, "ü\r\n", Reply::Unknown),
         ] {
-            (0..text.len()).for_each(|end| assert_eq!(redis_reply(action, &text.as_bytes()[..end]), None));
-            assert_eq!(redis_reply(action, text.as_bytes()).unwrap().0, reply);
+            (0..text.len()).for_each(|end| assert_eq!(redis::parse_reply(action, &text.as_bytes()[..end]), None));
+            assert_eq!(redis::parse_reply(action, text.as_bytes()).unwrap().0, reply);
         }
     }
 }

@@ -236,7 +236,7 @@ impl Client<'_> {
                         (&self.config, &|value| self.workload.value_text(value));
                     self.last_request_id += 1;
                     let (host, ids) = (&format!("s{number}:{port}"), Some([worker.process + 1, self.last_request_id]));
-                    let unsent = protocol.request(operation, text, Envelope { host, ids, dialect });
+                    let unsent = protocol.encode_operation(operation, text, Envelope { host, ids, dialect });
                     let floor = self.etcd.as_ref().map_or(0, Etcd::revision);
                     worker.stage =
                         Stage::Asking(socket, Request { operation, final_step, floor, unsent, received: Vec::new() });
@@ -248,7 +248,7 @@ impl Client<'_> {
                 Stage::Asking(socket, request) => {
                     let bytes = self.process.receive(*socket, REPLY_BYTES_MAX)?;
                     request.received.extend(&bytes);
-                    match self.config.protocol.reply(
+                    match self.config.protocol.parse_reply(
                         request.operation,
                         &request.received,
                         bytes.is_empty(),
