@@ -61,7 +61,7 @@ fn App() -> impl IntoView {
     let is_there = Memo::new(move |_| page.run.get() > 0);
     move || {
         if is_there.get() {
-            Some(view! { <Shown /> }.into_any())
+            Some(view! { <Sandbox /> }.into_any())
         } else {
             is_lost.get().then(|| view! { <Lost /> }.into_any())
         }
@@ -70,15 +70,15 @@ fn App() -> impl IntoView {
 
 /// A run, and all that can be done with it.
 #[component]
-fn Shown() -> impl IntoView {
+fn Sandbox() -> impl IntoView {
     let page = state::page();
     let drawer = RwSignal::new(false);
     library::provide(page);
     Effect::new(|_| browser::ready());
     // The panels open by themselves only for the user's own code.
-    let is_plain = move || page.run.get() > 0 && !page.has_programs.get() && session::brought().is_none();
+    let is_plain = move || page.run.get() > 0 && !page.has_programs.get() && session::user_guest().is_none();
     view! {
-        <div class="app" class:plain=is_plain class:making=page.waits class:recorded=move || !page.can_act.get()>
+        <div class="app" class:plain=is_plain class:making=page.is_loading class:recorded=move || !page.can_act.get()>
             <menu::Head drawer=drawer />
             <main>
                 <section class="stage" aria-label="The cluster">
@@ -93,7 +93,7 @@ fn Shown() -> impl IntoView {
                     <a class="embed-only" href="sandbox.html" target="_blank" rel="noopener" on:click=move |event| { event.prevent_default(); address::leave(page); }>"Open in the sandbox"</a>
                 </section>
                 <panels::Side open=drawer />
-                {move || page.more.get().then(|| view! { <actions::More /> })}
+                {move || page.shows_all_actions.get().then(|| view! { <actions::More /> })}
             </main>
             <time::transport::Transport />
             <panels::events::Aloud />
@@ -114,7 +114,7 @@ fn run_film(page: Page) {
         if page.playing.get() {
             browser::frames(move |passed| {
                 if page.playing.get_untracked() {
-                    page.pass(u64::from(passed));
+                    page.advance_playback(u64::from(passed));
                 }
                 page.playing.get_untracked()
             });
@@ -130,7 +130,7 @@ fn run_film(page: Page) {
     });
     Effect::new(move |_| {
         page.run.track();
-        if page.over.get() {
+        if page.is_complete.get() {
             browser::over();
         }
     });
@@ -144,7 +144,7 @@ thread_local! {
 /// Whether a property is violated, or a fact is so, in the run that is shown, if that is one of the scenario, to which somebody
 /// did something.
 pub(crate) fn reached(scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
-    session::with(|session| session.reached(scenario, violates, fact)).unwrap_or(false)
+    session::with(|session| session.meets_challenge(scenario, violates, fact)).unwrap_or(false)
 }
 
 /// How often somebody has done something to the run that is shown.
@@ -154,7 +154,7 @@ pub(crate) fn moves() -> usize {
 
 /// When a property is violated in the run that is shown, if that is one of the scenario.
 pub(crate) fn violated(scenario: &str, property: &str) -> Option<Micros> {
-    session::with(|session| if session.is_of(scenario) { session.violated(property) } else { None }).flatten()
+    session::with(|session| if session.is_scenario(scenario) { session.violated_at(property) } else { None }).flatten()
 }
 
 /// Shows a built-in scenario, to which nobody has done anything, at a time. It plays from there, or waits.
@@ -167,7 +167,7 @@ pub(crate) fn play(scenario: &str, from: Micros, waits: bool) {
 /// Sets the property whose violation stops the film.
 pub(crate) fn aim(property: String) {
     if let Some(page) = PAGE.get() {
-        page.aim.set_value(property);
+        page.target_property.set_value(property);
     }
 }
 

@@ -129,7 +129,7 @@ pub(crate) fn More() -> impl IntoView {
         <section class="more" id="more" aria-label="All actions">
             <div class="more-head">
                 <label>"Act on "<select id="target" on:change=choose>{options}</select></label>
-                <button type="button" class="quiet" id="close-more" aria-label="Close" on:click=move |_| page.more.set(false)>"✕"</button>
+                <button type="button" class="quiet" id="close-more" aria-label="Close" on:click=move |_| page.shows_all_actions.set(false)>"✕"</button>
             </div>
             {move || match page.selected.get() {
                 Some(Selected::Node(id)) if id <= nodes.get() => node::node(page, id, nodes.get()),

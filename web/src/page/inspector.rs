@@ -10,10 +10,10 @@ use raftbox_explain::view::marker::Kind;
 use wasm_bindgen::prelude::wasm_bindgen;
 
 /// Returns the event of the first violation, as soon as it is known.
-pub(crate) fn failed() -> Memo<Option<u64>> {
+pub(crate) fn first_violation() -> Memo<Option<u64>> {
     let page = page();
     Memo::new(move |_| {
-        let _ = (page.run.get(), page.known.get(), page.over.get());
+        let _ = (page.run.get(), page.known_events.get(), page.is_complete.get());
         session::with(|session| {
             session.recording().tables().ticks.of(Kind::Violation).first().map(|tick| tick.moment.event)
         })
@@ -22,13 +22,13 @@ pub(crate) fn failed() -> Memo<Option<u64>> {
 }
 
 /// Returns an element in which the script shows a view of a subject: an event, or a machine. Without a subject it is empty.
-pub(crate) fn inspected(name: &'static str, subject: Memo<Option<u64>>) -> AnyView {
+pub(crate) fn container(name: &'static str, subject: Memo<Option<u64>>) -> AnyView {
     let (page, element) = (page(), NodeRef::<leptos::html::Div>::new());
     Effect::new(move |_| {
         page.film.track();
         if let Some((element, subject)) = element.get().zip(subject.get()) {
             // The end of a run can add to its evidence.
-            let run = page.run.get() * 2 + u64::from(page.over.get());
+            let run = page.run.get() * 2 + u64::from(page.is_complete.get());
             browser::inspect(&element, run as f64, subject as f64, page.cursor.get() as f64);
         }
     });
@@ -48,7 +48,7 @@ pub fn failure() -> Vec<String> {
         |rulings: &[Ruling]| rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event).cloned();
     let both = session::with(|session| {
         let rulings = session.rulings();
-        let (earliest, shown) = (first(&rulings)?, first(&session::in_film(session.header(), rulings))?);
+        let (earliest, shown) = (first(&rulings)?, first(&session::rulings_in_film(session.header(), rulings))?);
         let explained = if shown.is_wrong_step { &shown } else { &earliest };
         Some(vec![serde_json::to_string(explained).ok()?, serde_json::to_string(&shown).ok()?])
     });

@@ -3,7 +3,7 @@
 use super::actions::keys::KEYS;
 use super::state::address;
 use super::state::library::{self, Listed, Variant};
-use super::state::session::Brought;
+use super::state::session::UserGuest;
 use super::state::{Goal, Page, branches, page, session};
 use super::time::branch_lanes::{Branches, Changes, Former, Undo};
 use super::time::transport::{Detail, SPEEDS};
@@ -16,16 +16,21 @@ use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::{Scenario, parted};
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 
-/// The scenario that is shown: its name, the seed, and what it is about.
-type Shown = Memo<Option<(String, u64, String)>>;
+/// The scenario of the run that is shown.
+#[derive(Clone, PartialEq)]
+struct CurrentScenario {
+    name: String,
+    seed: u64,
+    about: String,
+}
 
-fn shown() -> Shown {
+fn current_scenario() -> Memo<Option<CurrentScenario>> {
     let page = page();
     Memo::new(move |_| {
         page.run.track();
         session::with(|session| {
             let plan = &session.header().plan;
-            (plan.scenario.name.clone(), plan.seed, plan.scenario.about.clone())
+            CurrentScenario { name: plan.scenario.name.clone(), seed: plan.seed, about: plan.scenario.about.clone() }
         })
     })
 }
@@ -41,12 +46,12 @@ fn title(name: &str) -> String {
 #[component]
 pub(crate) fn Head(drawer: RwSignal<bool>) -> impl IntoView {
     let page = page();
-    let (shown, open) = (shown(), RwSignal::new(false));
-    let name = Memo::new(move |_| shown.get().map(|(name, ..)| title(&name)).unwrap_or_default());
+    let (shown, open) = (current_scenario(), RwSignal::new(false));
+    let name = Memo::new(move |_| shown.get().map(|scenario| title(&scenario.name)).unwrap_or_default());
     Effect::new(move |_| browser::title(&format!("raftbox: {}", name.get())));
     let library::Known { listed, settings } = expect_context();
     let changed = Memo::new(move |_| {
-        let _ = (page.run.get(), page.branched.get());
+        let _ = (page.run.get(), page.branch_revision.get());
         let changes = branches::changes().iter().map(|change| upper(change)).collect();
         [settings.get(), changes].concat()
     });
@@ -124,15 +129,15 @@ fn make_room(open: RwSignal<bool>) {
 
 /// Which scenario, and under which seed.
 #[component]
-fn Choice(shown: Shown, listed: RwSignal<Vec<Listed>>) -> impl IntoView {
+fn Choice(shown: Memo<Option<CurrentScenario>>, listed: RwSignal<Vec<Listed>>) -> impl IntoView {
     let page = page();
     let item = Memo::new(move |_| {
-        let (name, ..) = shown.get()?;
+        let name = shown.get()?.name;
         library::find(&listed.read(), &name)
     });
     // A scenario of somebody's own: it is named, and cannot be chosen anew.
     let unlisted = Memo::new(move |_| {
-        let (name, ..) = shown.get()?;
+        let name = shown.get()?.name;
         (!listed.read().is_empty() && item.read().is_none()).then_some(name)
     });
     let seed = NodeRef::<leptos::html::Input>::new();
@@ -156,13 +161,13 @@ fn Choice(shown: Shown, listed: RwSignal<Vec<Listed>>) -> impl IntoView {
         }
     };
     let again = move || {
-        if let Some((name, ..)) = shown.get_untracked() {
+        if let Some(CurrentScenario { name, .. }) = shown.get_untracked() {
             choose(name);
         }
     };
     let option = move |item: Listed| {
         let name = item.name.clone();
-        let chosen = move || shown.get().is_some_and(|(shown, ..)| parted(&shown).0 == name);
+        let chosen = move || shown.get().is_some_and(|scenario| parted(&scenario.name).0 == name);
         view! { <option value=item.name.clone() title=item.about selected=chosen>{item.name.clone()}</option> }
     };
     view! {
@@ -177,7 +182,7 @@ fn Choice(shown: Shown, listed: RwSignal<Vec<Listed>>) -> impl IntoView {
             {move || item.get().map(|(listed, _)| listed).filter(|listed| !listed.variants.is_empty()).map(|listed| variants(shown, choose, listed))}
             <label>"Seed "
                 <input id="seed" node_ref=seed inputmode="numeric" size="8" on:change=move |_| again()
-                    prop:value=move || shown.get().map_or(1, |(_, seed, _)| seed).to_string() />
+                    prop:value=move || shown.get().map_or(1, |scenario| scenario.seed).to_string() />
             </label>
         </div>
         <About shown=shown item=item />
@@ -185,13 +190,17 @@ fn Choice(shown: Shown, listed: RwSignal<Vec<Listed>>) -> impl IntoView {
 }
 
 /// The variants of a scenario, to be chosen from.
-fn variants(shown: Shown, choose: impl Fn(String) + Copy + 'static, listed: Listed) -> impl IntoView {
+fn variants(
+    shown: Memo<Option<CurrentScenario>>,
+    choose: impl Fn(String) + Copy + 'static,
+    listed: Listed,
+) -> impl IntoView {
     let Listed { name, variants, .. } = listed;
     let option = |Variant { name: variant, about, broken, .. }: Variant| {
         let whole = format!("{name}:{variant}");
         let value = whole.clone();
         let sign = if broken.is_some() { " ✗" } else { "" };
-        let chosen = move || shown.get().is_some_and(|(shown, ..)| shown == whole);
+        let chosen = move || shown.get().is_some_and(|scenario| scenario.name == whole);
         view! { <option value=value title=about selected=chosen>{variant}{sign}</option> }
     };
     let options = variants.into_iter().filter(Variant::is_here).map(option).collect_view();
@@ -207,9 +216,9 @@ fn variants(shown: Shown, choose: impl Fn(String) + Copy + 'static, listed: List
 
 /// What the scenario is about, and what is wrong with its nodes if anything is.
 #[component]
-fn About(shown: Shown, item: Memo<Option<(Listed, Option<Variant>)>>) -> impl IntoView {
+fn About(shown: Memo<Option<CurrentScenario>>, item: Memo<Option<(Listed, Option<Variant>)>>) -> impl IntoView {
     let about = move || {
-        let (_, _, about) = shown.get()?;
+        let about = shown.get()?.about;
         let Some((listed, variant)) = item.get() else { return Some(view! { {about} }.into_any()) };
         let broken = variant.as_ref().and_then(|variant| variant.broken.clone());
         let broken = broken
@@ -230,8 +239,8 @@ fn Digest() -> impl IntoView {
     let page = page();
     let digest = move || {
         page.run.track();
-        page.known.track();
-        if !page.over.get() {
+        page.known_events.track();
+        if !page.is_complete.get() {
             return "…".to_owned();
         }
         session::with(|session| session.digest().to_string()).unwrap_or_default()
@@ -239,11 +248,11 @@ fn Digest() -> impl IntoView {
     // Clients write as long as somebody watches, so the end is known only to those who ask for it.
     let rests = Memo::new(move |_| {
         page.run.track();
-        !page.over.get() && session::with(|session| session.is_endless()).unwrap_or(false)
+        !page.is_complete.get() && session::with(|session| session.is_endless()).unwrap_or(false)
     });
     view! {
         <p class="digest" title="The digest covers every event. The terminal prints the same one.">"Digest "<code id="digest">{digest}</code>
-            {move || rests.get().then(|| view! { " "<button type="button" class="linked" on:click=move |_| page.know_all()>"Run to the end"</button> })}
+            {move || rests.get().then(|| view! { " "<button type="button" class="linked" on:click=move |_| page.simulate_to_end()>"Run to the end"</button> })}
         </p>
     }
 }
@@ -297,13 +306,13 @@ fn Keeping() -> impl IntoView {
     let bring = move |_| {
         let arena = session::with(|session| session.header().plan.scenario.arena.0).unwrap_or(0);
         browser::bring("guest", arena, move |read| match read {
-            Ok(admitted) => branches::run_by(page, Brought::read(&admitted, None)),
+            Ok(admitted) => branches::run_by(page, UserGuest::read(&admitted, None)),
             Err(problem) => page.fail(problem),
         });
     };
     let brought = Memo::new(move |_| {
         page.run.track();
-        session::brought()
+        session::user_guest()
     });
     view! {
         <h2>"Files"</h2>
@@ -313,7 +322,7 @@ fn Keeping() -> impl IntoView {
             {move || (!page.has_programs.get()).then(|| view! {
                 <label class="act file" title="A WebAssembly module that implements the guest boundary">"Open guest"<input type="file" id="guest" accept=".wasm" on:change=bring /></label>
             })}
-            {move || brought.get().map(|Brought { sha256: hash, .. }| view! {
+            {move || brought.get().map(|UserGuest { sha256: hash, .. }| view! {
                 <button type="button" class="act" id="built-in" title=format!("The nodes run guest {hash}") on:click=move |_| branches::run_by(page, None)>"Use the built-in guest"</button>
             })}
             <button type="button" class="act" id="draw" on:click=move |_| browser::picture(&file_name(""))>"Save picture"</button>
@@ -388,8 +397,8 @@ fn Help() -> impl IntoView {
 pub(crate) fn Notice() -> impl IntoView {
     let page: Page = page();
     let differs = Memo::new(move |_| {
-        let linked = page.linked.get()?;
-        if !page.over.get() {
+        let linked = page.link_digest.get()?;
+        if !page.is_complete.get() {
             return None;
         }
         let differs = session::with(|session| !session.digest().to_string().starts_with(&linked)) == Some(true);
@@ -397,15 +406,15 @@ pub(crate) fn Notice() -> impl IntoView {
     });
     // Whoever did something wants to know that it did nothing.
     let remark = Memo::new(move |_| {
-        let _ = (page.run.get(), page.known.get());
-        session::with(|session| session.remark()).flatten()
+        let _ = (page.run.get(), page.known_events.get());
+        session::with(|session| session.last_action_remark()).flatten()
     });
     let close = |does: Callback<()>| view! { <button type="button" class="quiet" aria-label="Close" on:click=move |_| does.run(())>"✕"</button> };
     view! {
         <div class="notices">
             <div role="alert" class="notice bad" id="problem">
                 {move || page.problem.get().or_else(|| differs.get()).map(|text| view! {
-                    <p>{text}</p>{close(Callback::new(move |()| { page.problem.set(None); page.linked.set(None); }))}
+                    <p>{text}</p>{close(Callback::new(move |()| { page.problem.set(None); page.link_digest.set(None); }))}
                 })}
             </div>
             <div role="status" class="notice" id="told">

@@ -15,7 +15,7 @@ pub(crate) mod events;
 mod node;
 mod story;
 
-use super::inspector::{failed, inspected};
+use super::inspector::{container, first_violation};
 use super::state::{Selected, page, session};
 use leptos::prelude::*;
 use raftbox_scenario::Scenario;
@@ -62,13 +62,13 @@ fn Messages() -> impl IntoView {
 fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
     let page = page();
     let broken = Memo::new(move |_| {
-        let _ = (page.run.get(), page.over.get());
+        let _ = (page.run.get(), page.is_complete.get());
         let rulings = session::with(|session| session.rulings()).unwrap_or_default();
         let open = rulings.iter().filter(|ruling| ruling.inconclusive().is_some()).count();
         (rulings.iter().filter(|ruling| ruling.is_violated()).count(), open, rulings.len())
     });
     let words = move || match broken.get() {
-        (0, ..) if !page.over.get() => "✓ No check has failed so far".into(),
+        (0, ..) if !page.is_complete.get() => "✓ No check has failed so far".into(),
         (0, 0, all) => format!("✓ All {all} checks hold"),
         (0, open, all) => format!("{} checks hold, {open} not judged", all - open),
         (broken, _, all) => format!("✗ {broken} of {all} checks fail"),
@@ -81,10 +81,10 @@ fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
     };
     let may_have_gaps = Memo::new(move |_| {
         page.run.track();
-        (page.over.get() && !fails() && (page.has_programs.get() || has_steps())).then_some(0)
+        (page.is_complete.get() && !fails() && (page.has_programs.get() || has_steps())).then_some(0)
     });
     view! {
-        {inspected("gaps", may_have_gaps)}
+        {container("gaps", may_have_gaps)}
         <button type="button" class="sum" id="sum" class:bad=fails on:click=move |_| panel.set(Panel::Checks)>{words}</button>
     }
 }
@@ -93,7 +93,7 @@ fn Sum(panel: RwSignal<Panel>) -> impl IntoView {
 pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
     let page = page();
     let panel = RwSignal::new(Panel::Story);
-    let failed = failed();
+    let failed = first_violation();
     // Only programs print, and a watched Raft has no clients.
     let has = move |tab| match tab {
         Panel::Output => page.has_programs.get(),
@@ -103,7 +103,7 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
     // A run of the user's own code that opens at its failure has the account beside its ring.
     Effect::new(move |_| {
         page.run.track();
-        let is_own = page.has_programs.get() || session::brought().is_some();
+        let is_own = page.has_programs.get() || session::user_guest().is_some();
         if is_own && failed.get_untracked().is_some_and(|event| event + 1 == page.cursor.get_untracked()) {
             panel.set(Panel::Checks);
         } else if !has(panel.get_untracked()) {
@@ -130,16 +130,16 @@ pub(crate) fn Side(open: RwSignal<bool>) -> impl IntoView {
             </div><button type="button" class="quiet drawer" aria-label="Close" on:click=move |_| open.set(false)>"✕"</button></div>
             <div class="panel" id="panel" role="tabpanel" tabindex="0">
                 {move || match panel.get() {
-                    Panel::Output => inspected("output", Memo::new(|_| Some(0))),
+                    Panel::Output => container("output", Memo::new(|_| Some(0))),
                     Panel::Story => view! { <story::Story /> }.into_any(),
                     Panel::Messages => view! { <Messages /> }.into_any(),
                     Panel::Clients => view! { <clients::Lanes /> }.into_any(),
-                    Panel::Checks => view! { {inspected("account", failed)}<checks::Checks /> }.into_any(),
+                    Panel::Checks => view! { {container("account", failed)}<checks::Checks /> }.into_any(),
                     Panel::Node => view! { <node::NodePanel /> }.into_any(),
                 }}
             </div>
             {move || (about() && page.can_act.get()).then(|| view! {
-                <button type="button" class="act about" on:click=move |_| page.more.set(true)>"Change it…"</button>
+                <button type="button" class="act about" on:click=move |_| page.shows_all_actions.set(true)>"Change it…"</button>
             })}
             <Sum panel=panel />
         </aside>

@@ -87,18 +87,20 @@ fn on_gesture(page: Page, what: &str) {
     };
     let delay = |(name, later): (MessageName, Later)| Act::Delay(Mail::One(name), later);
     let act = match word {
-        "hold" => return page.haste.set(0),
-        "slow" => return page.haste.set(if page.haste.get_untracked() == 1000 { 300 } else { SLOW }),
-        "go" if page.menu.with_untracked(Option::is_none) => return page.haste.set(1000),
+        "hold" => return page.playback_permille.set(0),
+        "slow" => {
+            return page.playback_permille.set(if page.playback_permille.get_untracked() == 1000 { 300 } else { SLOW });
+        }
+        "go" if page.menu.with_untracked(Option::is_none) => return page.playback_permille.set(1000),
         "tap" => {
             page.menu.set(None);
-            return page.haste.set(1000);
+            return page.playback_permille.set(1000);
         }
         "pick" => {
             if let Some(name) = message(about) {
                 page.playing.set(false);
                 page.selected.set(Some(Selected::Message(name)));
-                page.more.set(true);
+                page.shows_all_actions.set(true);
             }
             return;
         }

@@ -29,7 +29,7 @@ pub(crate) mod session;
 use super::browser;
 use beside::Beside;
 pub(crate) use goal::Goal;
-use goal::Place;
+use goal::RunPosition;
 pub(crate) use ideas::{Advice, is_untouched};
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
@@ -39,17 +39,17 @@ use raftbox_explain::view::film::{Film, Speed};
 use raftbox_explain::view::marker::Kind;
 use raftbox_explain::view::picture::Picture;
 use request::Request;
-use session::Opened;
+use session::RunSpec;
 use std::cell::RefCell;
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How far a run is known beyond what is shown, if its clients write as long as somebody watches.
-pub(crate) const FAR: Micros = 12_000_000;
+pub(crate) const LOOKAHEAD: Micros = 12_000_000;
 /// So long after a promise is broken, what plays stops.
 const BREAK: Micros = 2_000;
 /// How many steps are simulated between two looks at what else there is to do: some milliseconds' worth.
-pub(crate) const STEPS: u32 = 1500;
+pub(crate) const STEPS_PER_SLICE: u32 = 1500;
 /// The same while somebody waits for the run.
 const WAITED_FOR: u32 = 5000;
 
@@ -95,19 +95,19 @@ pub(crate) struct Page {
     /// Counts the runs that were shown.
     pub(crate) run: RwSignal<u64>,
     /// Counts the runs that were asked for.
-    asked: StoredValue<u64>,
+    run_requests: StoredValue<u64>,
     /// Counts what was asked for that has to be loaded first: the last of it counts.
-    wanted: StoredValue<u64>,
+    downloads: StoredValue<u64>,
     /// Whether something can be done to the run that is shown.
     pub(crate) can_act: Memo<bool>,
     /// Whether the run that is shown is one of programs.
     pub(crate) has_programs: Memo<bool>,
     /// Whether a run is made while the one before it is still shown.
-    pub(crate) waits: RwSignal<bool>,
+    pub(crate) is_loading: RwSignal<bool>,
     /// How many events of the run are known.
-    pub(crate) known: RwSignal<u64>,
+    pub(crate) known_events: RwSignal<u64>,
     /// Whether the run is known to its end.
-    pub(crate) over: RwSignal<bool>,
+    pub(crate) is_complete: RwSignal<bool>,
     /// How many events have happened in what is shown.
     pub(crate) cursor: RwSignal<u64>,
     /// The time of the run that is shown; not before the last event that has happened, and not after the next.
@@ -115,32 +115,32 @@ pub(crate) struct Page {
     /// The film of the run, as far as that is known.
     pub(crate) film: RwSignal<Arc<Film>>,
     /// How many events were known when the film was made.
-    filmed: StoredValue<u64>,
+    filmed_events: StoredValue<u64>,
     /// Whether enough of the run is known for now.
-    rests: StoredValue<bool>,
+    is_at_horizon: StoredValue<bool>,
     /// Whether somebody wants to know the run to its end.
-    to_end: StoredValue<bool>,
+    wants_end: StoredValue<bool>,
     /// The place in the film, in microseconds on the screen.
-    pub(crate) place: RwSignal<Micros>,
+    pub(crate) film_time: RwSignal<Micros>,
     pub(crate) speed: RwSignal<Speed>,
     pub(crate) playing: RwSignal<bool>,
     /// The time of the run at which it stops by itself, if it does.
-    stops: RwSignal<Option<Micros>>,
+    stop_at: RwSignal<Option<Micros>>,
     /// The only property whose violation stops the film; empty if any does.
-    pub(crate) aim: StoredValue<String>,
+    pub(crate) target_property: StoredValue<String>,
     /// How fast the film plays, in thousandths: slower while the pointer is near something.
-    pub(crate) haste: RwSignal<u64>,
+    pub(crate) playback_permille: RwSignal<u64>,
     /// Whether somebody wants nothing to move: the film is then a row of still pictures.
-    pub(crate) still: bool,
+    pub(crate) reduced_motion: bool,
     pub(crate) selected: RwSignal<Option<Selected>>,
     /// The node whose menu is open.
     pub(crate) menu: RwSignal<Option<NodeId>>,
     /// The nodes that the act under the pointer would part from the others.
-    pub(crate) parted: RwSignal<Vec<NodeId>>,
+    pub(crate) partition_preview: RwSignal<Vec<NodeId>>,
     /// Whether everything is listed that can be done.
-    pub(crate) more: RwSignal<bool>,
+    pub(crate) shows_all_actions: RwSignal<bool>,
     /// The message under the mouse in a panel.
-    pub(crate) pointed: RwSignal<Option<MessageName>>,
+    pub(crate) hovered_message: RwSignal<Option<MessageName>>,
     /// How much time the diagram and the lanes show: which of [`SPANS`].
     pub(crate) zoom: RwSignal<usize>,
     /// What a client is to ask next.
@@ -148,7 +148,7 @@ pub(crate) struct Page {
     /// What is shown beside, if anything is.
     pub(crate) beside: RwSignal<Option<Beside>>,
     /// Counts the changes of the branches.
-    pub(crate) branched: RwSignal<u64>,
+    pub(crate) branch_revision: RwSignal<u64>,
     /// What went wrong last, for people.
     pub(crate) problem: RwSignal<Option<String>>,
     /// What was done last, for people.
@@ -156,7 +156,7 @@ pub(crate) struct Page {
     /// The sentence that stands below the cluster.
     pub(crate) caption: Memo<Option<ScriptLine>>,
     /// The first digits of the digest that the link tells by which the run was opened.
-    pub(crate) linked: RwSignal<Option<String>>,
+    pub(crate) link_digest: RwSignal<Option<String>>,
     /// The run that was opened, if an earlier release recorded it.
     pub(crate) recorded: RwSignal<Option<Recorded>>,
     /// What is drawn.
@@ -169,7 +169,7 @@ pub(crate) struct Recorded {
     /// The release.
     pub(crate) version: &'static str,
     /// The run, by the guests of that release.
-    pub(crate) run: Opened,
+    pub(crate) run: RunSpec,
     /// Whether the current node runs the same plan now.
     pub(crate) current: bool,
 }
@@ -192,15 +192,15 @@ impl Page {
             let _ = (run.get(), known.get());
             let (film, place, events, stands) = (film.read(), place.get(), cursor.get(), still || !playing.get());
             let said = |session: &mut session::Session| {
-                let (view, recording) = session.seen(events);
+                let (view, recording) = session.view_and_recording(events);
                 film.said(place, recording, view, stands)
             };
             session::with(said).flatten()
         });
         Self {
             run,
-            asked: StoredValue::new(0),
-            wanted: StoredValue::new(0),
+            run_requests: StoredValue::new(0),
+            downloads: StoredValue::new(0),
             can_act: Memo::new(move |_| {
                 run.track();
                 session::with(|session| session.can_act()).unwrap_or(true)
@@ -209,35 +209,35 @@ impl Page {
                 run.track();
                 session::with(|session| session.has_programs()).unwrap_or(false)
             }),
-            waits: RwSignal::new(false),
-            known,
-            over: RwSignal::new(false),
+            is_loading: RwSignal::new(false),
+            known_events: known,
+            is_complete: RwSignal::new(false),
             cursor,
             time: RwSignal::new(0),
             film,
-            filmed: StoredValue::new(0),
-            rests: StoredValue::new(false),
-            to_end: StoredValue::new(false),
-            place,
+            filmed_events: StoredValue::new(0),
+            is_at_horizon: StoredValue::new(false),
+            wants_end: StoredValue::new(false),
+            film_time: place,
             speed: RwSignal::new(Speed::Detail(0)),
             playing,
-            stops: RwSignal::new(None),
-            aim: StoredValue::new(String::new()),
-            haste: RwSignal::new(1000),
-            still,
+            stop_at: RwSignal::new(None),
+            target_property: StoredValue::new(String::new()),
+            playback_permille: RwSignal::new(1000),
+            reduced_motion: still,
             selected: RwSignal::new(None),
             menu: RwSignal::new(None),
-            parted: RwSignal::new(Vec::new()),
-            more: RwSignal::new(false),
-            pointed: RwSignal::new(None),
+            partition_preview: RwSignal::new(Vec::new()),
+            shows_all_actions: RwSignal::new(false),
+            hovered_message: RwSignal::new(None),
             zoom: RwSignal::new(USUAL_ZOOM),
             request: RwSignal::new(Request::default()),
             beside: RwSignal::new(None),
-            branched: RwSignal::new(0),
+            branch_revision: RwSignal::new(0),
             problem: RwSignal::new(None),
             notice: RwSignal::new(None),
             caption,
-            linked: RwSignal::new(None),
+            link_digest: RwSignal::new(None),
             recorded: RwSignal::new(None),
             picture,
         }
@@ -245,10 +245,10 @@ impl Page {
 
     /// Somebody asks for another run, which has to be loaded first. What this returns tells when it is there whether it is still
     /// what they want.
-    pub(crate) fn want(self) -> impl Fn() -> bool + Copy + 'static {
-        self.wanted.update_value(|wanted| *wanted += 1);
-        let this = self.wanted.get_value();
-        move || self.wanted.get_value() == this
+    pub(crate) fn begin_download(self) -> impl Fn() -> bool + Copy + 'static {
+        self.downloads.update_value(|wanted| *wanted += 1);
+        let this = self.downloads.get_value();
+        move || self.downloads.get_value() == this
     }
 
     /// Tells of something that went wrong; what is shown stays.
@@ -258,14 +258,14 @@ impl Page {
 
     /// Shows a run in place of the one that is shown, as soon as it has come to the goal; then does something. `false` if it
     /// cannot be made, and nothing changes.
-    pub(crate) fn show(self, opened: Opened, goal: Goal, then: Then) -> bool {
-        self.show_playing(opened, goal, goal.plays() && !self.still, then)
+    pub(crate) fn show(self, opened: RunSpec, goal: Goal, then: Then) -> bool {
+        self.show_playing(opened, goal, goal.plays() && !self.reduced_motion, then)
     }
 
     /// The same, and says whether it plays there.
-    pub(crate) fn show_playing(self, opened: Opened, goal: Goal, plays: bool, then: Then) -> bool {
-        if opened.is_missing() {
-            self.ask(opened, goal, plays, then);
+    pub(crate) fn show_playing(self, opened: RunSpec, goal: Goal, plays: bool, then: Then) -> bool {
+        if opened.needs_command() {
+            self.request_from_command(opened, goal, plays, then);
             return true;
         }
         if let Err(problem) = session::prepare(opened) {
@@ -273,27 +273,27 @@ impl Page {
             return false;
         }
         AWAITED.set(Some((goal, plays, then)));
-        self.asked.update_value(|asked| *asked += 1);
-        self.waits.set(true);
-        self.make(self.asked.get_value());
+        self.run_requests.update_value(|asked| *asked += 1);
+        self.is_loading.set(true);
+        self.load_in_background(self.run_requests.get_value());
         true
     }
 
     /// Has the command run some programs, and then shows the run, unless somebody wants another one by then.
-    fn ask(self, opened: Opened, goal: Goal, plays: bool, then: Then) {
+    fn request_from_command(self, opened: RunSpec, goal: Goal, plays: bool, then: Then) {
         if !session::is_served(&opened.header.guests) {
             return self.fail("This page cannot run programs. Open the file of this run with `raftbox serve`.");
         }
-        self.asked.update_value(|asked| *asked += 1);
-        let asked = self.asked.get_value();
-        self.waits.set(true);
+        self.run_requests.update_value(|asked| *asked += 1);
+        let asked = self.run_requests.get_value();
+        self.is_loading.set(true);
         self.notice
             .set(Some("The cluster runs again from the start, with your change. This takes some seconds.".into()));
         let done = move |complete| {
-            if self.asked.get_value() != asked {
+            if self.run_requests.get_value() != asked {
                 return;
             }
-            self.waits.set(false);
+            self.is_loading.set(false);
             self.notice.set(None);
             match complete {
                 Ok(opened) => {
@@ -302,30 +302,30 @@ impl Page {
                 Err(problem) => self.fail(problem),
             }
         };
-        session::complete(opened, Box::new(done));
+        session::fetch_if_needed(opened, Box::new(done));
     }
 
     /// Makes the run that somebody waits for, a little at a time, and shows it as soon as it has come far enough.
-    fn make(self, asked: u64) {
-        if self.asked.get_value() == asked && !self.made() {
-            set_timeout(move || self.make(asked), Duration::ZERO);
+    fn load_in_background(self, asked: u64) {
+        if self.run_requests.get_value() == asked && !self.load_slice() {
+            set_timeout(move || self.load_in_background(asked), Duration::ZERO);
         }
     }
 
     /// Makes a little more of it; `true` if nobody waits any more.
-    fn made(self) -> bool {
+    fn load_slice(self) -> bool {
         let Some(goal) = AWAITED.with_borrow(|awaited| awaited.as_ref().map(|(goal, ..)| *goal)) else { return true };
-        let made = session::with_coming(|session| {
+        let made = session::with_pending(|session| {
             let more = session.advance(WAITED_FOR)?;
             Ok::<_, String>((goal.reached(session, !more), more))
         });
         match made {
             Some(Ok((None, true))) => return false,
-            Some(Ok((place, more))) => self.arrive(place.unwrap_or_default(), more),
+            Some(Ok((place, more))) => self.show_loaded(place.unwrap_or_default(), more),
             Some(Err(problem)) => {
                 session::arrive(false);
                 AWAITED.take();
-                self.waits.set(false);
+                self.is_loading.set(false);
                 self.fail(problem);
             }
             None => {}
@@ -334,86 +334,86 @@ impl Page {
     }
 
     /// Makes the run at once that somebody waits for, if there is one: what is done next is done to that.
-    pub(crate) fn settle(self) {
-        while !self.made() {}
+    pub(crate) fn finish_loading(self) {
+        while !self.load_slice() {}
     }
 
-    fn arrive(self, (cursor, time): Place, more: bool) {
+    fn show_loaded(self, RunPosition { events: cursor, time }: RunPosition, more: bool) {
         session::arrive(true);
         let Some((_, plays, then)) = AWAITED.take() else { return };
-        self.waits.set(false);
+        self.is_loading.set(false);
         self.problem.set(None);
         self.notice.set(None);
-        self.linked.set(None);
+        self.link_digest.set(None);
         self.recorded.set(None);
         self.menu.set(None);
-        self.parted.set(Vec::new());
-        self.stops.set(None);
-        self.haste.set(1000);
-        self.pointed.set(None);
+        self.partition_preview.set(Vec::new());
+        self.stop_at.set(None);
+        self.playback_permille.set(1000);
+        self.hovered_message.set(None);
         if !matches!(self.selected.get_untracked(), Some(Selected::Node(_))) {
             self.selected.set(None);
         }
-        self.known.set(session::with(|session| session.recording().events()).unwrap_or(0));
-        self.over.set(!more);
+        self.known_events.set(session::with(|session| session.recording().events()).unwrap_or(0));
+        self.is_complete.set(!more);
         self.run.update(|run| *run += 1);
         self.cursor.set(cursor);
         self.time.set(time);
         self.make_film();
-        self.place.set(self.film.read_untracked().pace.film(time));
+        self.film_time.set(self.film.read_untracked().pace.film(time));
         self.playing.set(plays);
         then();
-        self.to_end.set_value(false);
-        self.rests.set_value(false);
+        self.wants_end.set_value(false);
+        self.is_at_horizon.set_value(false);
         if more {
-            self.grow(self.run.get_untracked());
+            self.simulate_in_background(self.run.get_untracked());
         }
     }
 
     /// How far the run is to be known now: to its end, unless its clients write as long as somebody watches.
     fn horizon(self) -> Micros {
-        let has_end = self.to_end.get_value() || !session::with(|session| session.is_endless()).unwrap_or(false);
-        if has_end { Micros::MAX } else { self.time.get_untracked() + FAR }
+        let has_end = self.wants_end.get_value() || !session::with(|session| session.is_endless()).unwrap_or(false);
+        if has_end { Micros::MAX } else { self.time.get_untracked() + LOOKAHEAD }
     }
 
     /// Goes on to simulate the run if what is shown comes near to what is known.
     fn look_ahead(self) {
         let known = session::with(|session| session.recording().at()).unwrap_or(0);
-        if self.rests.get_value() && known < self.horizon().saturating_sub(FAR / 2) {
-            self.rests.set_value(false);
+        if self.is_at_horizon.get_value() && known < self.horizon().saturating_sub(LOOKAHEAD / 2) {
+            self.is_at_horizon.set_value(false);
             let run = self.run.get_untracked();
-            set_timeout(move || self.grow(run), Duration::ZERO);
+            set_timeout(move || self.simulate_in_background(run), Duration::ZERO);
         }
     }
 
     /// Simulates the run to its end.
-    pub(crate) fn know_all(self) {
-        self.to_end.set_value(true);
+    pub(crate) fn simulate_to_end(self) {
+        self.wants_end.set_value(true);
         self.look_ahead();
     }
 
     /// Simulates on, a little at a time, until the run is over or another is shown.
-    fn grow(self, run: u64) {
+    fn simulate_in_background(self, run: u64) {
         if self.run.get_untracked() != run {
             return;
         }
         let grown = session::with(|session| {
-            session.advance(STEPS).map(|more| (more, session.recording().events(), session.recording().at()))
+            session.advance(STEPS_PER_SLICE).map(|more| (more, session.recording().events(), session.recording().at()))
         });
         match grown {
             Some(Ok((more, events, at))) => {
-                self.known.set(events);
-                self.rests.set_value(more && at >= self.horizon());
+                self.known_events.set(events);
+                self.is_at_horizon.set_value(more && at >= self.horizon());
                 // Whoever waits for the end judges the whole run, which takes long.
                 if !more {
-                    self.over.set(true);
+                    self.is_complete.set(true);
                 }
                 // The film is made anew whenever there is much more to show, and in the end.
-                if !more || self.rests.get_value() || events > self.filmed.get_value() * 3 / 2 + 4000 {
+                if !more || self.is_at_horizon.get_value() || events > self.filmed_events.get_value() * 3 / 2 + 4000 {
                     self.make_film();
                 }
-                if more && !self.rests.get_value() {
-                    set_timeout(move || self.grow(run), Duration::ZERO);
+                if more && !self.is_at_horizon.get_value() {
+                    set_timeout(move || self.simulate_in_background(run), Duration::ZERO);
                 }
             }
             Some(Err(problem)) => self.fail(problem),
@@ -430,15 +430,15 @@ impl Page {
         }) else {
             return;
         };
-        let (time, place) = (self.time.get_untracked(), self.place.get_untracked());
+        let (time, place) = (self.time.get_untracked(), self.film_time.get_untracked());
         // Where time stands still, it goes on doing so.
         let before = self.film.read_untracked().pace.film(time);
         let begins = film.pace.film(time);
         let place = begins + place.saturating_sub(before);
         let place = if film.pace.run(place) > time { begins } else { place };
-        self.filmed.set_value(self.known.get_untracked());
+        self.filmed_events.set_value(self.known_events.get_untracked());
         self.film.set(Arc::new(film));
-        self.place.set(place);
+        self.film_time.set(place);
     }
 
     /// Pauses the run right after an event.
@@ -449,11 +449,11 @@ impl Page {
 
     /// Shows the run when so many events have happened.
     pub(crate) fn seek(self, events: u64) {
-        let events = events.min(self.known.get_untracked());
+        let events = events.min(self.known_events.get_untracked());
         let at = session::with(|session| session.view(events).at()).unwrap_or(0);
         self.cursor.set(events);
         self.time.set(at);
-        self.place.set(self.film.read_untracked().pace.film(at));
+        self.film_time.set(self.film.read_untracked().pace.film(at));
         self.look_ahead();
     }
 
@@ -481,27 +481,27 @@ impl Page {
 
     /// Goes to the next caption, or to the one before. A film that plays goes on playing.
     pub(crate) fn skip_caption(self, forward: bool) {
-        let (film, place) = (self.film.get_untracked(), self.place.get_untracked());
+        let (film, place) = (self.film.get_untracked(), self.film_time.get_untracked());
         // The beginning of a sentence that is still read is no way back.
         let next = film.captions.partition_point(|caption| caption.from <= place + 100_000);
         let before = film.captions.partition_point(|caption| caption.from + 800_000 < place).checked_sub(1);
         if let Some(caption) = if forward { Some(next) } else { before }.and_then(|place| film.captions.get(place)) {
-            self.seek_place(caption.from + 50_000);
+            self.seek_film_time(caption.from + 50_000);
         }
     }
 
     /// To a place in the film.
-    pub(crate) fn seek_place(self, place: Micros) {
+    pub(crate) fn seek_film_time(self, place: Micros) {
         let film = self.film.get_untracked();
         let place = place.min(film.pace.length());
         self.set_time(film.pace.run(place));
-        self.place.set(place);
+        self.film_time.set(place);
     }
 
     /// To a time of the run.
     pub(crate) fn seek_time(self, at: Micros) {
         self.set_time(at);
-        self.place.set(self.film.read_untracked().pace.film(at));
+        self.film_time.set(self.film.read_untracked().pace.film(at));
     }
 
     fn set_time(self, at: Micros) {
@@ -511,33 +511,33 @@ impl Page {
     }
 
     /// Begins to play, or stops; from the end it begins anew.
-    pub(crate) fn play(self) {
+    pub(crate) fn toggle_playing(self) {
         let plays = !self.playing.get_untracked();
         self.menu.set(None);
-        self.haste.set(1000);
-        self.stops.set(None);
+        self.playback_permille.set(1000);
+        self.stop_at.set(None);
         if plays && self.is_at_end() {
-            self.seek_place(0);
+            self.seek_film_time(0);
         }
         self.playing.set(plays);
     }
 
     fn is_at_end(self) -> bool {
-        self.over.get_untracked() && self.place.get_untracked() >= self.film.read_untracked().pace.length()
+        self.is_complete.get_untracked() && self.film_time.get_untracked() >= self.film.read_untracked().pace.length()
     }
 
     /// Plays on: so many microseconds of real time have passed.
-    pub(crate) fn pass(self, real: u64) {
-        if self.waits.get_untracked() {
+    pub(crate) fn advance_playback(self, real: u64) {
+        if self.is_loading.get_untracked() {
             return;
         }
         let before = self.time.get_untracked();
-        self.seek_place(self.place.get_untracked() + real * self.haste.get_untracked() / 1000);
-        if self.breaks_since(before) {
+        self.seek_film_time(self.film_time.get_untracked() + real * self.playback_permille.get_untracked() / 1000);
+        if self.has_passed_violation(before) {
             return self.playing.set(false);
         }
-        if let Some(stops) = self.stops.get_untracked().filter(|stops| self.time.get_untracked() >= *stops) {
-            self.stops.set(None);
+        if let Some(stops) = self.stop_at.get_untracked().filter(|stops| self.time.get_untracked() >= *stops) {
+            self.stop_at.set(None);
             self.playing.set(false);
             return self.seek_time(stops);
         }
@@ -554,29 +554,29 @@ impl Page {
     }
 
     /// Whether the first promise has been broken since then, in a run that plays as long as it goes: whoever watches it wants to see that.
-    fn breaks_since(self, before: Micros) -> bool {
-        let aim = self.aim.read_value();
+    fn has_passed_violation(self, before: Micros) -> bool {
+        let aim = self.target_property.read_value();
         let broken = session::with(|session| {
-            let at = if aim.is_empty() { rule::broken_at(session) } else { session.violated(&aim) };
+            let at = if aim.is_empty() { rule::broken_at(session) } else { session.violated_at(&aim) };
             at.map(|at| (at + BREAK, session.recording().at()))
         });
         let Some(Some((at, end))) = broken else { return false };
-        let is_free = self.stops.get_untracked().is_none_or(|stops| stops > end);
+        let is_free = self.stop_at.get_untracked().is_none_or(|stops| stops > end);
         is_free && before < at && self.time.get_untracked() >= at
     }
 
     /// Plays from one time of the run to another, and stops there.
     pub(crate) fn play_between(self, from: Micros, until: Micros) {
         self.seek_time(from);
-        self.stops.set(if self.still { None } else { Some(until) });
-        if self.still { self.seek_time(until) } else { self.playing.set(true) }
+        self.stop_at.set(if self.reduced_motion { None } else { Some(until) });
+        if self.reduced_motion { self.seek_time(until) } else { self.playing.set(true) }
     }
 
     /// Plays from a time of the run on, unless it waits there or the reader prefers still pictures.
     pub(crate) fn play_from(self, from: Micros, waits: bool) {
         self.seek_time(from);
-        self.stops.set(None);
-        self.playing.set(!self.still && !waits);
+        self.stop_at.set(None);
+        self.playing.set(!self.reduced_motion && !waits);
     }
 
     /// Shows the film at another speed.

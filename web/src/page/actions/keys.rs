@@ -70,11 +70,11 @@ fn press(page: Page, event: &KeyboardEvent) -> bool {
         _ => page.step(forward),
     };
     match event.key().as_str() {
-        " " => page.play(),
+        " " => page.toggle_playing(),
         "ArrowRight" => jump(true),
         "ArrowLeft" => jump(false),
         "Home" => page.seek(0),
-        "End" => page.seek(page.known.get_untracked()),
+        "End" => page.seek(page.known_events.get_untracked()),
         "+" => page.zoom.update(|zoom| *zoom = zoom.saturating_sub(1)),
         "-" => page.zoom.update(|zoom| *zoom = (*zoom + 1).min(SPANS.len() - 1)),
         "Escape" => escape(page),
@@ -144,11 +144,11 @@ fn on_selected(page: Page, key: &str) -> Option<Act> {
 
 /// What is open is closed, one thing at a time.
 fn escape(page: Page) {
-    page.haste.set(1000);
+    page.playback_permille.set(1000);
     if page.menu.get_untracked().is_some() {
         page.menu.set(None);
-    } else if page.more.get_untracked() {
-        page.more.set(false);
+    } else if page.shows_all_actions.get_untracked() {
+        page.shows_all_actions.set(false);
     } else if !browser::presented() {
         page.selected.set(None);
     }
@@ -164,7 +164,7 @@ fn choose_link(page: Page, forward: bool) {
     if !links.is_empty() {
         let (a, b) = links[place.map_or(0, |at| around(links.len(), at, forward))];
         page.selected.set(Some(Selected::Link(a, b)));
-        page.more.set(true);
+        page.shows_all_actions.set(true);
     }
 }
 

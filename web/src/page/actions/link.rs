@@ -39,7 +39,7 @@ fn carried(page: Page, from: NodeId, to: NodeId) -> impl IntoView {
         let words = format!("{} ({ends}{late})", flight.told());
         view! {
             <li><button type="button" class="linked" on:click=move |_| page.selected.set(Some(Selected::Message(name)))
-                on:pointerenter=move |_| page.pointed.set(Some(name)) on:pointerleave=move |_| page.pointed.set(None)>{words}</button></li>
+                on:pointerenter=move |_| page.hovered_message.set(Some(name)) on:pointerleave=move |_| page.hovered_message.set(None)>{words}</button></li>
         }
     };
     view! {

@@ -1,6 +1,6 @@
 //! The three buttons below the cluster: what makes sense now. The large one is the suggestion. A button says if it would stop all writes.
 
-use crate::page::inspector::failed;
+use crate::page::inspector::first_violation;
 use crate::page::stage::split;
 use crate::page::state::{Advice, Page, branches, is_untouched, page, session};
 use leptos::prelude::*;
@@ -150,12 +150,12 @@ pub(crate) fn Offers() -> impl IntoView {
         page.run.track();
         is_untouched()
     });
-    let failed = failed();
+    let failed = first_violation();
     let button = move |place: usize, id: &'static str| {
         let offer = Memo::new(move |_| offers.read()[place].clone());
         let go = move |_| {
             if let Some(act) = offer.get_untracked().act {
-                page.parted.set(Vec::new());
+                page.partition_preview.set(Vec::new());
                 branches::act(page, act);
             }
         };
@@ -168,8 +168,8 @@ pub(crate) fn Offers() -> impl IntoView {
         };
         view! {
             <button type="button" class=class id=id disabled=move || offer.read().act.is_none() on:click=go
-                on:pointerenter=move |_| page.parted.set(offer.read_untracked().parts.clone())
-                on:pointerleave=move |_| page.parted.set(Vec::new())>{move || offer.get().words}</button>
+                on:pointerenter=move |_| page.partition_preview.set(offer.read_untracked().parts.clone())
+                on:pointerleave=move |_| page.partition_preview.set(Vec::new())>{move || offer.get().words}</button>
         }
     };
     view! {
@@ -177,8 +177,8 @@ pub(crate) fn Offers() -> impl IntoView {
             {button(0, "first-offer")}
             {button(1, "second-offer")}
             {button(2, "third-offer")}
-            <button type="button" class="act" id="open-more" aria-expanded=move || page.more.get().to_string()
-                on:click=move |_| page.more.update(|more| *more = !*more)>"More…"</button>
+            <button type="button" class="act" id="open-more" aria-expanded=move || page.shows_all_actions.get().to_string()
+                on:click=move |_| page.shows_all_actions.update(|more| *more = !*more)>"More…"</button>
         </div>
     }
 }

@@ -1,6 +1,6 @@
 //! What the checkers say of the run: each property, and the first event that broke it.
 
-use crate::page::inspector::inspected;
+use crate::page::inspector::container;
 use crate::page::state::{page, session};
 use leptos::prelude::*;
 use raftbox_check::{Ruling, Status, claim};
@@ -12,7 +12,7 @@ pub(super) fn Checks() -> impl IntoView {
     let page = page();
     let rulings = Memo::new(move |_| {
         page.run.track();
-        page.over.track();
+        page.is_complete.track();
         let rulings = session::with(|session| session.rulings()).unwrap_or_default();
         // What is broken comes first; the others stay in their order.
         let (mut broken, mut others): (Vec<_>, Vec<_>) = rulings.into_iter().partition(Ruling::is_violated);
@@ -39,7 +39,7 @@ pub(super) fn Checks() -> impl IntoView {
     };
     let expectations = Memo::new(move |_| {
         page.run.track();
-        let all = page.over.get().then(|| session::with(|session| session.expectations())).flatten();
+        let all = page.is_complete.get().then(|| session::with(|session| session.expectations())).flatten();
         let Expectations { results, not_applicable } = all.unwrap_or_default();
         let rows = results.iter().map(|one| (if one.is_met() { "holds" } else { "violated" }, one.to_string()));
         Vec::from_iter(rows.chain(not_applicable.map(|remark| ("open", remark))))
@@ -50,8 +50,8 @@ pub(super) fn Checks() -> impl IntoView {
             <h3>"Expected results"</h3>
             <ul class="checks" id="expected">{expectations.get().into_iter().map(expected).collect_view()}</ul>
         })}
-        {inspected("scope", Memo::new(move |_| page.over.get().then_some(0)))}
-        <h3>{move || if page.over.get() { "Checked at every event of this run" } else { "Checked so far" }}</h3>
+        {container("scope", Memo::new(move |_| page.is_complete.get().then_some(0)))}
+        <h3>{move || if page.is_complete.get() { "Checked at every event of this run" } else { "Checked so far" }}</h3>
         <ul class="checks" id="properties">{move || rulings.get().into_iter().map(row).collect_view()}</ul>
     }
 }

@@ -1,7 +1,7 @@
 //! Lanes of clients: what each asked, from when it asked until it was answered, and how that ended. Where no order explains
 //! an answer, it is marked, with those that contradict it.
 
-use crate::page::inspector::inspected;
+use crate::page::inspector::container;
 use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, SPANS, page};
 use crate::page::time::window::{LONGER, Window, Zoom, window};
@@ -71,7 +71,7 @@ struct Row {
 
 /// What the window shows.
 #[derive(Clone, PartialEq, Eq, Default)]
-struct Shown {
+struct VisibleHistory {
     lanes: Vec<(String, Vec<Bar>)>,
     rows: Vec<Row>,
     left_out: usize,
@@ -217,7 +217,7 @@ fn row(operation: &Operation) -> Row {
     }
 }
 
-fn shown(session: &Session, window: Window) -> Shown {
+fn visible_history(session: &Session, window: Window) -> VisibleHistory {
     let tables = session.recording().tables();
     let letter = letter(session.has_programs());
     let fault = |band: &raftbox_explain::view::band::Band| {
@@ -249,7 +249,7 @@ fn shown(session: &Session, window: Window) -> Shown {
             // The operations of the contradiction get their rows first.
             let place = if stands(found, one.asked.event).is_some() { 0 } else { bars.len() };
             let bar = bar(one, window, found);
-            let label = session.label(one.asked.event);
+            let label = session.operation_label(one.asked.event);
             bars.insert(place, if let Some(label) = label { labelled(one, label, bar) } else { bar });
         }
         lanes.push(packed(format!("{letter}{client}"), bars));
@@ -258,7 +258,7 @@ fn shown(session: &Session, window: Window) -> Shown {
     let left_out = rows.len().saturating_sub(MOST);
     let rows = in_order(rows, |operation| operation.asked.event);
     let impossible = found.and_then(|found| Impossible::of(found, &tables.operations, letter));
-    Shown { lanes, rows: rows.into_iter().take(MOST).map(row).collect(), left_out, impossible }
+    VisibleHistory { lanes, rows: rows.into_iter().take(MOST).map(row).collect(), left_out, impossible }
 }
 
 /// How high a row is.
@@ -328,15 +328,15 @@ pub(crate) fn Lanes() -> impl IntoView {
     let page = page();
     let (window, chosen) = (window(LONGER), RwSignal::new(None));
     Effect::new(move |_| {
-        let _ = (page.run.get(), page.over.get());
+        let _ = (page.run.get(), page.is_complete.get());
         chosen.set(None);
         let zoom = session::with(|session| zoom_of_contradiction(session, page.time.get_untracked())).flatten();
         page.zoom.update(|old| *old = zoom.unwrap_or(0).max(*old));
     });
     let shown = Memo::new(move |_| {
         let (_, window) = window.get();
-        page.over.track();
-        session::with(|session| shown(session, window)).unwrap_or_default()
+        page.is_complete.track();
+        session::with(|session| visible_history(session, window)).unwrap_or_default()
     });
     let now = move || percent(place(window.get().1, page.time.get()));
     let lane = move |(place, (name, bars)): (usize, (String, Vec<Bar>))| {
@@ -365,7 +365,7 @@ pub(crate) fn Lanes() -> impl IntoView {
             </div></div>
             {move || shown.get().lanes.into_iter().enumerate().map(lane).collect_view()}
         </div>
-        {inspected("operation", Memo::new(move |_| chosen.get()))}
+        {container("operation", Memo::new(move |_| chosen.get()))}
         <table class="operations" id="operations">
             <thead><tr><th scope="col">"who"</th><th scope="col">"asks"</th><th scope="col">{move || if page.has_programs.get() { "" } else { "whom" }}</th>
                 <th scope="col">"asked"</th><th scope="col">"ended"</th><th scope="col">"outcome"</th></tr></thead>

@@ -14,7 +14,7 @@ use crate::page::state::session::{self, Session};
 use crate::page::state::{Page, SPANS, Selected, USUAL_ZOOM, page};
 use crate::page::time::window::{Window, Zoom, window};
 use leptos::prelude::*;
-use message::{Letter, letter_view};
+use message::{MessageLine, message_view};
 use raftbox_event::{Endpoint, Micros};
 use raftbox_explain::event_lines::Tone;
 use raftbox_explain::view::band::Band;
@@ -25,7 +25,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 /// From one lane to the next.
-const LANE: f64 = 76.0;
+const LANE_WIDTH: f64 = 76.0;
 /// Left of the lanes the times stand.
 const LEFT: f64 = 60.0;
 const HEIGHT: f64 = 300.0;
@@ -58,67 +58,68 @@ impl Scale {
 
 /// A mark as it is drawn: with its words, which are shown if there is room for them.
 #[derive(Clone, Debug, PartialEq)]
-struct Marked {
+struct LabelledMark {
     mark: diagram::Mark,
     words: String,
-    worded: bool,
+    shows_label: bool,
 }
 
 /// What is drawn of a window.
 #[derive(Clone, Debug, Default, PartialEq)]
-struct Drawn {
+struct Layout {
     run: u64,
     window: Window,
     scale: Scale,
     lanes: Vec<Endpoint>,
-    marks: Vec<Marked>,
-    letters: Vec<Letter>,
+    marks: Vec<LabelledMark>,
+    messages: Vec<MessageLine>,
     bands: Vec<Band>,
     left_out: u64,
 }
 
-impl Drawn {
+impl Layout {
     fn of(session: &Session, run: u64, window: Window, clients: bool) -> Self {
         let recording = session.recording();
         // Programs mostly talk to their clients.
         let clients = clients || session.has_programs();
         let wanted = diagram::Window { from: window.from, to: window.to, most: MOST, clients };
-        let drawn = recording.diagram(&wanted);
+        let layout = recording.diagram(&wanted);
         let scale = Scale::of(window);
-        let mut marks = Vec::<Marked>::new();
+        let mut marks = Vec::<LabelledMark>::new();
         let mut add = |mark: diagram::Mark, words: String| {
             let y = scale.y(mark.moment.at);
-            let is_near = |other: &Marked| (scale.y(other.mark.moment.at) - y).abs() < LINE;
-            let worded = !marks.iter().any(|other| other.worded && other.mark.lane == mark.lane && is_near(other));
-            marks.push(Marked { mark, words, worded });
+            let is_near = |other: &LabelledMark| (scale.y(other.mark.moment.at) - y).abs() < LINE;
+            let shows_label =
+                !marks.iter().any(|other| other.shows_label && other.mark.lane == mark.lane && is_near(other));
+            marks.push(LabelledMark { mark, words, shows_label });
         };
-        for mark in drawn.marks {
+        for mark in layout.marks {
             let words = mark.what.into();
             add(mark, words);
         }
         if session.has_programs() {
             operations(session, window, &mut add);
         }
-        let letter = |line: diagram::Line| Letter::of(&line, &recording.tables().messages);
+        let message = |line: diagram::Line| MessageLine::of(&line, &recording.tables().messages);
         Self {
             run,
             window,
             scale,
-            lanes: drawn.lanes,
+            lanes: layout.lanes,
             marks,
-            letters: drawn.lines.into_iter().filter_map(letter).collect(),
-            bands: drawn.bands,
-            left_out: drawn.left_out[0] + drawn.left_out[1],
+            messages: layout.lines.into_iter().filter_map(message).collect(),
+            bands: layout.bands,
+            left_out: layout.left_out[0] + layout.left_out[1],
         }
     }
 
     fn width(&self) -> f64 {
-        LEFT + self.lanes.len() as f64 * LANE + 34.0
+        LEFT + self.lanes.len() as f64 * LANE_WIDTH + 34.0
     }
 
     /// Where a lane is.
     fn x(&self, lane: Endpoint) -> Option<f64> {
-        self.lanes.iter().position(|one| *one == lane).map(|place| LEFT + 16.0 + place as f64 * LANE)
+        self.lanes.iter().position(|one| *one == lane).map(|place| LEFT + 16.0 + place as f64 * LANE_WIDTH)
     }
 }
 
@@ -134,7 +135,7 @@ fn operations(session: &Session, window: Window, add: &mut dyn FnMut(diagram::Ma
             }
         };
         for operation in all.between(process, window.from, window.to).iter().take(READABLE) {
-            if let Some(label) = session.label(operation.asked.event) {
+            if let Some(label) = session.operation_label(operation.asked.event) {
                 mark(operation.asked, &label.words);
             }
             if let Some((moment, Outcome::Done(answer))) = &operation.ended {
@@ -156,7 +157,7 @@ fn readable_zoom(session: &Session, now: Micros) -> usize {
 
 /// The event that is shown: where it stands, what it comes after, and what comes after it.
 #[derive(Clone, Debug, PartialEq)]
-struct Current {
+struct CurrentEvent {
     lane: Endpoint,
     at: Micros,
     cone: Cone,
@@ -165,7 +166,7 @@ struct Current {
     future: Vec<(Endpoint, Micros)>,
 }
 
-impl Current {
+impl CurrentEvent {
     fn of(session: &Session, events: u64) -> Option<Self> {
         let recording = session.recording();
         let last = events.checked_sub(1)?;
@@ -206,12 +207,12 @@ fn head(page: Page, lane: Endpoint, x: f64) -> AnyView {
     .into_any()
 }
 
-fn band(band: &Band, drawn: &Drawn) -> impl IntoView + use<> {
-    let (window, words) = (drawn.window, band.fault.name());
-    let from = drawn.scale.y(band.from.at.max(window.from));
-    let to = drawn.scale.y(band.until.map_or(window.to, |until| until.at.min(window.to)));
-    let lane = band.fault.node().and_then(|node| drawn.x(Endpoint::Node(node)));
-    let (x, width) = lane.map_or((LEFT, drawn.width() - LEFT), |x| (x - 10.0, 20.0));
+fn band(band: &Band, layout: &Layout) -> impl IntoView + use<> {
+    let (window, words) = (layout.window, band.fault.name());
+    let from = layout.scale.y(band.from.at.max(window.from));
+    let to = layout.scale.y(band.until.map_or(window.to, |until| until.at.min(window.to)));
+    let lane = band.fault.node().and_then(|node| layout.x(Endpoint::Node(node)));
+    let (x, width) = lane.map_or((LEFT, layout.width() - LEFT), |x| (x - 10.0, 20.0));
     view! {
         <g class="band">
             <title>{words}</title>
@@ -221,20 +222,20 @@ fn band(band: &Band, drawn: &Drawn) -> impl IntoView + use<> {
 }
 
 /// The name of a band, where it begins or the window does.
-fn band_name(band: &Band, drawn: &Drawn) -> impl IntoView + use<> {
+fn band_name(band: &Band, layout: &Layout) -> impl IntoView + use<> {
     let words = band.fault.name();
-    let y = drawn.scale.y(band.from.at.max(drawn.window.from)) + 11.0;
-    let (x, words) = match band.fault.node().and_then(|node| drawn.x(Endpoint::Node(node))) {
+    let y = layout.scale.y(band.from.at.max(layout.window.from)) + 11.0;
+    let (x, words) = match band.fault.node().and_then(|node| layout.x(Endpoint::Node(node))) {
         Some(x) => (x + 9.0, band.fault.label()),
         None => (LEFT + 2.0, words),
     };
     view! { <text class="fault-name" x=px(x) y=px(y)>{words}</text> }
 }
 
-fn mark(page: Page, marked: Marked, drawn: &Drawn) -> impl IntoView + use<> {
-    let Marked { mark, words: what, worded } = marked;
-    let x = drawn.x(mark.lane).unwrap_or(0.0);
-    let y = drawn.scale.y(mark.moment.at);
+fn mark(page: Page, marked: LabelledMark, layout: &Layout) -> impl IntoView + use<> {
+    let LabelledMark { mark, words: what, shows_label } = marked;
+    let x = layout.x(mark.lane).unwrap_or(0.0);
+    let y = layout.scale.y(mark.moment.at);
     let event = mark.moment.event;
     let class = match mark.tone {
         Tone::Bad => "event bad",
@@ -251,30 +252,30 @@ fn mark(page: Page, marked: Marked, drawn: &Drawn) -> impl IntoView + use<> {
             <title>{words}</title>
             <circle class="target" r="9" />
             <text class="sign" y="4">{mark.mark.to_string()}</text>
-            {worded.then(|| view! { <text class="what" x="9" y="-2">{what}</text> })}
+            {shows_label.then(|| view! { <text class="what" x="9" y="-2">{what}</text> })}
         </g>
     }
 }
 
 /// The bars beside the lanes: the past of the event, and its future.
-fn bars(current: &Current, drawn: &Drawn) -> impl IntoView + use<> {
-    let (top, bottom) = (drawn.scale.y(drawn.window.from), drawn.scale.y(drawn.window.to));
+fn bars(current: &CurrentEvent, layout: &Layout) -> impl IntoView + use<> {
+    let (top, bottom) = (layout.scale.y(layout.window.from), layout.scale.y(layout.window.to));
     let bar = |class: &'static str, lane: Endpoint, from: f64, to: f64| {
-        let x = drawn.x(lane)? - 6.0;
+        let x = layout.x(lane)? - 6.0;
         (to > from).then(|| view! { <line class=class x1=px(x) x2=px(x) y1=px(from) y2=px(to) /> })
     };
-    let y = |at: Micros| drawn.scale.y(at).clamp(top, bottom);
+    let y = |at: Micros| layout.scale.y(at).clamp(top, bottom);
     let past: Vec<_> = current.past.iter().map(|(lane, at)| bar("cone past", *lane, top, y(*at))).collect();
     let future: Vec<_> = current.future.iter().map(|(lane, at)| bar("cone future", *lane, y(*at), bottom)).collect();
-    let ring = drawn
+    let ring = layout
         .x(current.lane)
-        .map(|x| view! { <circle class="current" cx=px(x) cy=px(drawn.scale.y(current.at)) r="9" /> });
+        .map(|x| view! { <circle class="current" cx=px(x) cy=px(layout.scale.y(current.at)) r="9" /> });
     view! { <g>{past}{future}{ring}</g> }
 }
 
 /// What stands still while the window moves: lanes, and the one that is selected.
-fn ground(page: Page, drawn: &Drawn) -> impl IntoView + use<> {
-    let lanes: Vec<(Endpoint, f64)> = drawn.lanes.iter().filter_map(|lane| Some((*lane, drawn.x(*lane)?))).collect();
+fn ground(page: Page, layout: &Layout) -> impl IntoView + use<> {
+    let lanes: Vec<(Endpoint, f64)> = layout.lanes.iter().filter_map(|lane| Some((*lane, layout.x(*lane)?))).collect();
     let class = move |lane| match lane {
         Endpoint::Node(id) if page.selected.get() == Some(Selected::Node(id)) => "lane-of selected",
         _ => "lane-of",
@@ -299,21 +300,21 @@ pub(crate) fn Diagram() -> impl IntoView {
         page.zoom.set(session::with(|session| readable_zoom(session, page.time.get_untracked())).unwrap_or(USUAL_ZOOM));
     }
     let window = window(0);
-    let drawn = Memo::new(move |_| {
+    let layout = Memo::new(move |_| {
         let (run, window) = window.get();
         let clients = clients.get();
-        session::with(|session| Arc::new(Drawn::of(session, run, window, clients))).unwrap_or_default()
+        session::with(|session| Arc::new(Layout::of(session, run, window, clients))).unwrap_or_default()
     });
     // While it plays the past and the future of each event would only flicker.
     let current = Memo::new(move |_| {
         page.run.track();
-        page.over.track();
+        page.is_complete.track();
         let cursor = page.cursor.get();
-        if page.playing.get() { None } else { session::with(|session| Current::of(session, cursor)).flatten() }
+        if page.playing.get() { None } else { session::with(|session| CurrentEvent::of(session, cursor)).flatten() }
     });
     let left_out = move || {
         let routine = if has_programs { "Acknowledgements and working connections are left out. " } else { "" };
-        match drawn.read().left_out {
+        match layout.read().left_out {
             0 => routine.to_owned(),
             more => format!("{routine}{more} more marks and lines have no room here."),
         }
@@ -325,7 +326,7 @@ pub(crate) fn Diagram() -> impl IntoView {
                 <label><input type="checkbox" id="with-clients" on:change=move |event| clients.set(event_target_checked(&event)) />" clients"</label>
             })}
         </div>
-        <Frame drawn=drawn current=current />
+        <Frame layout=layout current=current />
         <p class="legend">"Solid bar: events that may have caused the one shown. Dashed bar: events that it may cause. ✗: no node receives it. Click a mark to go there."</p>
         <p class="faint">{left_out}</p>
     }
@@ -333,53 +334,53 @@ pub(crate) fn Diagram() -> impl IntoView {
 
 /// The picture of a window. What stays in the window stays in the document.
 #[component]
-fn Frame(drawn: Memo<Arc<Drawn>>, current: Memo<Option<Current>>) -> impl IntoView {
+fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>) -> impl IntoView {
     let page = page();
     // Whatever changes this changes where everything stands.
-    let basis = move || (drawn.read().run, drawn.read().scale, drawn.read().lanes.len());
-    let lanes = Memo::new(move |_| (drawn.read().lanes.clone(), drawn.read().scale.span));
+    let basis = move || (layout.read().run, layout.read().scale, layout.read().lanes.len());
+    let lanes = Memo::new(move |_| (layout.read().lanes.clone(), layout.read().scale.span));
     let marks = move || {
         let basis = basis();
-        drawn.read().marks.iter().map(|mark| (basis, mark.clone())).collect::<Vec<_>>()
+        layout.read().marks.iter().map(|mark| (basis, mark.clone())).collect::<Vec<_>>()
     };
-    let letters = move || {
+    let messages = move || {
         let basis = basis();
-        drawn.read().letters.iter().map(|letter| (basis, letter.clone())).collect::<Vec<_>>()
+        layout.read().messages.iter().map(|message| (basis, message.clone())).collect::<Vec<_>>()
     };
     let times = move || {
-        let drawn = drawn.read();
-        let step = drawn.window.span() / 8;
-        let text = |at: Micros| view! { <text class="time" x=px(LEFT - 6.0) y=px(drawn.scale.y(at) + 3.0)>{time(at, step)}</text> };
-        axis(drawn.window).into_iter().map(text).collect_view()
+        let layout = layout.read();
+        let step = layout.window.span() / 8;
+        let text = |at: Micros| view! { <text class="time" x=px(LEFT - 6.0) y=px(layout.scale.y(at) + 3.0)>{time(at, step)}</text> };
+        axis(layout.window).into_iter().map(text).collect_view()
     };
-    let now = move || px(drawn.read().scale.y(page.time.get()));
-    let size = move || format!("0 0 {} {}", Px(drawn.read().width()), Px(HEAD + HEIGHT));
+    let now = move || px(layout.read().scale.y(page.time.get()));
+    let size = move || format!("0 0 {} {}", Px(layout.read().width()), Px(HEAD + HEIGHT));
     // Narrower than that nobody can read it; the panel scrolls.
-    let least = move || format!("{}px", Px(drawn.read().width() * 0.75));
-    let moved = move || moved_to(0.0, -drawn.read().scale.y(drawn.read().window.from));
+    let least = move || format!("{}px", Px(layout.read().width() * 0.75));
+    let moved = move || moved_to(0.0, -layout.read().scale.y(layout.read().window.from));
     view! {
         <svg id="diagram" class="diagram" viewBox=size style:min-width=least role="group" aria-label="Space-time diagram">
-            <svg y=px(HEAD) width=move || px(drawn.read().width()) height=px(HEIGHT)>
-                {move || { let _ = lanes.read(); ground(page, &drawn.get_untracked()) }}
+            <svg y=px(HEAD) width=move || px(layout.read().width()) height=px(HEIGHT)>
+                {move || { let _ = lanes.read(); ground(page, &layout.get_untracked()) }}
                 <g transform=moved>
                     {times}
-                    {move || { let drawn = drawn.get(); drawn.bands.iter().map(|one| band(one, &drawn)).collect_view() }}
-                    {move || current.get().map(|current| bars(&current, &drawn.get()))}
-                    {keyed(letters, |(basis, letter)| (*basis, letter.key()), move |one| {
-                        letter_view(page, one.1, &drawn.get_untracked(), current)
+                    {move || { let layout = layout.get(); layout.bands.iter().map(|one| band(one, &layout)).collect_view() }}
+                    {move || current.get().map(|current| bars(&current, &layout.get()))}
+                    {keyed(messages, |(basis, message)| (*basis, message.key()), move |one| {
+                        message_view(page, one.1, &layout.get_untracked(), current)
                     })}
-                    {keyed(marks, |(basis, marked)| (*basis, marked.mark.moment.event, marked.worded), move |one| {
-                        mark(page, one.1, &drawn.get_untracked())
+                    {keyed(marks, |(basis, marked)| (*basis, marked.mark.moment.event, marked.shows_label), move |one| {
+                        mark(page, one.1, &layout.get_untracked())
                     })}
-                    {move || { let drawn = drawn.get(); drawn.bands.iter().map(|one| band_name(one, &drawn)).collect_view() }}
-                    <rect class="later" x=px(LEFT) y=now width=move || px(drawn.read().width()) height=px(HEIGHT) />
-                    <line class="now" x1="0" x2=move || px(drawn.read().width()) y1=now y2=now />
+                    {move || { let layout = layout.get(); layout.bands.iter().map(|one| band_name(one, &layout)).collect_view() }}
+                    <rect class="later" x=px(LEFT) y=now width=move || px(layout.read().width()) height=px(HEIGHT) />
+                    <line class="now" x1="0" x2=move || px(layout.read().width()) y1=now y2=now />
                 </g>
             </svg>
             {move || {
                 let _ = lanes.read();
-                let drawn = drawn.get_untracked();
-                drawn.lanes.iter().filter_map(|lane| Some(head(page, *lane, drawn.x(*lane)?))).collect_view()
+                let layout = layout.get_untracked();
+                layout.lanes.iter().filter_map(|lane| Some(head(page, *lane, layout.x(*lane)?))).collect_view()
             }}
         </svg>
     }

@@ -21,7 +21,7 @@ const PAUSE: Duration = Duration::from_millis(400);
 /// Puts what nodes logged behind the sentences of their events.
 fn with_log(session: &Session, entries: Vec<Entry>, of: Option<Endpoint>) -> Vec<Entry> {
     let both = |entry: Entry| {
-        let logged = session.logged(entry.event, of).map(|text| Entry { text, mark: '·', ..entry.clone() });
+        let logged = session.logged_after(entry.event, of).map(|text| Entry { text, mark: '·', ..entry.clone() });
         [Some(entry), logged]
     };
     entries.into_iter().flat_map(both).flatten().collect()
@@ -70,7 +70,7 @@ pub(crate) fn Events() -> impl IntoView {
     let rows = Memo::new(move |_| {
         let run = page.run.get();
         // There may be more sentences once more of the run is known.
-        page.over.track();
+        page.is_complete.track();
         let (events, of) = (page.cursor.get(), of.get());
         let entries = session::with(|session| with_log(session, around(session, events, of), of)).unwrap_or_default();
         entries.into_iter().map(|entry| (run, entry)).collect::<Vec<_>>()

@@ -1,6 +1,6 @@
 //! One node, field by field, with what the last event changed; and what the guest tells of itself.
 
-use crate::page::inspector::inspected;
+use crate::page::inspector::container;
 use crate::page::list::keyed;
 use crate::page::state::{Selected, page, session};
 use leptos::prelude::*;
@@ -13,8 +13,13 @@ const SHORT: usize = 72;
 /// A field: its name, its value, and what it was before the last event if that is another.
 type Field = (String, String, Option<String>);
 
-/// A run, a node in it, and the number of events.
-type Place = (u64, NodeId, u64);
+/// A node of a run, after a number of events.
+#[derive(Clone, Copy, PartialEq)]
+struct NodeAtEvent {
+    run: u64,
+    node: NodeId,
+    events: u64,
+}
 
 fn fields(id: NodeId, events: u64) -> Vec<Field> {
     let fields = session::with(|session| {
@@ -31,7 +36,7 @@ fn fields(id: NodeId, events: u64) -> Vec<Field> {
             .map(|(field, value)| (was(&field), field, value))
             .map(|(was, field, value)| (field, value, was))
             .collect();
-        let (view, recording) = session.seen(events);
+        let (view, recording) = session.view_and_recording(events);
         for known in recording.tables().replications.at(view).iter().filter(|known| known.leader == id) {
             let progress = format!("matchIndex {}, nextIndex {}, {}", known.matched, known.next, known.mode);
             fields.push((format!("follower S{}", known.follower), progress, None));
@@ -86,11 +91,11 @@ pub(crate) fn NodePanel() -> impl IntoView {
         let _ = page.picture.read();
         values(id.get(), page.cursor.get_untracked())
     });
-    // What the guest said, and of which node when.
-    let said = RwSignal::new(None::<(Place, String)>);
-    let place = move || (page.run.get(), id.get(), page.cursor.get());
+    // The state that a guest reported last. It is shown only while its subject is the current one.
+    let reported = RwSignal::new(None::<(NodeAtEvent, String)>);
+    let subject = move || NodeAtEvent { run: page.run.get(), node: id.get(), events: page.cursor.get() };
     let ask = move |_| {
-        let (_, node, events) = place();
+        let NodeAtEvent { node, events, .. } = subject();
         let text = match session::with(|session| session.inspect(node, events)) {
             Some(Ok(text)) => {
                 text.filter(|text| !text.is_empty()).unwrap_or_else(|| "This node reports no state.".to_owned())
@@ -98,7 +103,7 @@ pub(crate) fn NodePanel() -> impl IntoView {
             Some(Err(abort)) => abort.to_string(),
             None => return,
         };
-        said.set(Some((place(), text)));
+        reported.set(Some((subject(), text)));
     };
     view! {
         <h2>{move || format!("S{}", id.get())}</h2>
@@ -111,10 +116,10 @@ pub(crate) fn NodePanel() -> impl IntoView {
                 </tr>
             })}
         </tbody></table>
-        {inspected("machine-files", Memo::new(move |_| page.has_programs.get().then(|| id.get().into())))}
+        {container("machine-files", Memo::new(move |_| page.has_programs.get().then(|| id.get().into())))}
         {move || (!page.has_programs.get()).then(|| view! {
         <button type="button" id="inspect" on:click=ask>"Show the state that the node reports"</button>
-        <pre id="state">{move || said.get().filter(|(of, _)| *of == place()).map(|(_, text)| text)}</pre>
+        <pre id="state">{move || reported.get().filter(|(of, _)| *of == subject()).map(|(_, text)| text)}</pre>
         <h2>"Key/value store"</h2>
         {move || match held.get() {
             None => view! { <p class="faint">"Not known: the events do not prove it."</p> }.into_any(),

@@ -17,7 +17,7 @@ type Line = (usize, usize, Micros, String);
 fn go(page: Page, line: usize, at: Micros) {
     let said = page.film.with_untracked(|film| film.captions.iter().find(|caption| caption.told == line).copied());
     match said {
-        Some(caption) => page.seek_place(caption.from + 1_000),
+        Some(caption) => page.seek_film_time(caption.from + 1_000),
         None => page.seek_time(at),
     }
 }

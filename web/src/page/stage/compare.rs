@@ -29,7 +29,7 @@ fn name(which: impl Fn(&Listed) -> bool) -> Option<String> {
 pub(crate) fn Own() -> impl IntoView {
     let page = page();
     let called = Memo::new(move |_| {
-        let _ = (page.run.get(), page.branched.get());
+        let _ = (page.run.get(), page.branch_revision.get());
         match page.beside.read().as_ref()?.other {
             Other::Branch(_) => name(|listed| listed.shown),
             Other::Rule { .. } => Some("Without the rule".to_owned()),
@@ -62,7 +62,7 @@ fn OtherRun() -> impl IntoView {
         Arc::new(session::with_beside(|session| session.picture(events, since)).unwrap_or_default())
     });
     let called = move || {
-        page.branched.track();
+        page.branch_revision.track();
         match page.beside.read().as_ref()?.other {
             Other::Branch(branch) => name(|listed| listed.id == branch),
             Other::Rule { .. } => Some("With the rule".to_owned()),
@@ -94,7 +94,8 @@ fn OtherRun() -> impl IntoView {
 #[component]
 fn Differences(parting: Memo<Option<Parting>>, others: Memo<u64>) -> impl IntoView {
     let page = page();
-    let over = Memo::new(move |_| page.over.get() && page.beside.read().as_ref().is_some_and(|beside| beside.over));
+    let over =
+        Memo::new(move |_| page.is_complete.get() && page.beside.read().as_ref().is_some_and(|beside| beside.over));
     // While it plays the table would only flicker.
     let rows = Memo::new(move |_| {
         let _ = (page.run.get(), parting.get(), page.beside.read().as_ref().map(|beside| beside.known));

@@ -87,16 +87,16 @@ pub(super) fn Canvas(
             Some(Selected::Node(node)) => node,
             _ => 0,
         };
-        let message = match (page.pointed.get(), page.selected.get()) {
+        let message = match (page.hovered_message.get(), page.selected.get()) {
             (Some(name), _) | (None, Some(Selected::Message(name))) => name.to_string(),
             _ => String::new(),
         };
-        let parted = page.parted.get();
+        let parted = page.partition_preview.get();
         with(&|stage| stage.mark(page.menu.get().unwrap_or(node), &parted, &message));
         with(&|stage| stage.pause(!page.playing.get()));
         let write = subject.get().unwrap_or_default();
         with(&|stage| stage.follow(&write.label));
-        let (picture, pace, seconds) = (picture.get(), pace.get(), page.place.get() as f64 / 1e6);
+        let (picture, pace, seconds) = (picture.get(), pace.get(), page.film_time.get() as f64 / 1e6);
         if before.as_ref().is_none_or(|(_, before)| *before != pace) {
             let (run, film): (Vec<f64>, Vec<f64>) =
                 pace.knots().iter().map(|(run, film)| (*run as f64, *film as f64)).unzip();

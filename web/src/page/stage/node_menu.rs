@@ -25,7 +25,7 @@ pub(crate) fn toggle(page: Page, node: NodeId) {
     let opens = page.menu.get_untracked() != Some(node);
     page.menu.set(opens.then_some(node));
     page.selected.set(opens.then_some(Selected::Node(node)));
-    page.haste.set(if opens { SLOW } else { 1000 });
+    page.playback_permille.set(if opens { SLOW } else { 1000 });
 }
 
 /// What a node is, for people who do not see it.
@@ -121,7 +121,7 @@ pub(super) fn NodeMenu(spots: RwSignal<Spots>) -> impl IntoView {
             view! {
                 <button type="button" role="menuitem" class=class style:left=left style:top=px(y + down) style:animation-delay=delay on:click=move |_| match act.clone() {
                     Some(act) => branches::act(page, act),
-                    None => { page.more.set(true); page.menu.set(None); page.haste.set(1000); }
+                    None => { page.shows_all_actions.set(true); page.menu.set(None); page.playback_permille.set(1000); }
                 }>{words}</button>
             }
         };

@@ -16,7 +16,7 @@ extern "C" {
 
 /// Returns the rows of a run after a number of events, as JSON.
 pub(super) fn json(session: &mut Session, events: u64) -> String {
-    let (view, recording) = session.seen(events);
+    let (view, recording) = session.view_and_recording(events);
     serde_json::to_string(&Figure::live(recording, view)).unwrap_or_default()
 }
 

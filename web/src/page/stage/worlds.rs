@@ -16,10 +16,10 @@ fn is_studied(page: Page) -> bool {
 /// The place of the picture of a failure.
 #[component]
 pub(crate) fn Failure() -> impl IntoView {
-    let (page, failed) = (page(), inspector::failed());
+    let (page, failed) = (page(), inspector::first_violation());
     // A run at its start does not need the module of the inspector yet, unless it fails there.
     let is_due = move |event: &u64| is_studied(page) && (page.time.get() > 0 || page.cursor.get() > *event);
-    inspector::inspected("failure", Memo::new(move |_| failed.get().filter(is_due)))
+    inspector::container("failure", Memo::new(move |_| failed.get().filter(is_due)))
 }
 
 /// As soon as a promise is broken, asks whether the rule would have kept it.
@@ -28,8 +28,8 @@ pub(crate) fn Question() -> impl IntoView {
     let page = page();
     let lacks = rule::lacks_one(page);
     let asks = Memo::new(move |_| {
-        let _ = (page.run.get(), page.known.get());
-        let at = session::with(|session| session.violated("")).flatten();
+        let _ = (page.run.get(), page.known_events.get());
+        let at = session::with(|session| session.violated_at("")).flatten();
         at.is_some_and(|at| page.time.get() >= at) && is_studied(page) && !page.has_programs.get() && lacks.get()
     });
     let library::Known { listed, settings } = expect_context();
@@ -59,10 +59,10 @@ pub(crate) fn Question() -> impl IntoView {
 /// The evidence that the promise is broken, at the moment that is shown.
 pub(super) fn evidence(page: Page) -> Memo<Option<LostWrite>> {
     Memo::new(move |_| {
-        let _ = (page.run.get(), page.known.get());
+        let _ = (page.run.get(), page.known_events.get());
         let events = page.cursor.get();
         let of = |session: &mut Session| {
-            let (view, recording) = session.seen(events);
+            let (view, recording) = session.view_and_recording(events);
             LostWrite::of(recording, view)
         };
         session::with(of).flatten()
@@ -74,7 +74,7 @@ pub(super) fn evidence(page: Page) -> Memo<Option<LostWrite>> {
 pub(super) fn Fates(breaks: bool, evidence: Memo<Option<LostWrite>>, others: Memo<u64>) -> impl IntoView {
     let page = page();
     let fate = |session: &mut Session, events: u64, evidence: &LostWrite| {
-        let (view, recording) = session.seen(events);
+        let (view, recording) = session.view_and_recording(events);
         evidence.fate(recording, view)
     };
     let here = Memo::new(move |_| {

@@ -5,7 +5,7 @@
 //! address), or by `link` (a whole plan). `guest` names a guest beside the page, and `at` the time in seconds. `lesson` shows a task or
 //! a challenge, or leads to a lesson, `embed` shows only the cluster, and `crash` crashes the leader. A link can also follow the `#` without a name.
 
-use super::session::{self, Brought, Opened, Session};
+use super::session::{self, RunSpec, Session, UserGuest};
 use super::{FIRST, Goal, Page, branches, library};
 use crate::page::browser;
 use leptos::prelude::*;
@@ -38,8 +38,9 @@ fn time(text: &str) -> Option<Micros> {
 pub(crate) fn follow(page: Page) {
     let named = RwSignal::new(Origin::None);
     // While it plays, the address follows now and then.
-    let at =
-        Memo::new(move |_| if page.playing.get() { Err(page.place.get() / 2_000_000) } else { Ok(page.time.get()) });
+    let at = Memo::new(
+        move |_| if page.playing.get() { Err(page.film_time.get() / 2_000_000) } else { Ok(page.time.get()) },
+    );
     Effect::new(move |before: Option<Origin>| {
         let (origin, _) = (named.get(), at.get());
         if let Some(origin) = &origin {
@@ -71,7 +72,7 @@ fn name(page: Page, named: RwSignal<Origin>) {
     if let Some(Some(plain)) = session::with(|session| plain(page, session)) {
         return named.set(Some(whole(&plain)));
     }
-    let Some(plan) = session::with(|session| session.plan()) else { return };
+    let Some(plan) = session::with(|session| session.plan_file()) else { return };
     browser::link(&plan, 0, "", move |link| {
         if let Ok(link) = link
             && page.run.get_untracked() == run
@@ -95,7 +96,7 @@ fn whole(origin: &str) -> String {
     let text = browser::fragment();
     let lesson = value(&text, "lesson").map(|lesson| format!("lesson={lesson}&")).unwrap_or_default();
     let guest =
-        session::brought().and_then(|guest| guest.path).map(|path| format!("&guest={path}")).unwrap_or_default();
+        session::user_guest().and_then(|guest| guest.path).map(|path| format!("&guest={path}")).unwrap_or_default();
     format!("{lesson}{origin}{guest}")
 }
 
@@ -103,8 +104,8 @@ fn whole(origin: &str) -> String {
 pub(crate) fn share(page: Page, then: impl FnMut(bool) + 'static) {
     let at = seconds(page.time.get_untracked());
     let shown = session::with(|session| {
-        let digest = if page.over.get_untracked() { session.digest().to_string() } else { String::new() };
-        (plain(page, session), session.plan(), digest)
+        let digest = if page.is_complete.get_untracked() { session.digest().to_string() } else { String::new() };
+        (plain(page, session), session.plan_file(), digest)
     });
     let Some((plain, plan, digest)) = shown else { return };
     if let Some(plain) = plain {
@@ -126,7 +127,7 @@ pub(crate) fn share(page: Page, then: impl FnMut(bool) + 'static) {
 /// Opens what is shown in a page of its own.
 pub(crate) fn leave(page: Page) {
     let at = seconds(page.time.get_untracked());
-    let Some(plan) = session::with(|session| session.plan()) else { return };
+    let Some(plan) = session::with(|session| session.plan_file()) else { return };
     browser::link(&plan, page.cursor.get_untracked(), "", move |link| match link {
         Ok(link) => browser::open(&format!("link={link}&at={at}")),
         Err(problem) => page.fail(format!("This run has no link: {problem}.")),
@@ -140,11 +141,11 @@ fn value<'a>(text: &'a str, name: &str) -> Option<&'a str> {
 /// Opens what an address names; by itself the run that the page opens with. What was shown stays if there is no such thing.
 pub(crate) fn open(page: Page, text: &str) {
     let Some(guest) = value(text, "guest").map(str::to_owned) else { return open_run(page, text) };
-    let (is_wanted, text) = (page.want(), text.to_owned());
+    let (is_wanted, text) = (page.begin_download(), text.to_owned());
     browser::bring_from(&guest.clone(), Scenario::default().arena.0, move |read| match read {
         _ if !is_wanted() => {}
         Ok(admitted) => {
-            session::bring(Brought::read(&admitted, Some(guest)));
+            session::set_user_guest(UserGuest::read(&admitted, Some(guest)));
             open_run(page, &text);
         }
         Err(problem) => page.fail(problem),
@@ -169,12 +170,12 @@ fn open_run(page: Page, text: &str) {
     }
     let goal = at.map_or(Goal::Violation, Goal::At);
     if let Some(path) = value("run") {
-        let (is_wanted, is_served) = (page.want(), path == CLUSTER);
+        let (is_wanted, is_served) = (page.begin_download(), path == CLUSTER);
         browser::load(path, move |read| match read {
             _ if !is_wanted() => {}
             Ok(bytes) => {
                 if is_served && let Ok(file) = RunFile::read(&bytes) {
-                    session::serve(file.head.header.guests);
+                    session::set_served_programs(file.head.header.guests);
                 }
                 branches::open_file(page, &bytes, goal);
             }
@@ -214,8 +215,8 @@ fn first(page: Page, crash: bool) {
 
 /// Opens what a link leads to.
 fn linked(page: Page, text: &str, at: Option<Micros>) {
-    let is_wanted = page.want();
-    browser::linked(text, &session::guest(), move |read| match read {
+    let is_wanted = page.begin_download();
+    browser::linked(text, &session::default_guest_hash(), move |read| match read {
         _ if !is_wanted() => {}
         Ok(link) => {
             let Ok(file) = RunFile::read(&link.file) else { return };
@@ -224,15 +225,15 @@ fn linked(page: Page, text: &str, at: Option<Micros>) {
             let digest = Some(link.digest).filter(|digest| !digest.is_empty());
             let Header { plan, guests, .. } = &file.header();
             // A link names the usual guest alone; those that its scenario names come with the page.
-            if *guests == [session::guest()] && plan.scenario.guests().iter().any(Option::is_some) {
+            if *guests == [session::default_guest_hash()] && plan.scenario.guests().iter().any(Option::is_some) {
                 let plan = plan.clone();
                 return branches::once_loaded(page, &plan.clone(), move || {
-                    branches::open_run(page, Opened::new(plan), goal, move || page.linked.set(digest));
+                    branches::open_run(page, RunSpec::new(plan), goal, move || page.link_digest.set(digest));
                 });
             }
             let then = move |opened| {
                 if opened {
-                    page.linked.set(digest);
+                    page.link_digest.set(digest);
                 }
             };
             branches::open_recorded(page, file, goal, Box::new(then));

@@ -5,8 +5,8 @@
 //! their events have different numbers, so they are compared by time. Only one other run is open at a time, since a
 //! browser has room for few.
 
-use super::session::{self, Opened, Session};
-use super::{Page, STEPS, branches};
+use super::session::{self, RunSpec, Session};
+use super::{Page, STEPS_PER_SLICE, branches};
 use leptos::prelude::*;
 use raftbox_event::Micros;
 use raftbox_explain::timeline::Entry;
@@ -48,12 +48,12 @@ pub(crate) fn open(page: Page, branch: BranchId) {
 }
 
 /// Shows a run beside the one that is shown.
-pub(super) fn open_run(page: Page, run: Opened, other: Other) {
+pub(super) fn open_run(page: Page, run: RunSpec, other: Other) {
     let done = move |run: Result<_, _>| match run.and_then(session::open_beside) {
         Ok(()) => show(page, other),
         Err(problem) => page.fail(problem),
     };
-    session::complete(run, Box::new(done));
+    session::fetch_if_needed(run, Box::new(done));
 }
 
 fn show(page: Page, other: Other) {
@@ -88,7 +88,9 @@ fn grow(page: Page, opened: u64) {
     if !page.beside.with_untracked(wanted) {
         return;
     }
-    match session::with_beside(|session| session.advance(STEPS).map(|more| (more, session.recording().events()))) {
+    match session::with_beside(|session| {
+        session.advance(STEPS_PER_SLICE).map(|more| (more, session.recording().events()))
+    }) {
         Some(Ok((more, known))) => {
             page.beside.update(|beside| {
                 if let Some(beside) = beside {
@@ -118,7 +120,7 @@ pub(crate) fn provide(page: Page) {
     let known = Memo::new(move |_| page.beside.read().as_ref().map(|beside| (beside.opened, beside.known)));
     let parting = Memo::new(move |_| {
         known.get()?;
-        let _ = (page.run.get(), page.known.get());
+        let _ = (page.run.get(), page.known_events.get());
         find()
     });
     provide_context(parting);

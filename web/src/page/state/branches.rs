@@ -5,7 +5,7 @@
 //! tree, its names and the branch that is shown stay as they are if it does not.
 
 use super::beside::Other;
-use super::session::{Brought, Opened};
+use super::session::{RunSpec, UserGuest};
 use super::{Goal, Page, Recorded, Then, around, beside, library, session};
 use crate::guest::Admitted;
 use crate::page::browser;
@@ -49,10 +49,10 @@ impl Kept {
     }
 
     /// The run of a branch.
-    fn run(&self, id: BranchId) -> Option<Opened> {
-        let run = Opened::of(Header::by(self.tree.plan(id).ok()?.load(), self.guests.clone()));
+    fn run(&self, id: BranchId) -> Option<RunSpec> {
+        let run = RunSpec::of(Header::by(self.tree.plan(id).ok()?.load(), self.guests.clone()));
         let identity = if id == 0 { self.identity.clone() } else { None };
-        Some(Opened { identity: identity.unwrap_or(run.identity), header: run.header, recorded: None })
+        Some(RunSpec { identity: identity.unwrap_or(run.identity), header: run.header, recorded: None })
     }
 
     /// Whether anything was done to the run.
@@ -75,7 +75,7 @@ pub(crate) fn remember() {
 }
 
 /// The branches that a run is one of, if there are any, and which it is; else a tree of its own.
-fn at_hand(Opened { header, identity, .. }: &Opened) -> Kept {
+fn at_hand(RunSpec { header, identity, .. }: &RunSpec) -> Kept {
     let Header { plan, guests, .. } = header;
     let fits = |kept: &Kept| kept.guests == *guests && kept.branch(plan).is_some();
     let found = kept()
@@ -90,15 +90,15 @@ fn at_hand(Opened { header, identity, .. }: &Opened) -> Kept {
 
 /// Opens the run of a plan by the guests in use, at a place in it; `false` if it cannot be opened.
 pub(crate) fn open(page: Page, plan: &Plan, goal: Goal) -> bool {
-    open_run(page, Opened::new(plan.clone()), goal, || ())
+    open_run(page, RunSpec::new(plan.clone()), goal, || ())
 }
 
 /// Opens a run, at a place in it, and then does something; `false` if it cannot be opened.
-pub(crate) fn open_run(page: Page, run: Opened, goal: Goal, then: impl FnOnce() + 'static) -> bool {
+pub(crate) fn open_run(page: Page, run: RunSpec, goal: Goal, then: impl FnOnce() + 'static) -> bool {
     open_then(page, run, goal, Box::new(then))
 }
 
-fn open_then(page: Page, run: Opened, goal: Goal, then: Then) -> bool {
+fn open_then(page: Page, run: RunSpec, goal: Goal, then: Then) -> bool {
     let (opened, before) = (at_hand(&run), kept());
     let opens = move || {
         beside::close(page);
@@ -117,7 +117,8 @@ fn open_then(page: Page, run: Opened, goal: Goal, then: Then) -> bool {
 pub(crate) fn former() -> Vec<(String, Plan)> {
     // The usual guest is the one that it was; others that a plan names can be had again.
     let is_here = |kept: &&Kept| {
-        let is_usual = |plan: Plan| session::missing(&plan).is_some() || session::guests(&plan) == kept.guests;
+        let is_usual =
+            |plan: Plan| session::first_missing_guest(&plan).is_some() || session::guest_hashes(&plan) == kept.guests;
         kept.tree.plan(kept.shown).is_ok_and(|plan| is_usual(plan.load()))
     };
     let describe = |kept: &Kept| {
@@ -133,7 +134,7 @@ pub(crate) fn open_seed(page: Page, seed: u64) {
     let Some(Header { mut plan, guests, .. }) = session::with(|session| session.header().clone()) else { return };
     plan.seed = seed;
     plan.interventions.clear();
-    open_run(page, Opened::of(Header::by(plan, guests)), Goal::Violation, || ());
+    open_run(page, RunSpec::of(Header::by(plan, guests)), Goal::Violation, || ());
 }
 
 /// Has the guests that a plan names loaded, and then does something; at once, if they are here.
@@ -149,11 +150,11 @@ pub(crate) fn once_loaded(page: Page, plan: &Plan, then: impl FnOnce() + 'static
 
 /// Has the guests that a plan names loaded; `then` receives what went wrong, if anything did.
 fn load_guests(plan: Plan, then: Box<dyn FnOnce(Result<(), String>)>) {
-    let Some(name) = session::missing(&plan) else { return then(Ok(())) };
+    let Some(name) = session::first_missing_guest(&plan) else { return then(Ok(())) };
     browser::bring_from(&format!("guests/{name}.wasm"), plan.scenario.arena.0, move |read| match read {
         Ok(admitted) => {
             let sha256 = Admitted::read(&admitted).map(|guest| guest.sha256);
-            session::came(name, sha256.unwrap_or_default());
+            session::register_named_guest(name, sha256.unwrap_or_default());
             load_guests(plan, then);
         }
         Err(problem) => then(Err(problem)),
@@ -182,15 +183,15 @@ pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn
         return open_programs(page, file, goal, then);
     }
     let Header { plan, guests, .. } = &file.header();
-    let Some(missing) = guests.iter().find(|hash| !session::is_here(hash)).cloned() else {
+    let Some(missing) = guests.iter().find(|hash| !session::is_guest_loaded(hash)).cloned() else {
         // Other seeds of the scenario need its modules too.
         for (name, hash) in plan.scenario.guests().into_iter().zip(guests) {
             if let Some(name) = name.filter(|name| is_module(name)) {
-                session::came(name.to_owned(), hash.clone());
+                session::register_named_guest(name.to_owned(), hash.clone());
             }
         }
         let version = release(&file);
-        let run = Opened { identity: file.identity().to_vec(), header: file.header(), recorded: None };
+        let run = RunSpec { identity: file.identity().to_vec(), header: file.header(), recorded: None };
         let recorded = version.map(|version| Recorded { version, run: run.clone(), current: false });
         let then = std::rc::Rc::new(RefCell::new(Some(then)));
         let opened = std::rc::Rc::clone(&then);
@@ -216,14 +217,14 @@ pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn
             return open_recorded(page, file, goal, then);
         }
         let plan = file.header().plan.clone();
-        let has_more = session::missing(&plan).is_some();
+        let has_more = session::first_missing_guest(&plan).is_some();
         load_guests(
             plan,
             Box::new(move |loaded| {
                 if has_more && loaded.is_ok() {
                     return open_recorded(page, file, goal, then);
                 }
-                let here = session::guest();
+                let here = session::default_guest_hash();
                 page.fail(format!(
                     "This run was made with another guest, {missing}; open that guest first: the one here is {here}."
                 ));
@@ -235,11 +236,11 @@ pub(crate) fn open_recorded(page: Page, file: RunFile, goal: Goal, then: Box<dyn
 
 /// Opens the recorded run of some programs.
 fn open_programs(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(bool)>) {
-    let is_wanted = page.want();
+    let is_wanted = page.begin_download();
     browser::programs(&file.write(), false, move |read| match read {
         _ if !is_wanted() => {}
         Ok((_, account)) => {
-            open_run(page, Opened::recorded(file, &account), goal, move || then(true));
+            open_run(page, RunSpec::recorded(file, &account), goal, move || then(true));
         }
         Err(problem) => page.fail(problem),
     });
@@ -266,13 +267,13 @@ pub(crate) fn toggle_release(page: Page) {
     let plan = run.header.plan.clone();
     let goal = Goal::At(page.time.get_untracked());
     once_loaded(page, &plan.clone(), move || {
-        let opened = if current { run.clone() } else { Opened::new(plan) };
+        let opened = if current { run.clone() } else { RunSpec::new(plan) };
         open_run(page, opened, goal, move || page.recorded.set(Some(Recorded { version, run, current: !current })));
     });
 }
 
 /// Runs what is shown anew by a guest, or by the built-in one. What was shown stays if it cannot.
-pub(crate) fn run_by(page: Page, guest: Option<Brought>) {
+pub(crate) fn run_by(page: Page, guest: Option<UserGuest>) {
     let Some(mut plan) = session::with(|session| session.header().plan.clone()) else { return };
     // What was done to the other guest's run was done after so many of its events.
     plan.interventions.clear();
@@ -281,15 +282,15 @@ pub(crate) fn run_by(page: Page, guest: Option<Brought>) {
             Some(guest) => plan.scenario.fit_guest(&guest.declaration),
             // What is shown was fitted to the other guest.
             None => {
-                session::bring(None);
+                session::set_user_guest(None);
                 return library::open(page, &plan.scenario.name, plan.seed, Goal::Violation);
             }
         }
     }
-    let before = session::brought();
-    session::bring(guest);
+    let before = session::user_guest();
+    session::set_user_guest(guest);
     if !open(page, &plan, Goal::Violation) {
-        session::bring(before);
+        session::set_user_guest(before);
     }
 }
 
@@ -303,7 +304,7 @@ fn keep(page: Page, kept: Kept) {
         }
     });
     KEPT.set(Some(kept));
-    page.branched.update(|changes| *changes += 1);
+    page.branch_revision.update(|changes| *changes += 1);
 }
 
 /// The branches, with what is known of the one that is shown.
@@ -341,15 +342,15 @@ pub(crate) fn list() -> Vec<Listed> {
 }
 
 /// The run of a branch.
-pub(crate) fn run(id: BranchId) -> Option<Opened> {
+pub(crate) fn run(id: BranchId) -> Option<RunSpec> {
     kept()?.run(id)
 }
 
 /// Does something to the run at the time that is shown, and goes on from there in the branch that comes of it.
 pub(crate) fn act(page: Page, act: Act) {
     // Whoever is quicker than the run acts in the one that is coming.
-    page.settle();
-    if page.waits.get_untracked() {
+    page.finish_loading();
+    if page.is_loading.get_untracked() {
         return;
     }
     if !page.can_act.get_untracked() {
@@ -363,7 +364,7 @@ pub(crate) fn act(page: Page, act: Act) {
     let (events, time) = (page.cursor.get_untracked(), page.time.get_untracked());
     let at = session::with(|session| session.view(events).at()).unwrap_or(0);
     let Some(mut kept) = kept() else { return };
-    let seen = kept.tree.see(kept.shown, page.known.get_untracked());
+    let seen = kept.tree.see(kept.shown, page.known_events.get_untracked());
     // Between two events it is the time that counts; at one of them, which of all that happen then.
     let acted = seen.and_then(|()| {
         if time > at {
@@ -377,7 +378,7 @@ pub(crate) fn act(page: Page, act: Act) {
             // One that nobody has seen more of goes on from here.
             kept.spans.resize((branch as usize + 1).max(kept.spans.len()), (time, time));
             kept.shown = branch;
-            go_on(page, kept, time, !page.still);
+            go_on(page, kept, time, !page.reduced_motion);
         }
         Err(wrong) => page.fail(format!("That isn't possible here: {wrong}.")),
     }
@@ -406,7 +407,7 @@ fn go_on(page: Page, kept: Kept, time: Micros, plays: bool) {
 pub(crate) fn switch(page: Page, id: BranchId) {
     let Some(mut kept) = kept() else { return };
     // What was seen of this one is not forgotten.
-    drop(kept.tree.see(kept.shown, page.known.get_untracked()));
+    drop(kept.tree.see(kept.shown, page.known_events.get_untracked()));
     if id != kept.shown {
         kept.shown = id;
         go_on(page, kept, page.time.get_untracked(), page.playing.get_untracked());
@@ -419,7 +420,7 @@ pub(crate) fn undo(page: Page) {
     let (Some(parent), Some(mut kept)) = (shown.parent, kept()) else {
         return page.fail("There is nothing to undo.");
     };
-    drop(kept.tree.see(kept.shown, page.known.get_untracked()));
+    drop(kept.tree.see(kept.shown, page.known_events.get_untracked()));
     kept.shown = parent;
     go_on(page, kept, shown.span.0, page.playing.get_untracked());
 }
@@ -449,7 +450,7 @@ pub(crate) fn rename(page: Page, id: BranchId, name: &str) -> bool {
 pub(crate) fn remove(page: Page, id: BranchId) {
     if list().iter().any(|branch| branch.shown && branch.id == id) {
         undo(page);
-        page.settle();
+        page.finish_loading();
     }
     let Some(mut kept) = kept() else { return };
     if let Err(wrong) = kept.tree.remove(id) {

@@ -1,6 +1,6 @@
 //! Where a run is shown when it is opened.
 
-use super::FAR;
+use super::LOOKAHEAD;
 use super::session::Session;
 use raftbox_event::Micros;
 use raftbox_explain::view::film::{Film, Speed};
@@ -24,36 +24,47 @@ pub(crate) enum Goal {
     Violation,
 }
 
-/// A place in a run: how many events have happened, and when it is.
-pub(super) type Place = (u64, Micros);
+/// A position in a run. It needs both numbers: several events can share a time, and time passes between events.
+#[derive(Clone, Copy, Default)]
+pub(super) struct RunPosition {
+    /// The number of events that have happened.
+    pub(super) events: u64,
+    pub(super) time: Micros,
+}
+
+impl RunPosition {
+    fn at_time(session: &Session, time: Micros) -> Self {
+        Self { events: session.recording().events_at(time), time }
+    }
+}
 
 impl Goal {
-    /// The place; nothing as long as the run has not come so far.
-    pub(super) fn reached(self, session: &mut Session, over: bool) -> Option<Place> {
-        let known = session.recording().at();
-        let at = |session: &Session, time: Micros| session.recording().events_at(time);
+    /// Returns the position of the goal, or `None` if more of the run must be simulated first.
+    pub(super) fn reached(self, session: &mut Session, is_complete: bool) -> Option<RunPosition> {
+        let known_until = session.recording().at();
+        let is_known = |time: Micros| is_complete || known_until >= time;
+
         match self {
             // The nodes have booted: that takes no time.
-            Self::Start => (over || known >= AHEAD).then(|| (at(session, 0), 0)),
-            Self::Opening => (over || known >= FAR).then(|| {
+            Self::Start if is_known(AHEAD) => Some(RunPosition::at_time(session, 0)),
+            Self::Opening if is_known(LOOKAHEAD) => {
                 let film = Film::new(session.recording(), Speed::Detail(0), Vec::new());
-                let opens = film.opening().unwrap_or(0);
-                (at(session, opens), opens)
-            }),
-            Self::At(time) => (over || known >= time.saturating_add(AHEAD)).then(|| {
-                let time = time.min(known);
-                (at(session, time), time)
-            }),
-            Self::Events(events) => {
-                let is_there = over || session.recording().events() >= events;
-                let time = is_there.then(|| session.view(events).at())?;
-                (over || known >= time.saturating_add(AHEAD))
-                    .then_some((events.min(session.recording().events()), time))
+                Some(RunPosition::at_time(session, film.opening().unwrap_or(0)))
             }
-            Self::Violation => {
-                let first = session.recording().tables().ticks.of(Kind::Violation).first();
-                first.map(|tick| (tick.moment.event + 1, tick.moment.at)).or_else(|| over.then(|| (at(session, 0), 0)))
+            Self::At(time) if is_known(time.saturating_add(AHEAD)) => {
+                Some(RunPosition::at_time(session, time.min(known_until)))
             }
+            Self::Events(events) if is_complete || session.recording().events() >= events => {
+                let time = session.view(events).at();
+                let events = events.min(session.recording().events());
+                if is_known(time.saturating_add(AHEAD)) { Some(RunPosition { events, time }) } else { None }
+            }
+            Self::Violation => match session.recording().tables().ticks.of(Kind::Violation).first() {
+                Some(marker) => Some(RunPosition { events: marker.moment.event + 1, time: marker.moment.at }),
+                None if is_complete => Some(RunPosition::at_time(session, 0)),
+                None => None,
+            },
+            Self::Start | Self::Opening | Self::At(_) | Self::Events(_) => None,
         }
     }
 

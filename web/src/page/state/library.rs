@@ -72,18 +72,18 @@ pub(crate) fn open(page: Page, name: &str, seed: u64, goal: Goal) {
 pub(crate) fn open_then(page: Page, name: &str, seed: u64, goal: Goal, then: impl FnOnce() + 'static) {
     let path = format!("scenarios/{}.run", name.replace(':', "."));
     let name = name.to_owned();
-    let is_wanted = page.want();
+    let is_wanted = page.begin_download();
     browser::load(&path.clone(), move |read| match read.map(|file| RunFile::read(&file)) {
         _ if !is_wanted() => {}
         Ok(Ok(file)) => {
             let mut plan = file.header().plan;
             plan.seed = seed;
-            if let Some(guest) = session::brought() {
+            if let Some(guest) = session::user_guest() {
                 plan.scenario.fit_guest(&guest.declaration);
             }
             OPENED.with_borrow_mut(|opened| opened.push(name));
             branches::once_loaded(page, &plan.clone(), move || {
-                branches::open_run(page, session::Opened::new(plan), goal, then);
+                branches::open_run(page, session::RunSpec::new(plan), goal, then);
             });
         }
         Ok(Err(error)) => page.fail(format!("{path}: {error}.")),
@@ -117,7 +117,7 @@ pub(crate) fn play(page: Page, name: &str, from: Micros, waits: bool) {
         let plan = &session.header().plan;
         plan.scenario.name == name && plan.seed == 1 && plan.interventions.is_empty()
     });
-    if is_shown == Some(true) && !page.waits.get_untracked() {
+    if is_shown == Some(true) && !page.is_loading.get_untracked() {
         return page.play_from(from, waits);
     }
     open_then(page, name, 1, Goal::At(from), move || page.play_from(from, waits));

@@ -1,7 +1,7 @@
 //! The same run with the rule that its nodes break: the same seed and the same acts, one rule apart.
 
 use super::beside::{self, Other};
-use super::session::{self, Opened, Session};
+use super::session::{self, RunSpec, Session};
 use super::{Page, library};
 use crate::page::browser;
 use leptos::prelude::*;
@@ -28,7 +28,7 @@ pub(crate) fn lacks_one(page: Page) -> Memo<bool> {
         page.run.track();
         // The node of a user may follow rules of its own.
         let has_bug = |session: &mut Session| session::has_planted_bug(session.header());
-        session::brought().is_none() && (!settings.read().is_empty() || session::with(has_bug).unwrap_or(false))
+        session::user_guest().is_none() && (!settings.read().is_empty() || session::with(has_bug).unwrap_or(false))
     })
 }
 
@@ -66,7 +66,7 @@ pub(crate) fn open(page: Page, breaks: bool) {
 }
 
 fn show(page: Page, plan: Plan, breaks: bool) {
-    beside::open_run(page, Opened::new(plan), Other::Rule { breaks });
+    beside::open_run(page, RunSpec::new(plan), Other::Rule { breaks });
     if let Some(at) = session::with(|session| broken_at(session)).flatten() {
         page.play_between(at.saturating_sub(AROUND.0), at + AROUND.1);
     }

@@ -42,17 +42,17 @@ pub(crate) struct RecordedRun {
 
 /// A run to be shown: what is run, by which guests, and the bytes with which its digest starts.
 #[derive(Clone)]
-pub(crate) struct Opened {
+pub(crate) struct RunSpec {
     pub(crate) header: Header,
     pub(crate) identity: Vec<u8>,
     /// A run of programs, with its account.
     pub(crate) recorded: Option<Arc<RecordedRun>>,
 }
 
-impl Opened {
+impl RunSpec {
     /// The run of a plan by the guests in use.
     pub(crate) fn new(plan: Plan) -> Self {
-        let guests = guests(&plan);
+        let guests = guest_hashes(&plan);
         Self::of(Header::by(plan, guests))
     }
 
@@ -67,7 +67,7 @@ impl Opened {
     }
 
     /// Whether only the command can make this run.
-    pub(crate) fn is_missing(&self) -> bool {
+    pub(crate) fn needs_command(&self) -> bool {
         self.recorded.is_none() && self.header.plan.scenario.has_programs()
     }
 }
@@ -80,7 +80,7 @@ thread_local! {
     /// The run that is shown beside it, for comparison.
     static BESIDE: RefCell<Option<Session>> = const { RefCell::new(None) };
     /// The guest in use, if it is one that somebody brought.
-    static BROUGHT: RefCell<Option<Brought>> = const { RefCell::new(None) };
+    static BROUGHT: RefCell<Option<UserGuest>> = const { RefCell::new(None) };
     /// The hashes of the broken nodes that are here, by their names.
     static BROKEN: RefCell<Vec<(String, String)>> = const { RefCell::new(Vec::new()) };
     /// The programs that the command behind this page can run.
@@ -111,7 +111,7 @@ pub(crate) struct Session {
 
 /// A guest that somebody brought, and that the gate has admitted.
 #[derive(Clone, PartialEq)]
-pub(crate) struct Brought {
+pub(crate) struct UserGuest {
     /// Its hash.
     pub(crate) sha256: String,
     /// Where it lies, if that is beside the page: an address can name it.
@@ -120,7 +120,7 @@ pub(crate) struct Brought {
     pub(crate) declaration: Declaration,
 }
 
-impl Brought {
+impl UserGuest {
     /// The guest that the gate gave.
     pub(crate) fn read(admitted: &[u8], path: Option<String>) -> Option<Self> {
         let Admitted { sha256, declaration, .. } = Admitted::read(admitted)?;
@@ -129,33 +129,33 @@ impl Brought {
 }
 
 /// The guest that somebody brought, if it is in use.
-pub(crate) fn brought() -> Option<Brought> {
+pub(crate) fn user_guest() -> Option<UserGuest> {
     BROUGHT.with_borrow(Clone::clone)
 }
 
 /// From now on runs are run by this guest, or by the built-in one.
-pub(crate) fn bring(guest: Option<Brought>) {
+pub(crate) fn set_user_guest(guest: Option<UserGuest>) {
     BROUGHT.set(guest);
 }
 
 /// The hash of a broken node, if it is here.
-fn broken(name: &str) -> Option<String> {
+fn named_guest_hash(name: &str) -> Option<String> {
     let of = |(known, _): &&(String, String)| known == name;
     BROKEN.with_borrow(|broken| broken.iter().find(of).map(|(_, hash)| hash.clone()))
 }
 
 /// The hash of the guest in use.
-pub(crate) fn guest() -> String {
-    brought().map_or_else(built_in_hash, |guest| guest.sha256)
+pub(crate) fn default_guest_hash() -> String {
+    user_guest().map_or_else(built_in_hash, |guest| guest.sha256)
 }
 
 /// The first guest that a plan names and that is not here yet.
-pub(crate) fn missing(plan: &Plan) -> Option<String> {
-    plan.scenario.guests().into_iter().flatten().find(|name| broken(name).is_none()).map(str::to_owned)
+pub(crate) fn first_missing_guest(plan: &Plan) -> Option<String> {
+    plan.scenario.guests().into_iter().flatten().find(|name| named_guest_hash(name).is_none()).map(str::to_owned)
 }
 
 /// A guest that plans name, which the gate has admitted, is here. A module replaces an earlier one of its name.
-pub(crate) fn came(name: String, sha256: String) {
+pub(crate) fn register_named_guest(name: String, sha256: String) {
     BROKEN.with_borrow_mut(|broken| {
         broken.retain(|(known, _)| *known != name);
         broken.push((name, sha256));
@@ -163,8 +163,8 @@ pub(crate) fn came(name: String, sha256: String) {
 }
 
 /// The hashes of the guests that run a plan, all of which are here.
-pub(crate) fn guests(plan: &Plan) -> Vec<String> {
-    let hash = |name: Option<&str>| name.and_then(broken).unwrap_or_else(guest);
+pub(crate) fn guest_hashes(plan: &Plan) -> Vec<String> {
+    let hash = |name: Option<&str>| name.and_then(named_guest_hash).unwrap_or_else(default_guest_hash);
     plan.scenario.guests().into_iter().map(hash).collect()
 }
 
@@ -185,7 +185,7 @@ pub(crate) fn built_in_hash() -> String {
 }
 
 /// Whether a guest of that hash can run: it is the built-in one, or the gate has admitted it.
-pub(crate) fn is_here(hash: &str) -> bool {
+pub(crate) fn is_guest_loaded(hash: &str) -> bool {
     hash == built_in_hash() || browser::has(hash)
 }
 
@@ -193,13 +193,13 @@ pub(crate) fn is_here(hash: &str) -> bool {
 ///
 /// # Errors
 /// If the browser has no room, or a guest cannot have as much memory as the plan gives it.
-pub(crate) fn prepare(opened: Opened) -> Result<(), String> {
+pub(crate) fn prepare(opened: RunSpec) -> Result<(), String> {
     COMING.set(Some(begin(opened)?));
     Ok(())
 }
 
 /// Does something with the run that is to be shown next, if one is made.
-pub(crate) fn with_coming<T>(what: impl FnOnce(&mut Session) -> T) -> Option<T> {
+pub(crate) fn with_pending<T>(what: impl FnOnce(&mut Session) -> T) -> Option<T> {
     COMING.with_borrow_mut(|session| session.as_mut().map(what))
 }
 
@@ -215,7 +215,7 @@ pub(crate) fn arrive(shows: bool) {
 ///
 /// # Errors
 /// As [`prepare`] has them.
-pub(crate) fn open_beside(opened: Opened) -> Result<(), String> {
+pub(crate) fn open_beside(opened: RunSpec) -> Result<(), String> {
     BESIDE.set(Some(begin(opened)?));
     Ok(())
 }
@@ -236,14 +236,14 @@ fn awaits_harm(header: &Header) -> bool {
 }
 
 /// Returns the rulings without the step rules that only the list of checks shows.
-pub(crate) fn in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<Ruling> {
+pub(crate) fn rulings_in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<Ruling> {
     let expected = header.plan.scenario.expected_violations();
     let awaits_harm = awaits_harm(header);
     rulings.retain(|ruling| ends_the_run(ruling.property, expected, awaits_harm));
     rulings
 }
 
-fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, String> {
+fn begin(RunSpec { header, identity, recorded }: RunSpec) -> Result<Session, String> {
     let scenario = &header.plan.scenario;
     let mut recording = Recording::of(scenario);
     let source = if let Some(recorded) = recorded {
@@ -274,16 +274,16 @@ fn begin(Opened { header, identity, recorded }: Opened) -> Result<Session, Strin
 }
 
 /// Has the command make a run of programs, if that is needed, and then does something with it.
-pub(crate) fn complete(opened: Opened, then: Box<dyn FnOnce(Result<Opened, String>)>) {
-    if !opened.is_missing() {
+pub(crate) fn fetch_if_needed(opened: RunSpec, then: Box<dyn FnOnce(Result<RunSpec, String>)>) {
+    if !opened.needs_command() {
         return then(Ok(opened));
     }
-    let Opened { header, identity, .. } = opened;
+    let RunSpec { header, identity, .. } = opened;
     let plan = RunFile::of(header.store(), &Trace::new(&identity, Keep::Nothing)).write();
     browser::programs(&plan, true, move |read| {
         then(read.and_then(|(file, account)| {
             let file = RunFile::read(&file).map_err(|broken| broken.to_string())?;
-            Ok(Opened::recorded(file, &account))
+            Ok(RunSpec::recorded(file, &account))
         }));
     });
 }
@@ -294,7 +294,7 @@ pub(crate) fn is_served(programs: &[String]) -> bool {
 }
 
 /// The command behind this page can run these programs.
-pub(crate) fn serve(programs: Vec<String>) {
+pub(crate) fn set_served_programs(programs: Vec<String>) {
     SERVED.set(programs);
 }
 
@@ -334,7 +334,7 @@ impl Session {
         // To judge takes long, so it is done where there is something new to say.
         let first = record.checkers.first_breach().map(|breach| breach.event);
         if first != self.judged || self.over {
-            let rulings = in_film(&self.header, record.rulings());
+            let rulings = rulings_in_film(&self.header, record.rulings());
             self.recording.mark_violations(&rulings);
             self.judged = first;
             let makes_no_sense = |ruling: &Ruling| ruling.property == LINEARIZABILITY && ruling.is_violated();
@@ -392,7 +392,7 @@ impl Session {
     }
 
     /// What there is to know of what was done to the run last, so far.
-    pub(crate) fn remark(&self) -> Option<String> {
+    pub(crate) fn last_action_remark(&self) -> Option<String> {
         let last = u32::try_from(self.header.plan.interventions.len()).ok()?;
         let is_it = |remark: &&Remark| (remark.origin, remark.number) == (Origin::Intervention, last);
         let remark = self.simulation()?.remarks().iter().find(is_it)?;
@@ -408,7 +408,7 @@ impl Session {
     }
 
     /// The label of the printed operation that begins in an event. Only programs print operations.
-    pub(crate) fn label(&self, asked: u64) -> Option<&Printed> {
+    pub(crate) fn operation_label(&self, asked: u64) -> Option<&Printed> {
         match &self.source {
             Source::Engine(..) => None,
             Source::File(recorded) => recorded.judged.label(asked),
@@ -439,7 +439,7 @@ impl Session {
     }
 
     /// What nodes, or one of them, logged right after an event, as a sentence.
-    pub(crate) fn logged(&self, event: u64, of: Option<Endpoint>) -> Option<String> {
+    pub(crate) fn logged_after(&self, event: u64, of: Option<Endpoint>) -> Option<String> {
         let log = self.log();
         let lines = log[log.partition_point(|(after, _)| *after < event)..].iter();
         let lines = lines.take_while(|(after, _)| *after == event).map(|(_, line)| line);
@@ -455,9 +455,9 @@ impl Session {
 
     /// Whether, when the run of that scenario was over in which somebody did something, a property was violated and a fact was so,
     /// as far as they are named.
-    pub(crate) fn reached(&self, scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
+    pub(crate) fn meets_challenge(&self, scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
         let plan = &self.header.plan;
-        if !self.over || plan.interventions.is_empty() || !self.is_of(scenario) {
+        if !self.over || plan.interventions.is_empty() || !self.is_scenario(scenario) {
             return false;
         }
         let is_violated =
@@ -467,16 +467,16 @@ impl Session {
 
     /// Whether its clients write as long as somebody watches.
     pub(crate) fn is_endless(&self) -> bool {
-        self.header.plan.scenario.clients.simple && self.header.plan.scenario.duration.0 > 10 * super::FAR
+        self.header.plan.scenario.clients.simple && self.header.plan.scenario.duration.0 > 10 * super::LOOKAHEAD
     }
 
     /// Whether the run is one of that scenario.
-    pub(crate) fn is_of(&self, scenario: &str) -> bool {
+    pub(crate) fn is_scenario(&self, scenario: &str) -> bool {
         self.header.plan.scenario.name == scenario
     }
 
     /// When a property is violated, if it is. An empty name stands for any property.
-    pub(crate) fn violated(&self, property: &str) -> Option<Micros> {
+    pub(crate) fn violated_at(&self, property: &str) -> Option<Micros> {
         let violations = self.recording.tables().ticks.violations();
         violations
             .iter()
@@ -509,25 +509,25 @@ impl Session {
 
     /// What a stage shows when so many events had happened, with messages that arrived since then.
     pub(crate) fn picture(&mut self, events: u64, since: Micros) -> Picture {
-        let (view, recording) = self.seen(events);
+        let (view, recording) = self.view_and_recording(events);
         Picture::new(recording, view, since)
     }
 
     /// Whether new writes can commit after a number of events. The faults of a recorded run are not all known.
     pub(crate) fn outlook(&mut self, events: u64) -> Option<Outlook> {
         self.simulation()?;
-        let (view, recording) = self.seen(events);
+        let (view, recording) = self.view_and_recording(events);
         Outlook::of(recording, view)
     }
 
     /// The state when so many events had happened, and all that is recorded.
-    pub(crate) fn seen(&mut self, events: u64) -> (&View, &Recording) {
+    pub(crate) fn view_and_recording(&mut self, events: u64) -> (&View, &Recording) {
         self.view(events);
         (&self.view, &self.recording)
     }
 
     /// The plan of the run as a run file.
-    pub(crate) fn plan(&self) -> Vec<u8> {
+    pub(crate) fn plan_file(&self) -> Vec<u8> {
         RunFile::of(self.header.store(), &Trace::new(self.identity(), Keep::Nothing)).write()
     }
 

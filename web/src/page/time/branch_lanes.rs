@@ -10,7 +10,7 @@ use raftbox_scenario::plan::Plan;
 pub(crate) fn listed() -> Memo<Vec<Listed>> {
     let page = page();
     Memo::new(move |_| {
-        let _ = (page.run.get(), page.branched.get(), page.over.get());
+        let _ = (page.run.get(), page.branch_revision.get(), page.is_complete.get());
         branches::list()
     })
 }
@@ -36,12 +36,12 @@ pub(crate) fn Undo() -> impl IntoView {
 pub(crate) fn Changes() -> impl IntoView {
     let page = page();
     let changes = Memo::new(move |_| {
-        let _ = (page.run.get(), page.over.get());
+        let _ = (page.run.get(), page.is_complete.get());
         branches::changes()
     });
     let remark = Memo::new(move |_| {
-        let _ = (page.run.get(), page.known.get());
-        session::with(|session| session.remark()).flatten()
+        let _ = (page.run.get(), page.known_events.get());
+        session::with(|session| session.last_action_remark()).flatten()
     });
     view! {
         {move || (!changes.read().is_empty()).then(|| view! {
@@ -96,7 +96,7 @@ pub(crate) fn Branches() -> impl IntoView {
 pub(crate) fn Former() -> impl IntoView {
     let page = page();
     let former = Memo::new(move |_| {
-        let _ = (page.run.get(), page.branched.get());
+        let _ = (page.run.get(), page.branch_revision.get());
         branches::former()
     });
     let row = move |(name, plan): (String, Plan)| {

@@ -59,7 +59,7 @@ pub(crate) fn Caption() -> impl IntoView {
         {move || asked.get().then(|| view! {
             <div class="because" id="because" role="dialog" aria-label="Why?" on:keydown=close>
                 {about.read_value().as_ref().map(because)}
-                <button type="button" class="act go" node_ref=on on:click=move |_| { asked.set(false); page.playing.set(!page.still); }>"Go on"</button>
+                <button type="button" class="act go" node_ref=on on:click=move |_| { asked.set(false); page.playing.set(!page.reduced_motion); }>"Go on"</button>
             </div>
         })}
     }
@@ -68,7 +68,7 @@ pub(crate) fn Caption() -> impl IntoView {
 /// Says whether new writes can commit.
 fn commits(outlook: &Outlook) -> AnyView {
     let has_bugs = session::with(|session| session.recording().tables().has_bugs).unwrap_or_default();
-    let (verdict, reason) = outlook.words(has_bugs || session::brought().is_some());
+    let (verdict, reason) = outlook.words(has_bugs || session::user_guest().is_some());
     let class = match outlook {
         Outlook::Commits(_) => "can",
         _ if outlook.is_stuck() => "stuck",

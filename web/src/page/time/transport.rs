@@ -2,7 +2,7 @@
 //!
 //! The timeline is that of the film, so an election has the room that it deserves.
 
-use crate::page::inspector::{failed, inspected};
+use crate::page::inspector::{container, first_violation};
 use crate::page::state::{Page, page, session};
 use leptos::prelude::*;
 use raftbox_event::Micros;
@@ -94,7 +94,7 @@ pub(crate) fn Transport() -> impl IntoView {
         <footer class="time" aria-label="Time">
             <span class="keys">
                 {step("Previous moment", false, "M14 3v12L6 9ZM4 3v12")}
-                <button type="button" class="play" id="play" aria-label=move || if page.playing.get() { "Pause" } else { "Play" } on:click=move |_| page.play()>
+                <button type="button" class="play" id="play" aria-label=move || if page.playing.get() { "Pause" } else { "Play" } on:click=move |_| page.toggle_playing()>
                     <svg width="18" height="18" viewBox="0 0 18 18" aria-hidden="true"><path d=icon fill="currentColor" stroke="currentColor" stroke-width="3.5" stroke-linecap="round" stroke-linejoin="round" /></svg>
                 </button>
                 {step("Next moment", true, "M4 3v12l8-6ZM14 3v12")}
@@ -113,35 +113,35 @@ fn Track() -> impl IntoView {
     let line = NodeRef::<leptos::html::Div>::new();
     let done = move || {
         let film = page.film.read();
-        page.place.get() as f64 / film.pace.length().max(1) as f64
+        page.film_time.get() as f64 / film.pace.length().max(1) as f64
     };
     let scrub = move |event| {
         page.playing.set(false);
         if let Ok(place) = event_target_value(&event).parse::<Micros>() {
-            page.seek_place(place * 1000);
+            page.seek_film_time(place * 1000);
         }
     };
     let fault = |(left, width, words): (String, String, String)| {
         view! { <i class="fault" title=words style:left=left style:width=width></i> }
     };
     let mark = move |Mark { place, at, words, worded, bad }: Mark| {
-        let later = move || page.place.get() < place;
+        let later = move || page.film_time.get() < place;
         view! {
             <i class="tick" class:bad=bad class:later=later style:left=at.clone()></i>
             {worded.then(|| view! {
-                <button type="button" class="mark" class:bad=bad class:later=later tabindex="-1" style:left=at on:click=move |_| page.seek_place(place)>{words}</button>
+                <button type="button" class="mark" class:bad=bad class:later=later tabindex="-1" style:left=at on:click=move |_| page.seek_film_time(place)>{words}</button>
             })}
         }
     };
     view! {
         <div class="track" node_ref=line>
             {move || faults(&page.film.read()).into_iter().map(fault).collect_view()}
-            {inspected("likelihood", failed())}
+            {container("likelihood", first_violation())}
             <i class="way"></i>
             <i class="done" style:transform=move || format!("scaleX({})", done())></i>
             <i class="head" style:left=move || format!("{}%", done() * 100.0)></i>
             <input type="range" id="scrub" min="0" max=move || (page.film.read().pace.length() / 1000).to_string() step="1" aria-label="Time"
-                aria-valuetext=move || seconds(page.time.get()) prop:value=move || (page.place.get() / 1000).to_string() on:input=scrub />
+                aria-valuetext=move || seconds(page.time.get()) prop:value=move || (page.film_time.get() / 1000).to_string() on:input=scrub />
             {move || {
                 let width = line.get().map_or(900.0, |line| f64::from(line.client_width()));
                 marks(&page.film.read(), width).into_iter().map(mark).collect_view()
@@ -157,7 +157,7 @@ fn haste(page: Page) -> String {
         return "paused".into();
     }
     let film = page.film.read();
-    let passes = film.pace.run(page.place.get() + LOOK).saturating_sub(page.time.get());
+    let passes = film.pace.run(page.film_time.get() + LOOK).saturating_sub(page.time.get());
     match passes {
         0..50 => "time stands still".into(),
         120_000.. => "fast-forward".into(),
@@ -175,7 +175,7 @@ fn haste(page: Page) -> String {
 fn Clock() -> impl IntoView {
     let page = page();
     let events = move || match page.cursor.get().checked_sub(1) {
-        Some(event) => format!("event {event}; the last one is {}", page.known.get().saturating_sub(1)),
+        Some(event) => format!("event {event}; the last one is {}", page.known_events.get().saturating_sub(1)),
         None => "before the first event".to_owned(),
     };
     view! {

@@ -41,10 +41,10 @@ pub(crate) fn window(longer: usize) -> Memo<(u64, Window)> {
     Memo::new(move |_| {
         let (from, span) = from.get();
         let to = from.saturating_add(span);
-        let _ = (page.known.get(), page.over.get());
+        let _ = (page.known_events.get(), page.is_complete.get());
         let end = session::with(|session| session.recording().at()).unwrap_or(0);
         // What becomes of a message, or of an operation, may be known only later.
-        let known = if page.over.get() { Micros::MAX } else { end.min(to.saturating_add(1_000_000)) };
+        let known = if page.is_complete.get() { Micros::MAX } else { end.min(to.saturating_add(1_000_000)) };
         (page.run.get(), Window { from, to, known })
     })
 }

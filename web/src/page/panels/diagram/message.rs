@@ -2,7 +2,7 @@
 //! lost.
 
 use super::shapes::{outline, shape_class};
-use super::{Current, Drawn, LANE};
+use super::{CurrentEvent, LANE_WIDTH, Layout};
 use crate::page::stage::svg::{Px, moved_to};
 use crate::page::state::{Page, Selected};
 use leptos::prelude::*;
@@ -21,7 +21,7 @@ enum End {
 
 /// A message as a line.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Letter {
+pub(super) struct MessageLine {
     name: MessageName,
     shape: Shape,
     grants: Option<bool>,
@@ -32,7 +32,7 @@ pub(super) struct Letter {
     again: bool,
 }
 
-impl Letter {
+impl MessageLine {
     pub(super) fn of(line: &Line, messages: &Messages) -> Option<Self> {
         let message = messages.get(line.message)?;
         let (end, becomes, again) = match line.what {
@@ -64,19 +64,19 @@ impl Letter {
     }
 
     /// Where its line begins and ends.
-    fn line(&self, drawn: &Drawn) -> Option<[(f64, f64); 2]> {
-        let (from, to) = (drawn.x(self.name.from)?, drawn.x(self.name.to)?);
-        let start = (from, drawn.scale.y(self.sent.1));
-        let end = drawn.scale.y(self.ends.1);
+    fn line(&self, layout: &Layout) -> Option<[(f64, f64); 2]> {
+        let (from, to) = (layout.x(self.name.from)?, layout.x(self.name.to)?);
+        let start = (from, layout.scale.y(self.sent.1));
+        let end = layout.scale.y(self.ends.1);
         Some(match self.end {
             End::Lost => [start, ((from + to) / 2.0, end)],
-            End::NotKnown => [start, (from + (to - from).signum() * LANE / 3.0, end + 6.0)],
+            End::NotKnown => [start, (from + (to - from).signum() * LANE_WIDTH / 3.0, end + 6.0)],
             End::Arrives | End::Ignored => [start, (to, end)],
         })
     }
 
     /// How it belongs to the event that is shown.
-    fn relation(&self, current: Option<&Current>) -> &'static str {
+    fn relation(&self, current: Option<&CurrentEvent>) -> &'static str {
         let (Some(current), End::Arrives) = (current, self.end) else { return "" };
         let (from, to) = (self.name.from, self.name.to);
         if current.cone.is_past(to, self.ends.0) && current.cone.is_past(from, self.sent.0) {
@@ -109,40 +109,40 @@ impl Letter {
 }
 
 /// The line, its shape near its end, and a cross where nobody gets it.
-pub(super) fn letter_view(
+pub(super) fn message_view(
     page: Page,
-    letter: Letter,
-    drawn: &Drawn,
-    current: Memo<Option<Current>>,
+    message: MessageLine,
+    layout: &Layout,
+    current: Memo<Option<CurrentEvent>>,
 ) -> Option<impl IntoView + use<>> {
-    let [start, end] = letter.line(drawn)?;
+    let [start, end] = message.line(layout)?;
     let (dx, dy) = (end.0 - start.0, end.1 - start.1);
     let length = dx.hypot(dy).max(1.0);
     let back = 14.0_f64.min(length / 2.0) / length;
     let at = (end.0 - dx * back, end.1 - dy * back);
     let d = format!("M{} {}L{} {}", Px(start.0), Px(start.1), Px(end.0), Px(end.1));
-    let cross = matches!(letter.end, End::Lost | End::Ignored)
+    let cross = matches!(message.end, End::Lost | End::Ignored)
         .then(|| format!("M{} {}l8 8m0 -8l-8 8", Px(end.0 - 4.0), Px(end.1 - 4.0)));
-    let arrives = letter.end == End::Arrives;
-    let (name, words, inscription) = (letter.name, letter.words.clone(), letter.inscription());
+    let arrives = message.end == End::Arrives;
+    let (name, words, inscription) = (message.name, message.words.clone(), message.inscription());
     let label = words.clone();
     let fixed = format!(
         "letter{}{}{}",
-        letter.kind(),
-        if letter.again { " again" } else { "" },
+        message.kind(),
+        if message.again { " again" } else { "" },
         if arrives { "" } else { " lost" }
     );
-    let outlined = (outline(letter.shape), shape_class(letter.shape));
+    let outlined = (outline(message.shape), shape_class(message.shape));
     let class = move || {
-        let pointed = if page.pointed.get() == Some(name) { " pointed" } else { "" };
+        let pointed = if page.hovered_message.get() == Some(name) { " pointed" } else { "" };
         let selected = if page.selected.get() == Some(Selected::Message(name)) { " selected" } else { "" };
-        let relation = current.with(|current| letter.relation(current.as_ref()));
+        let relation = current.with(|current| message.relation(current.as_ref()));
         format!("{fixed}{relation}{pointed}{selected}")
     };
     Some(view! {
         <g class=class role="button" tabindex="-1" aria-label=label
-            on:pointerenter=move |_| page.pointed.set(Some(name)) on:pointerleave=move |_| page.pointed.set(None)
-            on:focus=move |_| page.pointed.set(Some(name)) on:blur=move |_| page.pointed.set(None)
+            on:pointerenter=move |_| page.hovered_message.set(Some(name)) on:pointerleave=move |_| page.hovered_message.set(None)
+            on:focus=move |_| page.hovered_message.set(Some(name)) on:blur=move |_| page.hovered_message.set(None)
             on:click=move |_| page.selected.set(Some(Selected::Message(name)))>
             <title>{words}</title>
             <path class="target" d=d.clone() />
