@@ -1,12 +1,19 @@
 //! A cluster of Raft guests or of programs, from its scenario to its runs.
 //!
+//! [`Cluster`] is the library's interface. The command uses the same two stages directly. A `Recipe` is a scenario with
+//! the user's changes. Building it gives a `Built`, whose compiled nodes can run any number of seeds.
+//!
+//! A *guest* is a Raft node written for raftbox, and a *program* is an ordinary server or client. A *header* identifies
+//! one run: its scenario, its seed and the hashes of its modules. An *account* explains a failure.
+//!
 //! | file | contents |
 //! |---|---|
 //! | `recipe` | reads a scenario, and applies the user's changes |
 //! | `built` | a scenario with its compiled nodes of either kind |
 //! | `guests`, `crates` | find, build and compile Raft guests |
 //! | `servers`, `source` | the same for programs |
-//! | `admissions` | keeps the work of the gate in the cache |
+//! | `admissions` | caches the results of the gate, which checks and rewrites guests |
+//! | `pace` | measures the elections of servers, to time their faults |
 //! | `pitfalls` | warnings about a cluster file |
 //! | `account`, `stacks`, `inquiry` | run a seed again, to explain its failure |
 
@@ -37,7 +44,7 @@ use raftbox_sim::bug;
 use raftbox_tools::error::wrong;
 use raftbox_tools::files;
 use raftbox_tools::hunt::{self, DETERMINISM, cores, judge};
-use raftbox_tools::shrink::told;
+use raftbox_tools::shrink::{Progress, told};
 use std::ops::Range;
 use std::path::Path;
 use std::sync::OnceLock;
@@ -98,22 +105,31 @@ use std::sync::atomic::AtomicBool;
 #[must_use]
 #[allow(clippy::test_attr_in_doctest, reason = "users copy the whole test")]
 pub struct Cluster {
+    /// The path of a file, or the name of a built-in scenario.
     name: String,
     is_file: bool,
     changes: Changes,
-    /// A wrong value, which the first run reports.
-    mistake: Option<String>,
+    /// The error of a builder method. Those return no `Result`, so the first run reports it.
+    deferred_error: Option<String>,
     environment: Environment,
+    /// The compiled nodes, from the first run until the next change.
     built: OnceLock<Built>,
 }
 
 impl Cluster {
     fn new(name: String, is_file: bool) -> Result<Self, Error> {
-        let (changes, environment) = (Changes::default(), Environment::of_library());
-        let cluster = Self { name, is_file, changes, mistake: None, environment, built: OnceLock::new() };
-        // Whether a setting exists depends on the guest, which can still change.
-        Recipe::unchanged(&cluster.name, is_file, None)?;
-        Ok(cluster)
+        let environment = Environment::of_library();
+
+        // Report mistakes in the file early, except in its settings. They depend on the guest, which can still change.
+        Recipe::read_unchanged(&name, is_file, None)?;
+        Ok(Self {
+            name,
+            is_file,
+            changes: Changes::default(),
+            deferred_error: None,
+            environment,
+            built: OnceLock::new(),
+        })
     }
 
     /// Opens a cluster file, a scenario for Raft nodes, or a [pack](Self::pack).
@@ -133,6 +149,7 @@ impl Cluster {
         Self::new(name.to_owned(), false)
     }
 
+    /// Records a change, and discards the nodes that were built without it.
     fn change(mut self, change: impl FnOnce(&mut Changes)) -> Self {
         change(&mut self.changes);
         Self { built: OnceLock::new(), ..self }
@@ -150,7 +167,10 @@ impl Cluster {
 
     /// Sets the virtual time in which faults happen, for example `"20s"`.
     pub fn run_for(mut self, duration: &str) -> Self {
-        let duration = duration.parse().map_err(|wrong| self.mistake = Some(format!("run_for: the time {wrong}")));
+        let duration = duration.parse();
+        if let Err(error) = &duration {
+            self.deferred_error = Some(format!("run_for: the time {error}"));
+        }
         self.change(|changes| changes.duration = duration.ok())
     }
 
@@ -164,11 +184,15 @@ impl Cluster {
         self.change(|changes| changes.without.push(fault.to_owned()))
     }
 
+    /// Returns the compiled cluster, and builds it if necessary. After a failed build, the next call tries again.
     fn built(&self) -> Result<&Built, Error> {
         if let Some(built) = self.built.get() {
             return Ok(built);
         }
-        self.mistake.clone().map_or(Ok(()), |mistake| Err(wrong(mistake)))?;
+        if let Some(error) = &self.deferred_error {
+            return Err(wrong(error.clone()));
+        }
+
         let recipe = Recipe::read(&self.name, self.is_file, &self.changes)?;
         let built = bug::catch_in(None, || recipe.build(&self.environment, &mut std::io::stderr()))?;
         bug::catch_in(Some(0), || built.check_settings(0))?;
@@ -183,6 +207,7 @@ impl Cluster {
 
     /// Returns a search over these seeds.
     pub fn search(&self, seeds: Range<u64>) -> Search<'_> {
+        // The library prints its results in the style of `raftbox hunt`.
         Search::new(self.built().map(|built| built.subject("hunt")), seeds)
     }
 
@@ -194,6 +219,7 @@ impl Cluster {
         Ok(self.judge(seed)?.store())
     }
 
+    /// Runs one seed, and returns the internal form of its outcome, which has the details of each violation.
     fn judge(&self, seed: u64) -> Result<hunt::Outcome, Error> {
         self.with_seed(seed, |built| {
             Ok(with_engine!(built.nodes.engine()?, |engine| judge(engine, &built.header(seed)))?)
@@ -219,10 +245,17 @@ impl Cluster {
     pub fn shrink(&self, seed: u64, file: impl AsRef<Path>) -> Result<Option<String>, Error> {
         self.with_seed(seed, |built| {
             let file = file.as_ref();
+            // An earlier shrunk scenario may be overwritten. It is recognised by this text.
             files::check_new("shrink", file, "# It violates ", "shrunk scenario")?;
-            let (header, ends) = (built.header(seed), AtomicBool::new(false));
-            let shrunk = built.nodes.shrink(&header, None, &self.environment, cores(), &mut |_, _| (), &ends)?;
+
+            let header = built.header(seed);
+            let never_interrupted = AtomicBool::new(false);
+            let ignore_progress: Progress<'_> = &mut |_, _| ();
+            let shrunk =
+                built.nodes.shrink(&header, None, &self.environment, cores(), ignore_progress, &never_interrupted)?;
             let Some(mut shrunk) = shrunk else { return Ok(None) };
+
+            // The paths of programs must be relative to the new file.
             shrunk.plan.scenario.place_programs(file.parent().unwrap_or(Path::new("")))?;
             let text = told(&shrunk, &format!("Shrunk from {}, seed {seed}.", self.name));
             files::write_new("shrink", file, text.as_bytes()).map(|_| Some(text))
@@ -240,7 +273,8 @@ impl Cluster {
     /// Writes a seed as one HTML file, to watch it in a browser. This needs the feature `full`, or a checkout of raftbox.
     pub fn page(&self, seed: u64, file: impl AsRef<Path>) -> Result<(), Error> {
         self.with_seed(seed, |built| {
-            let (header, page) = (built.header(seed), site::html::Page::find(file.as_ref(), &self.environment)?);
+            let header = built.header(seed);
+            let page = site::html::Page::find(file.as_ref(), &self.environment)?;
             page.write(&built.nodes, &header, &header.bytes(), None)
         })
     }
@@ -256,8 +290,13 @@ impl Cluster {
         bug::catch_in(None, || {
             let run = files::read_run(file.as_ref())?;
             let nodes = Nodes::recorded(file.as_ref(), &run, None, &Environment::of_library())?;
-            let mut outcome = hunt::Outcome::of(&run.header(), &nodes.replay(&run, Keep::Nothing)?, None);
-            if let Some(recorded) = run.head.digest.filter(|recorded| *recorded != outcome.digest) {
+            let record = nodes.replay(&run, Keep::Nothing)?;
+            let mut outcome = hunt::Outcome::of(&run.header(), &record, None);
+
+            // The digest is a hash of all events, so it shows any difference between the two runs.
+            if let Some(recorded) = run.head.digest
+                && recorded != outcome.digest
+            {
                 let what = format!("the file has the digest {recorded}; `raftbox replay` shows the first difference");
                 outcome.failures.insert(0, Failure::new(DETERMINISM, Some(0), what));
             }

@@ -1,5 +1,13 @@
-//! Finds the guests of a run, checks them with the gate, and compiles them. A guest is the built-in node, a user's own
-//! module, a broken node that a scenario names, or a guest from a recorded run.
+//! Finds the guests of a run, checks them, and compiles them for `Nodes`.
+//!
+//! A *guest* is a Raft node written for raftbox, as a WebAssembly module. It is one of these:
+//!
+//! - the built-in node, of this release or of an earlier one;
+//! - a *broken node*: the built-in node with a planted bug, which a scenario names;
+//! - a user's module or crate, from `--guest` or from a path in the scenario.
+//!
+//! A new run finds its guests by their names, and a recorded run by their hashes. The *gate* then *admits* each one:
+//! it checks that the module can run as a guest, and rewrites it. The *arena* is the size of a node's memory.
 
 use super::admissions::{Admission, StoredGlobal};
 use super::stacks::Readable;
@@ -24,6 +32,8 @@ use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::OnceLock;
 
+const WASM_PAGE_BYTES: u64 = 64 << 10;
+
 /// The guests of a run. Either one guest runs all nodes, or each of several guests runs some of them.
 pub(crate) struct Guests {
     pub(super) all: Vec<Guest>,
@@ -35,9 +45,9 @@ pub(super) struct Guest {
     pub(super) bytes: Vec<u8>,
     /// The module or the crate from which it was read.
     pub(super) path: Option<PathBuf>,
-    /// Its origin, if it is not the built-in guest: a file, or a description.
-    from: Option<String>,
-    /// Its name in the scenario, if it is a broken node.
+    /// A file or a description, for messages. `None` means the built-in guest.
+    origin: Option<String>,
+    /// Its name in the scenario, which is that of a broken node or the path of a module. The default guest has none.
     name: Option<String>,
     pub(super) sha256: String,
 }
@@ -47,28 +57,103 @@ impl Guest {
         Self::new(BYTES.to_vec(), None)
     }
 
-    fn new(bytes: Vec<u8>, from: Option<String>) -> Self {
-        Self { sha256: sha256(&bytes), from, name: None, path: None, bytes }
+    fn new(bytes: Vec<u8>, origin: Option<String>) -> Self {
+        Self { sha256: sha256(&bytes), origin, name: None, path: None, bytes }
     }
 
-    fn read_from(bytes: Vec<u8>, path: &Path) -> Self {
-        Self { path: path.exists().then(|| path.to_owned()), ..Self::new(bytes, Some(path.display().to_string())) }
+    /// Returns a user's guest. The path need not exist here, because the bytes can come from a run file.
+    fn from_file(bytes: Vec<u8>, path: &Path) -> Self {
+        let mut guest = Self::new(bytes, Some(path.display().to_string()));
+        if path.exists() {
+            guest.path = Some(path.to_owned());
+        }
+        guest
     }
 
-    /// Checks its module, or another build of it.
+    fn with_name(self, name: Option<&str>) -> Self {
+        Self { name: name.map(str::to_owned), ..self }
+    }
+
+    fn is_built_in(&self) -> bool {
+        self.origin.is_none()
+    }
+
+    /// Passes `module` through the gate. It is this guest's module, or another build of it.
     pub(super) fn admit(&self, module: &[u8], arena: u64, environment: &Environment) -> Result<gate::Admitted, Error> {
-        let Some(from) = &self.from else { return Ok(built_in(arena)) };
+        let Some(origin) = &self.origin else { return Ok(built_in(arena)) };
         let key = format!("{} {} {arena}", self.sha256, sha256(module));
         admissions::cached(environment.cache.as_deref(), &key, &|| {
-            let admitted = admit(module, arena, from)?;
+            let admitted = admit(module, arena, origin)?;
             // The guests of releases never loop forever, so they run without the budget that limits a turn.
             Ok(if release::guest(&self.sha256).is_some() { admitted } else { admitted.metered() })
         })
     }
 
-    /// Describes its origin.
-    fn origin(&self) -> &str {
-        self.from.as_deref().unwrap_or("the built-in guest")
+    fn describe_origin(&self) -> &str {
+        self.origin.as_deref().unwrap_or("the built-in guest")
+    }
+}
+
+/// The sources in which the guests of a recorded run are looked up.
+struct GuestSources<'a> {
+    /// The path of `--guest`, and its module.
+    supplied: Option<(&'a Path, Vec<u8>)>,
+    in_run_file: &'a [PackedGuest],
+    environment: &'a Environment,
+}
+
+impl GuestSources<'_> {
+    /// Finds the guest with this hash. `name` is its name in the scenario.
+    fn find(&self, hash: &str, name: Option<&str>) -> Option<Guest> {
+        let if_hash_matches = |bytes: Vec<u8>, origin: String| {
+            let guest = Guest::new(bytes, Some(origin));
+            if guest.sha256 == hash { Some(guest.with_name(name)) } else { None }
+        };
+
+        if let Some((file, bytes)) = &self.supplied
+            && let Some(guest) = if_hash_matches(bytes.clone(), file.display().to_string())
+        {
+            return Some(Guest { path: Some(file.to_path_buf()), ..guest });
+        }
+        if hash == Guest::built_in().sha256 {
+            return Some(Guest::built_in());
+        }
+        if let Some(packed) = self.in_run_file.iter().find(|guest| guest.sha256 == hash)
+            && let Some(bytes) = packed.unpack()
+            && let Some(guest) = if_hash_matches(bytes, "the guest in the run file".into())
+        {
+            return Some(guest);
+        }
+        if let Some((release, bytes)) = release::guest(hash) {
+            return if_hash_matches(bytes, format!("the guest of release {}", release.version));
+        }
+
+        // The last resort is a broken node of this name, which may have to be built.
+        let name = name?;
+        let bytes = site::broken(&[name], self.environment).ok()?.remove(name)?;
+        if_hash_matches(bytes, format!("the broken node {name}"))
+    }
+
+    /// Returns the error for a run that other guests have made.
+    fn into_mismatch_error(self, header: &Header) -> Error {
+        let remedy = if self.supplied.is_some() {
+            "pass the guest that made the run with --guest FILE, or omit --guest for the built-in one\n  \
+             if you have changed the guest, save its seed again with `raftbox run --out`"
+        } else {
+            "pass the guest that made the run with --guest FILE"
+        };
+        let available = match self.supplied {
+            Some((file, bytes)) => Guest::new(bytes, Some(file.display().to_string())),
+            None => Guest::built_in(),
+        };
+
+        wrong(format!(
+            "another guest made this run, so raftbox cannot run it again\n  made by    sha256 {}\n  \
+             available  sha256 {} ({})\n  {remedy}",
+            header.guests.join(", "),
+            available.sha256,
+            available.describe_origin()
+        ))
     }
 }
 
@@ -83,45 +168,48 @@ impl Guests {
         Self::read_by(scenario, file, environment, |module| crates::read_guest(Path::new(module)))
     }
 
-    /// The same, but `read` returns the modules that the scenario names.
+    /// Like [`Self::read`], but the caller's function reads the modules that the scenario names.
+    // RENAME: read_with
     pub(crate) fn read_by(
         scenario: &Scenario,
         file: Option<&Path>,
         environment: &Environment,
         read: impl Fn(&str) -> Result<Vec<u8>, Error>,
     ) -> Result<Self, Error> {
-        let named = scenario.guests();
-        let names: Vec<&str> = named.iter().copied().flatten().filter(|name| !is_module(name)).collect();
-        let mut broken = if names.is_empty() { BTreeMap::new() } else { site::broken(&names, environment)? };
-        let guest = |name: &Option<&str>| match (name, file) {
-            (Some(name), _) if is_module(name) => {
-                let guest = Guest::read_from(read(name)?, Path::new(name));
-                Ok(Guest { name: Some((*name).to_owned()), ..guest })
-            }
-            (Some(name), _) => {
-                let bytes = broken.remove(*name).unwrap_or_default();
-                let guest = Guest::new(bytes, Some(format!("the broken node {name}")));
-                Ok(Guest { name: Some((*name).to_owned()), ..guest })
-            }
-            (None, Some(file)) => Ok(Guest::read_from(crates::read_guest(file)?, file)),
-            (None, None) => Ok(Guest::built_in()),
-        };
-        named.iter().map(guest).collect::<Result<_, Error>>().map(Self::new)
+        // Broken nodes share one build, so ask for all of them at once.
+        let names = scenario.guests();
+        let broken_names: Vec<&str> = names.iter().copied().flatten().filter(|name| !is_module(name)).collect();
+        let mut broken_modules =
+            if broken_names.is_empty() { BTreeMap::new() } else { site::broken(&broken_names, environment)? };
+
+        let mut guests = Vec::new();
+        for name in names {
+            let guest = match (name, file) {
+                (Some(name), _) if is_module(name) => Guest::from_file(read(name)?, Path::new(name)),
+                (Some(name), _) => {
+                    let bytes = broken_modules.remove(name).unwrap_or_default();
+                    Guest::new(bytes, Some(format!("the broken node {name}")))
+                }
+                (None, Some(file)) => Guest::from_file(crates::read_guest(file)?, file),
+                (None, None) => Guest::built_in(),
+            };
+            guests.push(guest.with_name(name));
+        }
+        Ok(Self::new(guests))
     }
 
-    /// Returns the guests in a file, each with its name in the scenario.
+    /// Returns the guests of the pack `file`. Each of its modules comes with its name in the scenario.
+    // RENAME: from_pack
     pub(crate) fn of(modules: Vec<(Option<String>, Vec<u8>)>, file: &Path) -> Self {
-        let from = |bytes: &[u8]| (bytes != BYTES).then(|| file.display().to_string());
-        Self::new(
-            modules
-                .into_iter()
-                .map(|(name, bytes)| (from(&bytes), name, bytes))
-                .map(|(from, name, bytes)| Guest { name, ..Guest::new(bytes, from) })
-                .collect(),
-        )
+        let mut guests = Vec::new();
+        for (name, bytes) in modules {
+            let origin = if bytes == BYTES { None } else { Some(file.display().to_string()) };
+            guests.push(Guest { name, ..Guest::new(bytes, origin) });
+        }
+        Self::new(guests)
     }
 
-    /// Names them. A crate has the name of its folder, also if the user has called that `.`.
+    /// Names the guests for a sentence. A crate has the name of its folder, also if the user has called that `.`.
     #[cfg(feature = "cli")]
     pub(crate) fn describe(&self) -> String {
         let mut names = Vec::new();
@@ -129,7 +217,7 @@ impl Guests {
             let real_path = guest.path.as_ref().and_then(|path| path.canonicalize().ok());
             names.push(match real_path.as_deref().and_then(Path::file_name) {
                 Some(name) => format!("the guest {}", name.display()),
-                None => guest.from.clone().unwrap_or_else(|| "the built-in node".into()),
+                None => guest.origin.clone().unwrap_or_else(|| "the built-in node".into()),
             });
         }
         names.dedup();
@@ -148,71 +236,50 @@ impl Guests {
     /// If a guest is not available. The message names all of them.
     pub(crate) fn recorded(
         header: &Header,
-        held: &[PackedGuest],
+        in_run_file: &[PackedGuest],
         file: Option<&Path>,
         environment: &Environment,
     ) -> Result<Self, Error> {
-        let given = file.map(|file| crates::read_guest(file).map(|bytes| (file, bytes))).transpose()?;
-        let names = header.plan.scenario.guests();
-        let find = |(place, wanted): (usize, &String)| {
-            let name = names.get(place).copied().flatten();
-            let of = |bytes: Vec<u8>, from: String| {
-                let guest = Guest::new(bytes, Some(from));
-                (guest.sha256 == *wanted).then(|| Guest { name: name.map(str::to_owned), ..guest })
-            };
-            if let Some((file, bytes)) = &given
-                && let Some(guest) = of(bytes.clone(), file.display().to_string())
-            {
-                return Some(Guest { path: Some(file.to_path_buf()), ..guest });
-            }
-            if *wanted == Guest::built_in().sha256 {
-                return Some(Guest::built_in());
-            }
-            let held = held.iter().find(|guest| guest.sha256 == *wanted);
-            if let Some(guest) = held.and_then(|held| of(held.unpack()?, "the guest in the run file".into())) {
-                return Some(guest);
-            }
-            if let Some((release, bytes)) = release::guest(wanted) {
-                return of(bytes, format!("the guest of release {}", release.version));
-            }
-            let bytes = site::broken(&[name?], environment).ok()?.remove(name?)?;
-            of(bytes, format!("the broken node {}", name?))
+        let supplied = match file {
+            Some(file) => Some((file, crates::read_guest(file)?)),
+            None => None,
         };
-        let is_used = given.as_ref().is_none_or(|(_, bytes)| header.guests.contains(&sha256(bytes)));
-        let found: Option<Vec<Guest>> = header.guests.iter().enumerate().map(find).collect();
-        found.filter(|_| is_used).map(Self::new).ok_or_else(|| {
-            let at_hand =
-                given.map_or_else(Guest::built_in, |(file, bytes)| Guest::new(bytes, Some(file.display().to_string())));
-            let remedy = match file {
-                None => "pass the guest that made the run with --guest FILE",
-                Some(_) => {
-                    "pass the guest that made the run with --guest FILE, or omit --guest for the built-in one\n  \
-                     if you have changed the guest, save its seed again with `raftbox run --out`"
-                }
-            };
-            wrong(format!(
-                "another guest made this run, so raftbox cannot run it again\n  made by    sha256 {}\n  \
-                 available  sha256 {} ({})\n  {remedy}",
-                header.guests.join(", "),
-                at_hand.sha256,
-                at_hand.origin()
-            ))
-        })
+        let sources = GuestSources { supplied, in_run_file, environment };
+
+        let names = header.plan.scenario.guests();
+        let mut guests = Vec::new();
+        for (index, hash) in header.guests.iter().enumerate() {
+            let name = names.get(index).copied().flatten();
+            let Some(guest) = sources.find(hash, name) else { return Err(sources.into_mismatch_error(header)) };
+            guests.push(guest);
+        }
+
+        // A `--guest` that has no part in the run must not be ignored silently.
+        if let Some((_, bytes)) = &sources.supplied
+            && !header.guests.contains(&sha256(bytes))
+        {
+            return Err(sources.into_mismatch_error(header));
+        }
+        Ok(Self::new(guests))
     }
 
     /// Returns the guests for a link: those of the release that made it, or the current ones.
+    // RENAME: for_link
     pub(crate) fn linked(link: &ShareLink, environment: &Environment) -> Result<Self, Error> {
-        let Some(release) = release::with_guest(link.guest).filter(|_| !link.is_by(&Guest::built_in().sha256)) else {
-            return Self::read(&link.plan.scenario.load(), None, environment);
+        let release = match release::with_guest(link.guest) {
+            Some(release) if !link.is_by(&Guest::built_in().sha256) => release,
+            _ => return Self::read(&link.plan.scenario.load(), None, environment),
         };
-        let guest = |name: &Option<&str>| {
-            let bytes = release.guest(*name).ok_or_else(|| {
-                wrong(format!("release {} has no node {:?}", release.version, name.unwrap_or_default()))
-            })?;
-            let guest = Guest::new(bytes, Some(format!("the guest of release {}", release.version)));
-            Ok(Guest { name: name.map(str::to_owned), ..guest })
-        };
-        link.plan.scenario.guests().iter().map(guest).collect::<Result<_, Error>>().map(Self::new)
+
+        let mut guests = Vec::new();
+        for name in link.plan.scenario.guests() {
+            let Some(bytes) = release.guest(name) else {
+                return Err(wrong(format!("release {} has no node {:?}", release.version, name.unwrap_or_default())));
+            };
+            let origin = format!("the guest of release {}", release.version);
+            guests.push(Guest::new(bytes, Some(origin)).with_name(name));
+        }
+        Ok(Self::new(guests))
     }
 
     /// Whether the node of a release is the current one, so that its runs need no other.
@@ -237,23 +304,26 @@ impl Guests {
 
     /// Compiles the built-in guest for every node, for comparison. Returns `None` if all guests are built in already.
     pub(crate) fn reference(&self, arena: u64, environment: &Environment) -> Result<Option<Compiled>, Error> {
-        if self.all.iter().all(|guest| guest.from.is_none()) {
+        if self.all.iter().all(Guest::is_built_in) {
             return Ok(None);
         }
-        Self::new(self.all.iter().map(|_| Guest::built_in()).collect()).compiled(arena, environment).map(Some)
+        let built_in_guests = Self::new(self.all.iter().map(|_| Guest::built_in()).collect());
+        built_in_guests.compiled(arena, environment).map(Some)
     }
 
-    /// Whether a guest is a user's own: neither built in, nor a broken node, nor of a release.
+    /// Whether the default guest is a user's own: neither built in, nor of a release.
+    // RENAME: has_user_guest
     pub(crate) fn has_own(&self) -> bool {
-        let is_own =
-            |guest: &Guest| guest.from.is_some() && guest.name.is_none() && release::guest(&guest.sha256).is_none();
-        self.all.iter().any(is_own)
+        self.all
+            .iter()
+            .any(|guest| !guest.is_built_in() && guest.name.is_none() && release::guest(&guest.sha256).is_none())
     }
 
-    /// Returns the guests that are not built in. Each has its bytes, and its name in the scenario if it has one.
+    /// Returns the guests that are not built in. Each has its name in the scenario if it has one, and its module.
+    // RENAME: except_built_in
     pub(crate) fn foreign(&self) -> impl Iterator<Item = (Option<&str>, &[u8])> {
-        let foreign = self.all.iter().filter(|guest| guest.from.is_some());
-        foreign.map(|guest| (guest.name.as_deref(), guest.bytes.as_slice()))
+        let guests = self.all.iter().filter(|guest| !guest.is_built_in());
+        guests.map(|guest| (guest.name.as_deref(), guest.bytes.as_slice()))
     }
 
     /// Compiles the guests, with `arena` bytes of memory for each node.
@@ -263,16 +333,17 @@ impl Guests {
     }
 }
 
+/// Compiles admitted modules to machine code, or loads that from the cache.
 pub(super) fn compile(admitted: Vec<gate::Admitted>, environment: &Environment) -> Result<Compiled, Error> {
     Ok(Compiled::new(admitted, &Options { cache: environment.cache.clone(), watchdog: None })?)
 }
 
 /// Checks whether a guest can run on nodes with `arena` bytes of memory.
-pub(crate) fn admit(bytes: &[u8], arena: u64, from: &str) -> Result<gate::Admitted, Error> {
-    gate::admit(bytes, Some(arena)).map_err(|refusal| wrong(format!("{from}: {refusal}")))
+pub(crate) fn admit(bytes: &[u8], arena: u64, origin: &str) -> Result<gate::Admitted, Error> {
+    gate::admit(bytes, Some(arena)).map_err(|refusal| wrong(format!("{origin}: {refusal}")))
 }
 
-/// Reads the declaration in a user's guest.
+/// Reads the declaration in a user's guest, which lists the settings and features that it supports.
 pub(crate) fn declaration(file: &Path) -> Result<Declaration, Error> {
     Ok(gate::declaration(&crates::read_guest(file)?))
 }
@@ -280,7 +351,7 @@ pub(crate) fn declaration(file: &Path) -> Result<Declaration, Error> {
 /// Returns the built-in guest without a check, which saves time at each start. A test does the check.
 pub(crate) fn built_in(arena: u64) -> gate::Admitted {
     let admission = Admission {
-        memory_bytes: arena.next_multiple_of(64 << 10),
+        memory_bytes: arena.next_multiple_of(WASM_PAGE_BYTES),
         globals: vec![StoredGlobal { name: "__stack_pointer".into(), kind: Type::I32 }],
         has_inspect: true,
         has_describe: true,

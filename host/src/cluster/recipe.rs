@@ -1,4 +1,15 @@
-//! Reads the scenario of a cluster, and applies the user's changes.
+//! Reads the scenario of a cluster, applies the user's changes, and builds its nodes.
+//!
+//! `Cluster` and the command call [`Recipe::read`], which reports mistakes in the file and the flags, and then
+//! [`Recipe::build`]. The nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
+//!
+//! | term | meaning |
+//! |---|---|
+//! | profile | a named set of faults, such as `chaos` |
+//! | variant | a table of a scenario file that overrides some keys; `FILE.toml:NAME` selects it |
+//! | pack | one file with a scenario and its built nodes |
+//! | declaration | a guest's list of the settings and features that it supports |
+//! | scope | the list of what a search was asked to test, and what it has tested or left out |
 
 use super::guests::{Guests, declaration};
 use super::pace;
@@ -10,12 +21,13 @@ use crate::pack::{self, Packed};
 use crate::test::Scheduling;
 use raftbox_event::SERVERS_MAX;
 use raftbox_event::units::{Size, Span};
-use raftbox_scenario::Program;
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
-use raftbox_scenario::{OwnFile, PROFILES, Scenario, Setting, Source, WrongKey, node_settings, profile_text};
+use raftbox_scenario::{
+    OwnFile, PROFILES, Pace, Program, Scenario, Setting, Source, WrongKey, node_settings, profile_text,
+};
 use raftbox_tools::error::wrong;
 use raftbox_tools::scope::{Item, Scope, Topic};
 use raftbox_tools::search::About;
@@ -29,10 +41,14 @@ pub(crate) struct Changes {
     pub(crate) nodes: Option<u32>,
     pub(crate) profile: Option<String>,
     pub(crate) duration: Option<Span>,
+    /// Settings of the nodes, as names and values.
     pub(crate) set: Vec<(String, String)>,
+    /// The kinds of faults to switch off.
     pub(crate) without: Vec<String>,
     pub(crate) guest: Option<PathBuf>,
+    /// An earlier build of the guest, for upgrades.
     pub(crate) old: Option<PathBuf>,
+    /// The size of each guest's memory.
     pub(crate) arena: Option<Size>,
     pub(crate) scheduling: Scheduling,
 }
@@ -40,12 +56,16 @@ pub(crate) struct Changes {
 impl Changes {
     /// Describes a search of a scenario with these changes, as far as the command line shows it.
     pub(crate) fn about(&self, tool: &str, name: &str) -> About {
-        let (word, flags) = (quoted(name), self.flags());
+        // The command that repeats a seed has two parts, and the seed goes between them.
+        let word = quoted(name);
+        let flags = self.flags();
         let before = if tool == "cluster" { format!("cluster {word} --seeds") } else { format!("run {word} --seed") };
         let command = Some([format!("raftbox {before} "), flags.clone()]);
+
         About {
             tool: tool.to_owned(),
             name: name.to_owned(),
+            // The number of nodes is unknown until the scenario is read.
             scenario: (name.to_owned(), 0),
             command,
             flags,
@@ -60,11 +80,14 @@ impl Changes {
         words.extend(self.profile.as_ref().map(|profile| format!("--profile {}", quoted(profile))));
         words.extend(self.duration.map(|duration| format!("--for {duration}")));
         words.extend(self.set.iter().map(|(name, value)| format!("--set {}", quoted(&format!("{name}={value}")))));
-        words.extend((!self.without.is_empty()).then(|| format!("--without {}", quoted(&self.without.join(",")))));
+        if !self.without.is_empty() {
+            words.push(format!("--without {}", quoted(&self.without.join(","))));
+        }
         let path = |flag: &str, path: &PathBuf| format!("--{flag} {}", quoted(&path.to_string_lossy()));
         words.extend(self.guest.as_ref().map(|guest| path("guest", guest)));
         words.extend(self.old.as_ref().map(|old| path("old", old)));
         words.extend(self.arena.map(|arena| format!("--arena {arena}")));
+
         words.iter().map(|word| format!(" {word}")).collect::<String>() + &self.scheduling.flags()
     }
 }
@@ -80,11 +103,59 @@ pub(crate) struct Recipe {
     scope: Scope,
 }
 
+/// The source of a scenario.
 enum Origin {
     BuiltIn,
-    /// A file with its path, its text and the name of a variant.
-    File(String, String, Option<String>),
+    File(ScenarioFile),
     Pack(Packed),
+}
+
+/// A user's scenario file. Its text locates mistakes, and shows which keys the user has set.
+#[derive(Clone)]
+struct ScenarioFile {
+    path: String,
+    text: String,
+    variant: Option<String>,
+}
+
+impl ScenarioFile {
+    /// Returns the scenario, and the seed if the file has one.
+    fn parse(&self, profile: Option<&str>) -> Result<(Scenario, Option<u64>), Error> {
+        let Self { path, text, variant } = self;
+        let (mut scenario, seed) = match Scenario::read_seeded(path, text, variant.as_deref(), profile) {
+            Ok(parsed) => parsed,
+            Err(_) if LessonFile::is_one(text) => {
+                return Err(wrong(format!("{path}: this is a lesson, not a scenario; `raftbox lesson` runs it")));
+            }
+            Err(mistake) => return Err(wrong(mistake.to_string())),
+        };
+
+        if scenario.has_programs() {
+            locate_programs(&mut scenario, path, text)?;
+        }
+        Ok((scenario, seed))
+    }
+
+    /// Returns the scenario of programs, with faults whose times fit the pace of their elections.
+    fn parse_paced(&self, pace: Pace) -> Result<Scenario, Error> {
+        let parsed = Scenario::read_paced(&self.path, &self.text, self.variant.as_deref(), pace);
+        let mut scenario = parsed.map_err(|mistake| wrong(mistake.to_string()))?;
+        locate_programs(&mut scenario, &self.path, &self.text)?;
+        Ok(scenario)
+    }
+
+    /// Returns the file for those who ask whether a key is the user's choice, or a default.
+    fn explicit_keys(&self) -> OwnFile<'_> {
+        OwnFile { text: &self.text, variant: self.variant.as_deref() }
+    }
+
+    /// Returns an error that points to a key. The key of the variant comes first, because it overrides the other.
+    fn error_at(&self, WrongKey { key, what }: WrongKey) -> Error {
+        let in_variant =
+            self.variant.as_ref().and_then(|variant| find(&self.text, &format!("variant.{variant}.{key}")));
+        let position = in_variant.or_else(|| find(&self.text, &key));
+        wrong(Mistake::at(&self.path, &self.text, position, what).to_string())
+    }
 }
 
 impl Recipe {
@@ -98,7 +169,7 @@ impl Recipe {
     }
 
     /// Reads a scenario with its profile, or with another one.
-    pub(super) fn unchanged(name: &str, is_file: bool, profile: Option<&str>) -> Result<Self, Error> {
+    pub(super) fn read_unchanged(name: &str, is_file: bool, profile: Option<&str>) -> Result<Self, Error> {
         let (path, variant) = match name.split_once(".toml:") {
             Some((path, variant)) => (format!("{path}.toml"), Some(variant)),
             None => (name.to_owned(), None),
@@ -106,97 +177,109 @@ impl Recipe {
         if let Some(profile) = profile {
             profile_text(PROFILES, profile).map_err(|what| wrong(format!("--profile {profile}: {what}")))?;
         }
-        let mistake = |mistake: Mistake| wrong(mistake.to_string());
+
         let (scenario, seed, origin) = if !is_file {
-            (conformance::scenario(name, profile).map_err(mistake)?, None, Origin::BuiltIn)
+            let scenario = conformance::scenario(name, profile).map_err(|mistake| wrong(mistake.to_string()))?;
+            (scenario, None, Origin::BuiltIn)
         } else if pack::is_one(Path::new(&path)) {
             let (scenario, seed, packed) = pack::read_cluster(Path::new(&path))?;
             (scenario, seed, Origin::Pack(packed))
         } else {
             let text = files::read_scenario(Path::new(&path))?;
-            let read = Scenario::read_seeded(&path, &text, variant, profile);
-            let (mut scenario, seed) = read.map_err(|found| match LessonFile::is_one(&text) {
-                true => wrong(format!("{path}: this is a lesson, not a scenario; `raftbox lesson` runs it")),
-                false => mistake(found),
-            })?;
-            if scenario.has_programs() {
-                locate_programs(&mut scenario, &path, &text)?;
-            }
-            (scenario, seed, Origin::File(path, text, variant.map(str::to_owned)))
+            let file = ScenarioFile { path, text, variant: variant.map(str::to_owned) };
+            let (scenario, seed) = file.parse(profile)?;
+            (scenario, seed, Origin::File(file))
         };
         Ok(Self { name: name.to_owned(), changes: Changes::default(), scenario, seed, origin, scope: Scope::default() })
     }
 
     /// Reads a scenario, and changes it.
     pub(crate) fn read(name: &str, is_file: bool, changes: &Changes) -> Result<Self, Error> {
-        let mut recipe =
-            Self { changes: changes.clone(), ..Self::unchanged(name, is_file, changes.profile.as_deref())? };
-        let Changes { profile, guest, old, arena, .. } = changes;
-        let given = [("--guest", guest.is_some()), ("--old", old.is_some()), ("--arena", arena.is_some())];
-        let first =
-            |given: &[(&'static str, bool)]| given.iter().find(|(_, is_given)| *is_given).map(|(flag, _)| *flag);
-        if let (true, Some(flag)) = (recipe.scenario.has_programs(), first(&given)) {
+        let mut recipe = Self::read_unchanged(name, is_file, changes.profile.as_deref())?;
+        recipe.changes = changes.clone();
+        recipe.reject_inapplicable_flags()?;
+
+        // The user's changes come after the guest's declaration, so that they override it.
+        if !recipe.scenario.has_programs() {
+            recipe.fit_guest()?;
+        }
+        recipe.apply_changes()?;
+        recipe.drop_undeclared_faults()?;
+        Ok(recipe)
+    }
+
+    /// Fails if a flag can have no effect on this kind of cluster.
+    fn reject_inapplicable_flags(&self) -> Result<(), Error> {
+        let Self { name, changes, .. } = self;
+        let guest_flag = changes.guest.as_ref().and(Some("--guest"));
+        let old_flag = changes.old.as_ref().and(Some("--old"));
+        let arena_flag = changes.arena.and(Some("--arena"));
+        let profile_flag = changes.profile.as_ref().and(Some("--profile"));
+
+        if self.scenario.has_programs()
+            && let Some(flag) = guest_flag.or(old_flag).or(arena_flag)
+        {
             let instead = "its tables [program] and [[program.other]] say what the machines run, and their memory grows by itself";
             return Err(wrong(format!(
                 "{flag} is for Raft guests, and {name} describes a cluster of programs: {instead}"
             )));
         }
-        if let (Origin::Pack(_), Some(flag)) =
-            (&recipe.origin, first(&[given[0], given[1], ("--profile", profile.is_some())]))
+        if matches!(self.origin, Origin::Pack(_))
+            && let Some(flag) = guest_flag.or(old_flag).or(profile_flag)
         {
             return Err(wrong(format!(
                 "{flag}: {name} is a pack, so it has its nodes and its profile; pack it again with this flag"
             )));
         }
-        if !recipe.scenario.has_programs() {
-            recipe.fit_guest()?;
-        }
-        recipe.change()?;
-        recipe.spare_other_builds()?;
-        Ok(recipe)
+        Ok(())
     }
 
     /// Leaves out the faults that a module of `--old` or of the file does not declare.
-    fn spare_other_builds(&mut self) -> Result<(), Error> {
-        let own = match &self.origin {
+    fn drop_undeclared_faults(&mut self) -> Result<(), Error> {
+        let explicit_keys = match &self.origin {
             Origin::Pack(_) => return Ok(()),
-            Origin::File(_, text, variant) => OwnFile { text, variant: variant.as_deref() },
-            _ => OwnFile::default(),
+            Origin::File(file) => file.explicit_keys(),
+            Origin::BuiltIn => OwnFile::default(),
         };
+
         let modules = self.scenario.guests().into_iter().flatten().filter(|name| is_module(name));
-        for declared in Vec::from_iter(modules.map(|module| declaration(Path::new(module)))) {
-            self.scenario.spare(&declared?, own);
+        let declarations: Vec<_> = modules.map(|module| declaration(Path::new(module))).collect();
+        for declaration in declarations {
+            self.scenario.spare(&declaration?, explicit_keys);
         }
         Ok(())
     }
 
-    /// Fits the scenario to what its guest declares.
+    /// Fits the scenario to the declaration of its guest.
     fn fit_guest(&mut self) -> Result<(), Error> {
-        let (scenario, declaration) = (&mut self.scenario, self.changes.guest.as_deref().map(declaration).transpose()?);
-        let Origin::File(path, text, variant) = &self.origin else {
-            declaration.iter().for_each(|declaration| scenario.fit_guest(declaration));
+        let scenario = &mut self.scenario;
+        let declaration = self.changes.guest.as_deref().map(declaration).transpose()?;
+        let Origin::File(file) = &self.origin else {
+            if let Some(declaration) = &declaration {
+                scenario.fit_guest(declaration);
+            }
             return Ok(());
         };
-        let variant = variant.as_deref();
-        let own = OwnFile { text, variant };
-        scenario.prefer(own);
+
+        // The settings in a user's file win over those that seeds draw.
+        scenario.prefer(file.explicit_keys());
         match &declaration {
-            Some(declaration) => scenario.fit(declaration, own),
+            Some(declaration) => scenario.fit(declaration, file.explicit_keys()),
             // Only the built-in node has known settings.
-            None => scenario.check_node_settings().map_err(|WrongKey { key, what }| {
-                let own = variant.and_then(|variant| find(text, &format!("variant.{variant}.{key}")));
-                wrong(Mistake::at(path, text, own.or_else(|| find(text, &key)), what).to_string())
-            })?,
+            None => scenario.check_node_settings().map_err(|wrong_key| file.error_at(wrong_key))?,
         }
-        scenario.locate_modules(Path::new(path).parent().unwrap_or(Path::new("")));
+        scenario.locate_modules(Path::new(&file.path).parent().unwrap_or(Path::new("")));
         Ok(())
     }
 
-    fn change(&mut self) -> Result<(), Error> {
+    /// Applies the user's changes to the scenario, and checks the result.
+    fn apply_changes(&mut self) -> Result<(), Error> {
         let Self { name, changes, scenario, origin, scope, .. } = self;
         let has_built_in_node =
             changes.guest.is_none() && !scenario.has_programs() && !matches!(origin, Origin::Pack(_));
         scenario.arena = changes.arena.unwrap_or(scenario.arena);
+
+        // These two flags can invalidate other keys, such as a step for S5. The error below names them.
         let mut flags = Vec::new();
         if let Some(nodes) = changes.nodes {
             scenario.nodes = nodes;
@@ -206,13 +289,9 @@ impl Recipe {
             scenario.duration = duration;
             flags.push(format!("--for {duration}"));
         }
+
         for (key, value) in &changes.set {
-            let setting = match (value.as_str(), value.parse::<u64>()) {
-                ("true", _) => Setting::Switch(true),
-                ("false", _) => Setting::Switch(false),
-                (_, Ok(number)) if number.to_string() == *value => Setting::Number(number),
-                _ => Setting::Text(value.clone()),
-            };
+            let setting = parse_setting(value);
             if has_built_in_node {
                 node_settings::check(key, &setting).map_err(|what| wrong(format!("--set: {what}")))?;
             }
@@ -228,15 +307,20 @@ impl Recipe {
             scenario.set(key, setting);
         }
         scenario.set_builds(changes.guest.as_deref(), changes.old.as_deref());
+
+        // `[expect]` describes the original scenario. The scope reports that it goes unchecked.
         let is_changed =
             !flags.is_empty() || !changes.set.is_empty() || !changes.without.is_empty() || changes.profile.is_some();
-        if let Some(expect) = scenario.expect.take_if(|_| is_changed)
-            && let count @ 1.. = expect.facts.len() + expect.violates.len()
-        {
-            let item =
-                Item::counted(count as u64).because("[expect] holds only without flags that change the scenario");
-            scope.add(Topic::LeftOut, "expectations", item);
+        if is_changed && let Some(expect) = scenario.expect.take() {
+            let count = expect.facts.len() + expect.violates.len();
+            if count > 0 {
+                let item =
+                    Item::counted(count as u64).because("[expect] holds only without flags that change the scenario");
+                scope.add(Topic::LeftOut, "expectations", item);
+            }
         }
+
+        // The scenario was valid before the changes, so an error blames a flag.
         scenario.check().map_err(|WrongKey { key, what }| {
             wrong(match key.as_str() {
                 "nodes" | "for" | "arena" => format!("--{what}"),
@@ -249,105 +333,122 @@ impl Recipe {
     /// Builds and compiles the nodes.
     pub(crate) fn build(self, environment: &Environment, warnings: &mut dyn Write) -> Result<Built, Error> {
         let Self { name, changes, scenario, seed, origin, mut scope } = self;
-        let is_packed = matches!(origin, Origin::Pack(_));
-        let file = if let Origin::File(path, text, variant) = &origin {
-            Some((path.clone(), text.clone(), variant.clone()))
-        } else {
-            None
-        };
+        let file = if let Origin::File(file) = &origin { Some(file.clone()) } else { None };
+
         let nodes = match origin {
             Origin::Pack(packed) => {
+                // The pack has the scope of its original file, which can demand a fault that `--without` switches off.
                 scope.merge(&packed.scope);
-                scenario.faults.without.iter().for_each(|kind| scope.remove(Topic::Fault, kind));
+                for kind in &scenario.faults.without {
+                    scope.remove(Topic::Fault, kind);
+                }
                 packed.compile(&scenario, environment)?
             }
-            _ if scenario.has_programs() => Nodes::Programs(Servers::build(&scenario, environment, warnings)?),
-            _ => Nodes::of_guests(
-                Guests::read(&scenario, changes.guest.as_deref(), environment)?,
-                &scenario,
-                environment,
-            )?,
+            _ if scenario.has_programs() => {
+                let servers = Servers::build(&scenario, environment, warnings)?;
+                scope.merge(&crate::test::build::scope_of_builds(&servers.modules));
+                for text in pitfalls::find(&scenario, servers.sources(&scenario)) {
+                    writeln!(warnings, "warning: {text}")?;
+                }
+                Nodes::Programs(servers)
+            }
+            _ => {
+                let guests = Guests::read(&scenario, changes.guest.as_deref(), environment)?;
+                Nodes::of_guests(guests, &scenario, environment)?
+            }
         };
-        if let Nodes::Programs(servers) = &nodes
-            && !is_packed
-        {
-            scope.merge(&crate::test::build::scope_of_builds(&servers.modules));
-            pitfalls::find(&scenario, servers.sources(&scenario))
-                .iter()
-                .try_for_each(|text| writeln!(warnings, "warning: {text}"))?;
-        }
         let mut built = Built { name, changes, scenario, seed, nodes, scope };
         built.leave_out_refused_switches()?;
-        let Some((path, text, variant)) = file else { return Ok(built) };
+
+        let Some(file) = file else { return Ok(built) };
         if built.scenario.wants_pace() {
-            let (name, changes) = (built.name.clone(), built.changes.clone());
-            let paced = |pace| {
-                let read = Scenario::read_paced(&path, &text, variant.as_deref(), pace);
-                let mut scenario = read.map_err(|mistake| wrong(mistake.to_string()))?;
-                locate_programs(&mut scenario, &path, &text)?;
-                let origin = Origin::File(path.clone(), text.clone(), variant.clone());
-                let mut recipe = Self {
-                    name: name.clone(),
-                    changes: changes.clone(),
-                    scenario,
-                    seed,
-                    origin,
-                    scope: Scope::default(),
-                };
-                recipe.change().map(|()| recipe.scenario)
-            };
-            pace::fit(&mut built, &paced, environment, warnings)?;
+            fit_to_pace(&mut built, &file, environment, warnings)?;
         }
-        let lacks_sites = matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints());
-        let file = OwnFile { text: &text, variant: variant.as_deref() };
-        built.scope.demand_faults(&built.scenario, file, lacks_sites);
-        built.scope.demand_rates(&built.scenario, file);
+
+        // The search must really test the faults and rates that the user's file asks for.
+        let lacks_failpoints = matches!(&built.nodes, Nodes::Programs(servers) if !servers.has_failpoints());
+        built.scope.demand_faults(&built.scenario, file.explicit_keys(), lacks_failpoints);
+        built.scope.demand_rates(&built.scenario, file.explicit_keys());
         Ok(built)
     }
 }
 
-/// A module sees its own folder as `/`. Adds the entries beside the cluster file that this folder lacks.
+/// Measures the elections of the servers. Then reads their file again for that pace, and repeats the user's changes.
+fn fit_to_pace(
+    built: &mut Built,
+    file: &ScenarioFile,
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<(), Error> {
+    let name = built.name.clone();
+    let changes = built.changes.clone();
+    let seed = built.seed;
+    let scenario_for = |pace| {
+        let mut recipe = Recipe {
+            name: name.clone(),
+            changes: changes.clone(),
+            scenario: file.parse_paced(pace)?,
+            seed,
+            origin: Origin::File(file.clone()),
+            scope: Scope::default(),
+        };
+        recipe.apply_changes()?;
+        Ok(recipe.scenario)
+    };
+    pace::fit(built, &scenario_for, environment, warnings)
+}
+
+/// Infers the type of a value of `--set`. A number such as `007` stays text, so that it keeps its spelling.
+fn parse_setting(value: &str) -> Setting {
+    match (value, value.parse::<u64>()) {
+        ("true", _) => Setting::Switch(true),
+        ("false", _) => Setting::Switch(false),
+        (_, Ok(number)) if number.to_string() == value => Setting::Number(number),
+        _ => Setting::Text(value.to_owned()),
+    }
+}
+
+/// Mounts the entries of `folder`, that of the cluster file, for a program that is given as a module.
+///
+/// Such a program sees the folder of its module as `/`. The entries of that folder take precedence.
 fn add_files_beside(program: &mut Program, folder: &Path) {
-    program.other.iter_mut().for_each(|other| add_files_beside(other, folder));
-    let Some(own) = program.wasm.as_deref().and_then(Path::parent) else { return };
-    for entry in std::fs::read_dir(folder.join(".")).into_iter().flatten().flatten() {
+    for other in &mut program.other {
+        add_files_beside(other, folder);
+    }
+
+    let Some(module_folder) = program.wasm.as_deref().and_then(Path::parent) else { return };
+    let Ok(entries) = std::fs::read_dir(folder.join(".")) else { return };
+    for entry in entries.flatten() {
         let name = entry.file_name().to_string_lossy().into_owned();
         // The simulated machine has its own `/dev`, `/etc`, `/home` and `/tmp`.
-        if !own.join(&name).exists() && entry.path().exists() && !matches!(&*name, "dev" | "etc" | "home" | "tmp") {
-            program
-                .files
-                .entry(format!("/{name}"))
-                .or_insert_with(|| folder.join(&name).to_string_lossy().into_owned());
+        let is_reserved = matches!(&*name, "dev" | "etc" | "home" | "tmp");
+        if !module_folder.join(&name).exists() && entry.path().exists() && !is_reserved {
+            let host_path = folder.join(&name).to_string_lossy().into_owned();
+            program.files.entry(format!("/{name}")).or_insert(host_path);
         }
     }
 }
 
 /// Makes the paths in the file of a cluster relative to the current folder, and checks that they exist.
+///
+/// `name` and `text` are those of the file. A scenario without a name also gets that of the file here.
 fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<(), Error> {
     let mistake = |key: &str, what: String| wrong(Mistake::at(name, text, find(text, key), what).to_string());
     let path = Path::new(name);
     if scenario.name == Scenario::default().name {
         scenario.name = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
     }
+
     let folder = path.parent().unwrap_or(Path::new(""));
     scenario.locate_programs(folder);
     for program in scenario.program_tables() {
         add_files_beside(program, folder);
     }
-    let clients = (1..=scenario.client_machines()).map(|client| (SERVERS_MAX + client, client));
-    let machines: Vec<_> = (1..=scenario.nodes).map(|node| (node, node)).chain(clients).collect();
-    for (place, (key, program)) in scenario.programs().enumerate() {
-        let own =
-            machines.iter().filter(|(node, _)| scenario.programs_of(*node).iter().any(|(_, runs)| *runs == place));
-        let mut files = own.flat_map(|(_, number)| {
-            let files = program.files.values().flat_map(|file| scenario.fillings(file));
-            files.map(move |file| fill_node(&file, *number))
-        });
-        if let Some(file) = files.find(|file| !Path::new(file).exists()) {
-            return Err(mistake(
-                &format!("{key}.files"),
-                format!("there is no {file}; the path is relative to this file"),
-            ));
+
+    for (index, (key, program)) in scenario.programs().enumerate() {
+        if let Some(file) = find_missing_file(scenario, program, index) {
+            let what = format!("there is no {file}; the path is relative to this file");
+            return Err(mistake(&format!("{key}.files"), what));
         }
         for (kind, source) in program.sources().filter(|(kind, _)| *kind != Source::Wasm) {
             if !source.is_dir() {
@@ -357,4 +458,27 @@ fn locate_programs(scenario: &mut Scenario, name: &str, text: &str) -> Result<()
         }
     }
     Ok(())
+}
+
+/// Returns the first path in the `files` of a program that does not exist.
+///
+/// A path such as `conf/{node}.toml` must exist for each machine that runs the program. A placeholder for a setting
+/// must work with each value that a seed can draw.
+fn find_missing_file(scenario: &Scenario, program: &Program, program_index: usize) -> Option<String> {
+    // The IDs of clients follow those of servers, but `{node}` counts both from 1.
+    let servers = (1..=scenario.nodes).map(|node| (node, node));
+    let clients = (1..=scenario.client_machines()).map(|client| (SERVERS_MAX + client, client));
+
+    for (node, number) in servers.chain(clients) {
+        if !scenario.programs_of(node).iter().any(|(_, index)| *index == program_index) {
+            continue;
+        }
+        for template in program.files.values().flat_map(|file| scenario.fillings(file)) {
+            let file = fill_node(&template, number);
+            if !Path::new(&file).exists() {
+                return Some(file);
+            }
+        }
+    }
+    None
 }

@@ -1,4 +1,10 @@
-//! Builds a program from its source, or reads its module.
+//! Turns one program of a cluster file, such as `[program]` or `[client]`, into a module and its settings.
+//!
+//! `Servers::build` calls [`build`] for each such table. Go and Rust are compiled to WebAssembly, and a `wasm` file is
+//! only read. A table without a source means the built-in client, whose "module" is its encoded configuration.
+//! The `Settings` describe the process: its arguments, its environment, and the host's files that it sees.
+//!
+//! Go programs use a patched standard library. The versions of that patch are numbered, and called *schedules*.
 
 use crate::Error;
 use crate::environment::Environment;
@@ -19,11 +25,19 @@ use std::io::Write;
 use std::path::Path;
 
 /// The flags with which Go builds the same program in any folder. Those of the user follow, and can undo them.
-const PORTABLE: [&str; 2] = ["-trimpath", "-buildvcs=false"];
+const PORTABLE_FLAGS: [&str; 2] = ["-trimpath", "-buildvcs=false"];
 /// The start of an entry of `flags` that builds a Go program with the standard library of an earlier schedule.
 const SCHEDULE_FLAG: &str = "--schedule=";
 /// The first schedule whose library can run in a cluster.
 const FIRST_SCHEDULE: u8 = 3;
+
+// The defaults of the built-in client.
+const ETCD_PORT: u16 = 2379;
+const REDIS_PORT: u16 = 6379;
+const HTTP_PORT: u16 = 80;
+
+/// A scenario counts in microseconds, and the built-in client in nanoseconds.
+const NANOS_PER_MICRO: u64 = 1_000;
 
 /// Builds or reads a program, and adds the names of the variables that it gets from the user's shell to `inherited`.
 pub(super) fn build(
@@ -33,22 +47,21 @@ pub(super) fn build(
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
-    let Some((kind, path)) = source.sources().next() else { return Ok(client(source, scenario)) };
-    // A test finds its folder and its variables as in `go test`.
+    let Some((kind, path)) = source.sources().next() else { return Ok(built_in_client(source, scenario)) };
+
+    // A test finds its folder and its variables as in `go test`. Other programs get no variable that describes the
+    // host machine, and a ready module gets none at all.
     let is_test = kind == Source::GoTest;
     let mut shell = variables();
     shell.retain(|(name, _)| is_test || (kind != Source::Wasm && !describes_machine(name)));
-    let (module, mut settings) = if kind == Source::Rust {
-        rust(path, &source.flags, &shell, environment, warnings)?
-    } else if kind == Source::Wasm {
-        let module = files::read(path, COMMAND)?;
-        let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
-        let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
-        settings.mounts = vec![("/".into(), folder.to_owned())];
-        (module, settings)
-    } else {
-        let _shown = environment.show_progress(&format!("compiling {}", path.display()));
-        go(path, source, is_test, &shell, environment, warnings)?
+
+    let (module, mut settings) = match kind {
+        Source::Rust => build_rust(path, &source.flags, &shell, environment, warnings)?,
+        Source::Wasm => read_module(path)?,
+        Source::Go | Source::GoTest => {
+            let _progress = environment.show_progress(&format!("compiling {}", path.display()));
+            build_go(path, source, is_test, &shell, environment, warnings)?
+        }
     };
     if !module.starts_with(b"\0asm") {
         let what = if kind == Source::Wasm {
@@ -58,11 +71,17 @@ pub(super) fn build(
         };
         return Err(wrong(format!("{}: {what}", path.display())));
     }
+
+    // A tap reports facts about Raft from inside a library. `tap = false` switches the use of facts off.
     settings.ignores_facts = source.tap == Some(false);
     settings.args.extend(source.args.iter().cloned());
+
+    // The table's `env` overrides the shell, so those variables do not count as inherited.
     settings.environment.retain(|(name, _)| !source.env.contains_key(name));
     inherited.extend(passed_on(&settings, &shell).map(str::to_owned));
     settings.environment.extend(source.env.clone());
+
+    // Show the sources in `/src`, so that a seed gives the same run in any folder.
     if matches!(kind, Source::Go | Source::Rust) {
         move_sources(&mut settings, &module);
     }
@@ -70,71 +89,98 @@ pub(super) fn build(
     Ok((module, settings))
 }
 
-/// Returns the built-in client.
-fn client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings) {
-    // An operator can send requests without a client.
-    let keys = scenario.client.as_ref().unwrap_or(source);
-    let or = |text: &Option<String>, default: &str| text.as_deref().unwrap_or(default).to_owned();
-    let scenario::Program { read, write, .. } = source;
-    let cas = &keys.release.clone().or_else(|| source.cas.clone());
-    let (protocol, port) = match source.protocol.expect("a program without a source has a protocol") {
-        scenario::Protocol::Etcd => (Protocol::Etcd, 2379),
+/// Reads a ready module, which sees its own folder as `/`.
+fn read_module(path: &Path) -> Result<(Vec<u8>, Settings), Error> {
+    let module = files::read(path, COMMAND)?;
+    let mut settings = Settings::new(path.file_name().unwrap_or_default().to_string_lossy().into_owned());
+    let folder = path.parent().filter(|folder| *folder != Path::new("")).unwrap_or(Path::new("."));
+    settings.mounts = vec![("/".into(), folder.to_owned())];
+    Ok((module, settings))
+}
+
+/// Returns the protocol of the built-in client with its request templates, and its default port.
+fn client_protocol(source: &scenario::Program, client_table: &scenario::Program) -> (Protocol, u16) {
+    let read_or = |default: &str| source.read.as_deref().unwrap_or(default).to_owned();
+    let write_or = |default: &str| source.write.as_deref().unwrap_or(default).to_owned();
+    // The request that releases a lock takes the slot of compare-and-set.
+    let cas = client_table.release.clone().or_else(|| source.cas.clone());
+
+    match source.protocol.expect("a program without a source has a protocol") {
+        scenario::Protocol::Etcd => (Protocol::Etcd, ETCD_PORT),
         scenario::Protocol::Redis => {
-            (Protocol::Redis(or(read, Protocol::REDIS[0]), or(write, Protocol::REDIS[1]), cas.clone()), 6379)
+            let [get, set, ..] = Protocol::REDIS;
+            (Protocol::Redis(read_or(get), write_or(set), cas), REDIS_PORT)
         }
         scenario::Protocol::Http => {
-            (Protocol::Http(or(read, "GET /{key}"), or(write, "PUT /{key} {value}"), cas.clone()), 80)
+            (Protocol::Http(read_or("GET /{key}"), write_or("PUT /{key} {value}"), cas), HTTP_PORT)
         }
-    };
+    }
+}
+
+/// Returns the encoded configuration of the built-in client, and its settings.
+fn built_in_client(source: &scenario::Program, scenario: &Scenario) -> (Vec<u8>, Settings) {
+    // The operator, which changes the members, sends its requests with this client too. It shares some keys of
+    // `[client]`, but also works without that table.
+    let client_table = scenario.client.as_ref().unwrap_or(source);
+    let (protocol, default_port) = client_protocol(source, client_table);
+
+    // The dialect says how to interpret the answers of these servers.
     let texts = |signs: &[Setting]| signs.iter().map(ToString::to_string).collect();
     let dialect = Dialect {
-        headers: keys.headers.clone(),
-        answer: keys.answer.clone(),
-        mismatch: texts(&keys.mismatch),
-        rejected: texts(&keys.rejected),
-        unknown: texts(&keys.unknown),
-        missing: texts(&keys.missing),
+        headers: client_table.headers.clone(),
+        answer: client_table.answer.clone(),
+        mismatch: texts(&client_table.mismatch),
+        rejected: texts(&client_table.rejected),
+        unknown: texts(&client_table.unknown),
+        missing: texts(&client_table.missing),
         delete: source.delete.clone(),
         ..Dialect::default()
     };
+
     let config = Config {
-        padding: keys.padding.map_or_else(|| protocol.padding(), |padding| padding.0),
-        kind: keys.workload.unwrap_or_default(),
-        admin: keys.admin.iter().map(|admin| (admin.request.clone(), admin.every.0.saturating_mul(1_000))).collect(),
-        state: keys.state.clone(),
+        padding: client_table.padding.map_or_else(|| protocol.padding(), |padding| padding.0),
+        kind: client_table.workload.unwrap_or_default(),
+        admin: client_table
+            .admin
+            .iter()
+            .map(|admin| (admin.request.clone(), admin.every.0.saturating_mul(NANOS_PER_MICRO)))
+            .collect(),
+        state: client_table.state.clone(),
         applied: scenario.programs().find_map(|(_, program)| program.log.get(APPLIED).cloned()),
         list: scenario.operator.as_ref().and_then(|operator| operator.list.clone()),
         setup: source.request.clone(),
-        stale_reads: keys.stale_reads,
+        stale_reads: client_table.stale_reads,
         dialect,
         protocol,
-        port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(port),
+        port: source.port.and_then(|port| port.try_into().ok()).unwrap_or(default_port),
         servers: source.servers.iter().map(|name| name.0.program()).collect(),
         workers: source.workers.unwrap_or(4),
         keys: source.keys.unwrap_or(3),
-        timeout: source.timeout.unwrap_or(scenario::TIMEOUT).0.saturating_mul(1_000),
+        timeout: source.timeout.unwrap_or(scenario::TIMEOUT).0.saturating_mul(NANOS_PER_MICRO),
     };
     (config.encode(), Settings::new("client".into()))
 }
 
-fn rust(
+/// Builds the Cargo package in `path`. Its manifest or `flags` must select exactly one program.
+fn build_rust(
     path: &Path,
     flags: &[String],
     shell: &[(String, String)],
     environment: &Environment,
     warnings: &mut dyn Write,
 ) -> Result<(Vec<u8>, Settings), Error> {
-    let _shown = environment.log_progress(&format!("compiling {}", path.display()));
+    let _progress = environment.log_progress(&format!("compiling {}", path.display()));
     let cargo = cargo(path, flags.to_vec(), false, environment, warnings)?;
     let mut programs = cargo
         .build(false, environment.progress)
         .map_err(|failure| Error::Build(format!("{} does not build\n{failure}", path.join("Cargo.toml").display())))?;
-    let manifest =
-        std::fs::read_to_string(path.join("Cargo.toml")).ok().and_then(|text| text.parse::<toml::Table>().ok());
-    let default = manifest.as_ref().and_then(|manifest| manifest.get("package")?.get("default-run")?.as_str());
-    if let Some(place) = programs.iter().position(|program| Some(program.name.as_str()) == default) {
-        programs = vec![programs.remove(place)];
+
+    // Like `cargo run`, prefer the program that the manifest names.
+    let default_name = default_run(path);
+    if let Some(index) = programs.iter().position(|program| Some(&program.name) == default_name.as_ref()) {
+        programs = vec![programs.remove(index)];
     }
+
     let names: Vec<&str> = programs.iter().map(|program| program.name.as_str()).collect();
     let what = match names[..] {
         [] => "this package has no program; for an example, add flags = [\"--example\", \"NAME\"]".into(),
@@ -149,6 +195,13 @@ fn rust(
     Err(wrong(format!("{}: {what}", path.join("Cargo.toml").display())))
 }
 
+/// Returns `package.default-run` from the manifest in a folder.
+fn default_run(folder: &Path) -> Option<String> {
+    let text = std::fs::read_to_string(folder.join("Cargo.toml")).ok()?;
+    let manifest: toml::Table = text.parse().ok()?;
+    Some(manifest.get("package")?.get("default-run")?.as_str()?.to_owned())
+}
+
 /// Returns the schedule that the flags of a Go program name, if they name one.
 fn schedule_in(words: &[String]) -> Result<Option<u8>, Error> {
     let Some(text) = words.iter().rev().find_map(|word| word.strip_prefix(SCHEDULE_FLAG)) else { return Ok(None) };
@@ -160,40 +213,70 @@ fn schedule_in(words: &[String]) -> Result<Option<u8>, Error> {
     }
 }
 
-fn go(
-    path: &Path,
-    scenario::Program { flags: words, tap, .. }: &scenario::Program,
-    is_test: bool,
-    shell: &[(String, String)],
-    environment: &Environment,
-    warnings: &mut dyn Write,
-) -> Result<(Vec<u8>, Settings), Error> {
-    let failed = |failure: raftbox_programs::Failure| Error::Build(failure.0);
-    let portable = PORTABLE.iter().filter(|_| !is_test).map(|flag| (*flag).to_owned());
-    let of_go = words.iter().filter(|word| !word.starts_with(SCHEDULE_FLAG)).cloned();
-    let mut flags = Flags::split(&portable.chain(of_go).collect::<Vec<_>>()).map_err(wrong)?;
-    flags.schedule = schedule_in(words)?;
-    (flags.is_for_cluster, flags.tap) = (true, *tap);
+/// Returns the flags that build the Go package in `path`.
+fn go_flags(path: &Path, source: &scenario::Program, is_test: bool) -> Result<Flags, Error> {
+    let mut words = Vec::new();
+    if !is_test {
+        words.extend(PORTABLE_FLAGS.map(str::to_owned));
+    }
+    words.extend(source.flags.iter().filter(|word| !word.starts_with(SCHEDULE_FLAG)).cloned());
+
+    let mut flags = Flags::split(&words).map_err(wrong)?;
+    flags.schedule = schedule_in(&source.flags)?;
+    flags.is_for_cluster = true;
+    flags.tap = source.tap;
+
+    // `split` parses a line of `go test`, and collects the arguments of the test binary in `test`. A main package gets
+    // none of those. If they differ from the defaults, the user has put an argument into `flags`.
     if !is_test && std::mem::take(&mut flags.test) != Flags::split(&[]).map_err(wrong)?.test {
         return Err(wrong(format!(
             "{}: `flags` takes the flags of `go build`; those of the program belong in `args`",
             path.display()
         )));
     }
-    (flags.folder, flags.packages) = (Some(std::path::absolute(path)?), vec![".".into()]);
+
+    flags.folder = Some(std::path::absolute(path)?);
+    flags.packages = vec![".".into()];
+    Ok(flags)
+}
+
+fn print_warnings(texts: &[String], out: &mut dyn Write) -> std::io::Result<()> {
+    texts.iter().try_for_each(|warning| writeln!(out, "warning: {warning}"))
+}
+
+/// Builds the Go package in `path`, or its tests. Warnings are printed also if the build fails.
+fn build_go(
+    path: &Path,
+    source: &scenario::Program,
+    is_test: bool,
+    shell: &[(String, String)],
+    environment: &Environment,
+    warnings: &mut dyn Write,
+) -> Result<(Vec<u8>, Settings), Error> {
+    let flags = go_flags(path, source, is_test)?;
     let (module, layout) = if is_test {
         let go = toolchain(&flags, environment, warnings)?;
-        let built = go.packages(&flags).and_then(|all| Ok((go.build(&all[0], &flags)?, go.layout(&all[0]))));
+        let built = go.packages(&flags).and_then(|packages| {
+            // The pattern `.` matches one package.
+            let package = &packages[0];
+            Ok((go.build(package, &flags)?, go.layout(package)))
+        });
         warn_of_builds(&go, warnings)?;
-        built.map_err(failed)?
+        built.map_err(|failure| Error::Build(failure.0))?
     } else {
-        let mut warn = |all: &[String]| all.iter().try_for_each(|warning| writeln!(warnings, "warning: {warning}"));
         match Program::build(&environment.builds(), &flags, &variables()) {
-            Ok(Program { module, layout, warnings }) => warn(&warnings).map(|()| (module, layout))?,
+            Ok(program) => {
+                print_warnings(&program.warnings, warnings)?;
+                (program.module, program.layout)
+            }
             Err(Unbuilt::NoGo(failure)) => return Err(wrong(failure.0)),
-            Err(Unbuilt::Errors(failure, warnings)) => return Err(warn(&warnings).map(|()| failed(failure))?),
+            Err(Unbuilt::Errors(failure, texts)) => {
+                print_warnings(&texts, warnings)?;
+                return Err(Error::Build(failure.0));
+            }
         }
     };
+
     let mut settings = layout.settings(&module, &flags, shell);
     if is_test && flags.has_overlap() {
         harness::allow_overlap(&mut settings, &module);
