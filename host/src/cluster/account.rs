@@ -1,6 +1,12 @@
-//! Runs a failing plan again, with all its events, for the account of the failure.
+//! Builds the *account* of a failure: the chain of events that led to a violation (a `Breach`).
+//!
+//! A search keeps no events. So [`Nodes::account`] runs the failing seed again, and records them. `raftbox replay` has
+//! the events already, and calls [`Nodes::account_of`]. The crate `raftbox-explain` does the reasoning. This file adds
+//! the parts that need the compiled nodes: descriptions of messages, disk reads, stacks and compiler versions.
+//!
+//! Nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
 
-use super::inquiry::unless_ended;
+use super::inquiry::unless_interrupted;
 use super::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
 use raftbox_check::{Breach, LINEARIZABILITY};
@@ -15,11 +21,11 @@ use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
 use raftbox_sim::stacks::{Events, Wanted};
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::Ordering;
 
-/// The most lines of guests that an account chooses from. They are the last ones before the failure.
-const LOGGED_MAX: usize = 10_000;
+/// The number of guests' log lines that an account can choose from. They are the last ones before the failure.
+const LOG_LINES_MAX: usize = 10_000;
 
 impl Nodes {
     /// Returns the hash and the compiler of each module.
@@ -28,15 +34,22 @@ impl Nodes {
             Self::Guests(guests, _) => guests.all.iter().map(|guest| (&guest.bytes[..], &guest.sha256)).collect(),
             Self::Programs(servers) => servers.modules.iter().map(Vec::as_slice).zip(&servers.sha256).collect(),
         };
-        let version = |(module, sha256)| {
-            let compiler = unwind::compiler(module).map(|name| format!(", by {name}"));
-            format!("module {sha256:.12}{}", compiler.unwrap_or_default())
-        };
-        // The built-in client has a configuration in place of a WebAssembly module, so it has no version.
-        modules.into_iter().filter(|(module, _)| module.starts_with(b"\0asm")).map(version).collect()
+
+        let mut versions = BTreeSet::new();
+        for (module, sha256) in modules {
+            // The built-in client has a configuration in place of a WebAssembly module, so it has no version.
+            if module.starts_with(b"\0asm") {
+                let compiler = unwind::compiler(module).map(|name| format!(", by {name}"));
+                versions.insert(format!("module {sha256:.12}{}", compiler.unwrap_or_default()));
+            }
+        }
+        versions
     }
 
-    /// Returns the account of one of the `failures` in these events.
+    /// Returns the account of `breach`, which is one of the `failures` of a run.
+    ///
+    /// Each call of `events` starts at the first event. `logged` has the log lines of guests, which are not events.
+    // RENAME: account_from_events
     pub(crate) fn account_of<'a>(
         &self,
         header: &'a Header,
@@ -46,23 +59,29 @@ impl Nodes {
         logged: impl IntoIterator<Item = (EventRef, NodeId, String)>,
         environment: &Environment,
     ) -> Result<FailureAccount, Abort> {
+        // Only a guest can decode its own messages. This spare instance never boots.
         let mut guest = match self.engine()? {
             Engine::Guests(engine) => Some(engine.node(0)?),
             Engine::Programs(_) => None,
         };
         let describe = &mut |message: &[u8]| guest.as_mut()?.describe(message);
         let mut evidence = Evidence::collect(&header.plan, events(), Some(breach), describe);
-        logged.into_iter().for_each(|(moment, node, text)| evidence.add_logged(moment, node, text));
+        for (moment, node, text) in logged {
+            evidence.add_logged(moment, node, text);
+        }
+
+        // If a server fails after a crash has lost its data, another run finds out what it read from its disk.
         if let Self::Programs(servers) = self
             && evidence.wants_reads(breach)
         {
             let wanted = Wanted { header, events, numbers: [breach.event].into() };
-            let found = unless_ended(servers.engine(&servers.disk).stacks(&wanted), &ENDS_SEEDS)?;
+            let found = unless_interrupted(servers.engine(&servers.disk).stacks(&wanted), &ENDS_SEEDS)?;
             evidence.add_reads(found.unwrap_or_default().reads);
         }
 
         let mut account = FailureAccount::new(&evidence, breach);
         if header.plan.scenario.client_count() > 0 {
+            // The sequel has the later violations, and the harm that clients saw.
             account.add_sequel(failures);
         }
         account.add_lanes(&header.plan.scenario, events(), describe);
@@ -79,23 +98,28 @@ impl Nodes {
         failures: &[Failure],
         environment: &Environment,
     ) -> Result<Option<FailureAccount>, Abort> {
-        // Later answers can show that an operation took effect.
-        let last = if breach.property == LINEARIZABILITY {
+        // Find the last event that the account needs. For linearizability, later answers can show that an operation
+        // took effect. For other properties, it is the first harm that a client saw, or else the violation itself.
+        let last_event = if breach.property == LINEARIZABILITY {
             EventNumber::MAX
         } else {
             FailureAccount::harm_of(breach, failures).unwrap_or(breach).event
         };
-        let mut logged = std::collections::VecDeque::new();
+
+        let mut logged = VecDeque::new();
         let record: Record = with_engine!(self.engine()?, |engine| {
             let mut run = Simulation::start(engine, header, Keep::All)?;
-            while run.record().trace.events() <= last.get()
-                && run.step_with_log(|seen, lines| {
-                    let moment = seen.moment();
-                    let lines = lines.iter().filter(|_| seen.number() <= breach.event);
-                    logged.extend(lines.map(|line| (moment, line.node, line.line.clone())));
-                    logged.drain(..logged.len().saturating_sub(LOGGED_MAX));
-                })?
-            {
+            while run.record().trace.events() <= last_event.get() {
+                let has_stepped = run.step_with_log(|event, lines| {
+                    if event.number() <= breach.event {
+                        let moment = event.moment();
+                        logged.extend(lines.iter().map(|line| (moment, line.node, line.line.clone())));
+                        logged.drain(..logged.len().saturating_sub(LOG_LINES_MAX));
+                    }
+                })?;
+                if !has_stepped {
+                    break;
+                }
                 if ENDS_SEEDS.load(Ordering::Relaxed) {
                     return Ok(None);
                 }

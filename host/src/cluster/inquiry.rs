@@ -1,4 +1,8 @@
-//! Runs a plan again to learn more: the faults that its failure needs, its likelihood, a trace, and the files of its machines.
+//! Runs a plan (a scenario with a seed) again, to answer the command's questions about it.
+//!
+//! Most methods are experiments on a failure. They change one thing, such as a fault or a rule of the file system, and
+//! see whether the run still fails. The results go into the *account*, the explanation of the failure. Each experiment
+//! stops when its flag `interrupted` is set. The last two methods repeat the run unchanged, for its trace or its files.
 
 use super::{Nodes, with_engine};
 use raftbox_check::{Breach, Caveat};
@@ -25,16 +29,19 @@ use raftbox_tools::shrink::suspects::{self, Scene};
 use std::rc::Rc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+/// Values of the setting `oversleep`, which makes timers late. Each gives the same plan a slightly different timing.
+const TIMING_SHIFTS: [&str; 3] = ["70us", "130us", "190us"];
+
 /// Evaluates an expression with a function that creates the engine of a thread.
-macro_rules! on_engines {
-    ($nodes:expr, |$start:ident| $then:expr) => {
+macro_rules! with_engine_factory {
+    ($nodes:expr, |$new_engine:ident| $then:expr) => {
         match $nodes {
             Nodes::Guests(_, compiled) => {
-                let $start = &|| Wasmtime::new(compiled).map(Rc::new);
+                let $new_engine = &|| Wasmtime::new(compiled).map(Rc::new);
                 $then
             }
             Nodes::Programs(servers) => {
-                let $start = &|| Ok(servers.engine(&servers.disk));
+                let $new_engine = &|| Ok(servers.engine(&servers.disk));
                 $then
             }
         }
@@ -42,14 +49,26 @@ macro_rules! on_engines {
 }
 
 /// Discards the result after an interrupt, which can abort a program in the middle of its turn. That abort is no error.
-pub(super) fn unless_ended<T>(result: Result<Option<T>, Abort>, ends: &AtomicBool) -> Result<Option<T>, Abort> {
-    if ends.load(Ordering::Relaxed) { Ok(None) } else { result }
+pub(super) fn unless_interrupted<T>(
+    result: Result<Option<T>, Abort>,
+    interrupted: &AtomicBool,
+) -> Result<Option<T>, Abort> {
+    if interrupted.load(Ordering::Relaxed) { Ok(None) } else { result }
 }
 
 impl Nodes {
-    /// Runs a failing plan without each of its faults. Returns `None` if `ends` became true.
-    pub(crate) fn needed(&self, header: &Header, threads: usize, ends: &AtomicBool) -> Result<Option<Needed>, Abort> {
-        unless_ended(on_engines!(self, |start| needed::find(threads, start, header, ends)), ends)
+    /// Runs a failing plan without each of its faults. Returns `None` after an interrupt.
+    // RENAME: find_needed_faults
+    pub(crate) fn needed(
+        &self,
+        header: &Header,
+        threads: usize,
+        interrupted: &AtomicBool,
+    ) -> Result<Option<Needed>, Abort> {
+        unless_interrupted(
+            with_engine_factory!(self, |new_engine| needed::find(threads, new_engine, header, interrupted)),
+            interrupted,
+        )
     }
 
     /// Runs a failing plan without the few faults that its account points to. Returns the result in words, if it has tried any.
@@ -58,13 +77,20 @@ impl Nodes {
         header: &Header,
         account: &FailureAccount,
         threads: usize,
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<Option<String>, Abort> {
         let Some(node) = account.suspect else { return Ok(None) };
-        let scene = Scene { node, at: account.shown_at(), shown: account.chain.iter().map(|line| line.at).collect() };
-        let tried =
-            on_engines!(self, |start| suspects::try_out(threads, start, header, (&account.breach, &scene), ends));
-        Ok(unless_ended(tried, ends)?.map(|tried| tried.words(account.shrink_command())))
+        let chain_times = account.chain.iter().map(|line| line.at).collect();
+        let scene = Scene { node, at: account.shown_at(), shown: chain_times };
+
+        let tried = with_engine_factory!(self, |new_engine| suspects::try_out(
+            threads,
+            new_engine,
+            header,
+            (&account.breach, &scene),
+            interrupted
+        ));
+        Ok(unless_interrupted(tried, interrupted)?.map(|tried| tried.words(account.shrink_command())))
     }
 
     /// Runs the plan with the rules of ext4, if a crash before the failure can have lost file names that ext4 keeps.
@@ -72,7 +98,7 @@ impl Nodes {
         &self,
         header: &Header,
         account: &mut FailureAccount,
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<(), Abort> {
         if !account.breach.caveats.contains(&Caveat::PosixNames) {
             return Ok(());
@@ -80,63 +106,77 @@ impl Nodes {
 
         let mut changed = header.clone();
         changed.plan.scenario.disk.names = Some(NameRule::Ext4);
-        let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &changed, ends)));
-        if let Some(outcome) = unless_ended(outcome, ends)? {
+        let outcome = with_engine_factory!(self, |new_engine| new_engine().and_then(|engine| judge_until(
+            engine,
+            &changed,
+            interrupted
+        )));
+        if let Some(outcome) = unless_interrupted(outcome, interrupted)? {
             account.add_ext4_trial(&outcome.failures);
         }
         Ok(())
     }
 
-    /// Runs the plan without each unusual choice of its seed. Adds the choices that its failure needs to `faults`, the text of its needs.
+    /// Finds the variations of the machine that a failure of programs needs, by running the plan without each one.
+    ///
+    /// A *variation* is legal but unusual behaviour that a seed switches on, such as another order of a directory
+    /// listing. `faults` describes the faults that the failure needs. The result is that text, after the variations.
     pub(crate) fn try_usual_choices(
         &self,
         header: &Header,
         faults: Option<String>,
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<Option<String>, Abort> {
         let scenario = &header.plan.scenario;
         if !scenario.has_programs() {
             return Ok(faults);
         }
-        let vary = Schedule::of_cluster(header.plan.seed).with(&mix(scenario, header.plan.seed).schedule()).vary;
+
+        // The seed chooses the variations, unless the scenario's settings for this seed override them.
+        let seed = header.plan.seed;
+        let vary = Schedule::of_cluster(seed).with(&mix(scenario, seed).schedule()).vary;
         let mut needs = Vec::new();
         let mut add_need = |kind: Variation, others: Variations| {
             needs.push(format!("{} (a run with `--set vary={others}` has passed)", kind.describe()));
         };
 
         for kind in [Variation::Listings, Variation::Clock] {
-            if vary.has(kind) && self.passes_with(header, vary.without(kind), None, ends)? {
+            if vary.has(kind) && self.passes_with(header, vary.without(kind), None, interrupted)? {
                 add_need(kind, vary.without(kind));
             }
         }
 
-        // Each of the two kinds of cuts can suffice for the failure, so both go together.
+        // Two variations cut TCP streams into other segments. Each can suffice for the failure, so remove both at once.
         let uncut = vary.iter().filter(|kind| !kind.cuts_tcp()).collect();
         if let Some(kind) = vary.iter().filter(|kind| kind.cuts_tcp()).last()
-            && self.needs_cuts(header, vary, uncut, ends)?
+            && self.needs_tcp_cuts(header, vary, uncut, interrupted)?
         {
             add_need(kind, uncut);
         }
-        Ok(needs.into_iter().chain(faults).reduce(|first, second| format!("{first}; {second}")))
+
+        needs.extend(faults);
+        Ok(if needs.is_empty() { None } else { Some(needs.join("; ")) })
     }
 
-    /// Other segments change all later timing, and that alone ends most races. So the failure must also follow the cuts in runs whose
-    /// timing differs for another reason.
-    fn needs_cuts(
+    /// Whether the plan fails with the variations `cut`, which split TCP streams, and passes with `uncut`.
+    ///
+    /// One pass proves little: other segments change all later timing, and that alone ends most races. So the failure
+    /// must also come and go with the cuts in runs whose timing differs for another reason.
+    fn needs_tcp_cuts(
         &self,
         header: &Header,
         cut: Variations,
         uncut: Variations,
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<bool, Abort> {
-        for oversleep in ["70us", "130us", "190us"] {
-            if self.passes_with(header, cut, Some(oversleep), ends)?
-                || !self.passes_with(header, uncut, Some(oversleep), ends)?
+        for oversleep in TIMING_SHIFTS {
+            if self.passes_with(header, cut, Some(oversleep), interrupted)?
+                || !self.passes_with(header, uncut, Some(oversleep), interrupted)?
             {
                 return Ok(false);
             }
         }
-        self.passes_with(header, uncut, None, ends)
+        self.passes_with(header, uncut, None, interrupted)
     }
 
     /// Whether a plan passes with these parts of a schedule. An interrupted run does not.
@@ -145,7 +185,7 @@ impl Nodes {
         header: &Header,
         vary: Variations,
         oversleep: Option<&str>,
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<bool, Abort> {
         let mut changed = header.clone();
         let settings = &mut changed.plan.scenario.node;
@@ -154,40 +194,57 @@ impl Nodes {
             settings.insert("oversleep".into(), Setting::Text(time.into()));
         }
 
-        let outcome = on_engines!(self, |start| start().and_then(|engine| judge_until(engine, &changed, ends)));
-        Ok(unless_ended(outcome, ends)?.as_ref().is_some_and(Outcome::is_well))
+        let outcome = with_engine_factory!(self, |new_engine| new_engine().and_then(|engine| judge_until(
+            engine,
+            &changed,
+            interrupted
+        )));
+        Ok(unless_interrupted(outcome, interrupted)?.as_ref().is_some_and(Outcome::is_well))
     }
 
-    /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` if `ends` became true.
+    /// Measures when a failure became certain. `progress` gets the number of runs. Returns `None` after an interrupt.
+    // RENAME: measure_likelihood
     pub(crate) fn likelihood(
         &self,
         header: &Header,
         breach: &Breach,
         threads: usize,
         progress: &mut dyn FnMut(u32),
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<Option<Likelihood>, Abort> {
-        unless_ended(
-            on_engines!(self, |start| likelihood::measure(threads, start, header, breach, progress, ends)),
-            ends,
-        )
+        let result = with_engine_factory!(self, |new_engine| likelihood::measure(
+            threads,
+            new_engine,
+            header,
+            breach,
+            progress,
+            interrupted
+        ));
+        unless_interrupted(result, interrupted)
     }
 
-    /// Looks for the harm of a wrong step. `progress` gets the number of tries. Returns `None` if `ends` became true.
+    /// Looks for a run in which a *wrong step*, a node's violation of a rule of Raft, goes on to do harm.
+    ///
+    /// `progress` gets the number of tries. Returns `None` after an interrupt.
+    // RENAME: find_harm
     pub(crate) fn harm(
         &self,
-        wrong: (&Header, &Breach),
+        wrong_step: (&Header, &Breach),
         threads: usize,
         progress: &mut dyn FnMut(u64),
-        ends: &AtomicBool,
+        interrupted: &AtomicBool,
     ) -> Result<Option<Harm>, Abort> {
-        unless_ended(on_engines!(self, |start| harm::find(threads, start, wrong, progress, ends)), ends)
+        let result =
+            with_engine_factory!(self, |new_engine| harm::find(threads, new_engine, wrong_step, progress, interrupted));
+        unless_interrupted(result, interrupted)
     }
 
     /// Runs a plan, and returns its trace for Perfetto.
     pub(crate) fn perfetto(&self, header: &Header) -> Result<String, Abort> {
         let trace = self.run(header, &header.bytes(), &self.disk(), Keep::All)?.trace;
         let evidence = Evidence::collect(&header.plan, trace.iter(), None, &mut |_| None);
+
+        // Only a node can decode its own messages. This spare instance never boots.
         with_engine!(self.engine()?, |engine| {
             let mut node = engine.node(0)?;
             Ok(perfetto::write(trace.iter(), &mut |message| node.describe(message), &evidence))
@@ -195,21 +252,25 @@ impl Nodes {
     }
 
     /// Runs a plan up to an event, and returns the files that the programs have written. Each path starts with its machine.
-    pub(crate) fn files(&self, header: &Header, last: u64) -> Result<Vec<WrittenFile>, Abort> {
-        let (mut names, mut all) = (Files::default(), Vec::new());
+    // RENAME: written_files
+    pub(crate) fn files(&self, header: &Header, last_event: u64) -> Result<Vec<WrittenFile>, Abort> {
+        // A simulated disk knows its files only by number. Their paths follow from the events.
+        let mut names = Files::default();
+        let mut written = Vec::new();
         with_engine!(self.engine()?, |engine| {
             let mut run = Simulation::start(engine, header, Keep::Nothing)?;
-            while run.record().trace.events() <= last && run.step(|seen| drop(names.observe(seen)))? {}
+            while run.record().trace.events() <= last_event && run.step(|event| drop(names.observe(event)))? {}
+
             for node in names.machines() {
                 let Some(mut disk) = run.world().disk(node).cloned() else { continue };
                 for file in names.list(node) {
                     let mut bytes = vec![0; usize::try_from(disk.len(file.file)).unwrap_or_default()];
                     disk.read(file.file, 0, &mut bytes);
                     let path = format!("{}/{}", Endpoint::of_node(node), file.path);
-                    all.push(WrittenFile { path, bytes, is_removed: false });
+                    written.push(WrittenFile { path, bytes, is_removed: false });
                 }
             }
         });
-        Ok(all)
+        Ok(written)
     }
 }

@@ -1,4 +1,17 @@
 //! Measures how quickly servers elect a leader, so that the profile `chaos` can fit its faults to that.
+//!
+//! One server replaces its leader in 200 ms, and another in 5 s. No fixed rate of faults suits both. So, before the
+//! first seed, `Recipe::build` calls [`fit`]. That runs a few *probes*: runs whose only fault is a crash of the first
+//! leader. It recognises leaders in the servers' output, by the user's log rules or by *facts*, lines in raftbox's own
+//! format. The result is the *pace*:
+//!
+//! ```text
+//! seed   first leader   crash   next leader      start   election
+//!  0        1.2 s       1.7 s      2.6 s         1.2 s    0.9 s
+//!  1        1.5 s       2.0 s      3.4 s         1.5 s    1.4 s
+//!  2        1.1 s       1.6 s      2.7 s         1.1 s    1.1 s
+//!                             pace (medians):    1.2 s    1.1 s
+//! ```
 
 use super::built::Nodes;
 use super::{Built, Engine};
@@ -20,8 +33,8 @@ use serde::{Deserialize, Serialize};
 use std::io::Write;
 use std::sync::atomic::Ordering;
 
-/// The number of runs. Timeouts are random, so the median counts.
-const RUNS: u64 = 3;
+/// The number of probes. Timeouts are random, so the median counts.
+const PROBES: u64 = 3;
 /// The longest time for each of the two elections.
 const PATIENCE: Micros = 20_000_000;
 /// The time between the first election and the crash of its winner.
@@ -29,17 +42,23 @@ const REIGN: Micros = 500_000;
 /// The same for a second attempt, after no successor appeared. The other servers may have needed more time to join the cluster.
 const LONG_REIGN: Micros = 15_000_000;
 /// The pace of servers whose elections raftbox cannot measure.
-const ASSUMED: Pace = Pace { start: 1_000_000, election: 600_000 };
+const ASSUMED_PACE: Pace = Pace { start: 1_000_000, election: 600_000 };
 /// The lower limit of the measured election time. With less, faults would come faster than TCP and restarts can recover.
-const QUICKEST: Micros = 100_000;
+const ELECTION_TIME_MIN: Micros = 100_000;
+
+/// The smallest Raft group that still has a majority after one crash.
+const FAULT_TOLERANT_MEMBERS: usize = 3;
 
 /// Returns the cluster without faults, except a crash of its first leader.
-fn probe(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
+fn probe_scenario(scenario: &Scenario, reign: Micros) -> Result<Scenario, Error> {
+    // The leader is not paused, so the first step only waits for the election.
     let step = vec![
         Step { when: When::Once("a leader is known".parse().map_err(Error::Input)?), act: Act::Resume(Target::Leader) },
         Step { when: When::Then(Span(reign)), act: Act::Crash(Target::Leader, None) },
     ];
-    let (network, duration) = (Network { latency: scenario.network.latency, ..Network::default() }, Span(3 * PATIENCE));
+    let network = Network { latency: scenario.network.latency, ..Network::default() };
+    // This leaves room for two elections, and for the reign between them.
+    let duration = Span(3 * PATIENCE);
     Ok(Scenario { step, network, duration, faults: Faults::default(), expect: None, ..scenario.clone() })
 }
 
@@ -56,26 +75,43 @@ enum Succession {
     },
 }
 
-/// Measures one succession.
-fn elections(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Succession, Error> {
+/// Runs one probe, in which the first leader crashes `reign` after its election.
+fn run_probe(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Succession, Error> {
     let Engine::Programs(engine) = built.nodes.engine_on(disk)? else { return Ok(Succession::Unseen) };
-    let scenario = probe(&built.scenario, reign)?;
+    let scenario = probe_scenario(&built.scenario, reign)?;
     let header = built.nodes.header(Plan { scenario: scenario.clone(), seed, interventions: Vec::new() });
-    let (mut run, mut logs) = (Simulation::start(engine, &header, Keep::Nothing)?, scenario.logs());
-    let (mut first, mut crash, mut second) = (None, None, None);
+    let mut run = Simulation::start(engine, &header, Keep::Nothing)?;
+    let mut logs = scenario.logs();
+
+    let mut first_elected_at = None;
+    let mut crashed_at = None;
+    let mut election_time = None;
     let mut by_facts = false;
-    while second.is_none()
-        && run.record().trace.at() < crash.or(first).unwrap_or_default() + PATIENCE
-        && run.step(|seen| {
-            let leads =
-                logs.observe(seen.event).is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader));
-            by_facts |= leads && facts::text(seen.event).is_some();
-            crash = crash.or(matches!(seen.event, Event::Cause(Cause::Crash { .. })).then_some(seen.at));
-            first = first.or(leads.then_some(seen.at));
-            second = second.or(crash.filter(|_| leads).map(|crash| seen.at - crash));
-        })?
-    {}
-    Ok(match (first, crash, second) {
+    while election_time.is_none() {
+        let waiting_since = crashed_at.or(first_elected_at).unwrap_or(0);
+        if run.record().trace.at() >= waiting_since + PATIENCE {
+            break;
+        }
+
+        let has_stepped = run.step(|observed| {
+            if matches!(observed.event, Event::Cause(Cause::Crash { .. })) {
+                crashed_at.get_or_insert(observed.at);
+            }
+            let line = logs.observe(observed.event);
+            if line.is_some_and(|line| line.is_new && line.server.role == Some(Role::Leader)) {
+                by_facts |= facts::text(observed.event).is_some();
+                first_elected_at.get_or_insert(observed.at);
+                if let Some(crashed_at) = crashed_at {
+                    election_time.get_or_insert(observed.at - crashed_at);
+                }
+            }
+        })?;
+        if !has_stepped {
+            break;
+        }
+    }
+
+    Ok(match (first_elected_at, crashed_at, election_time) {
         (Some(start), _, Some(election)) => Succession::Measured(Pace { start, election }),
         // Without clients, a run can end early because no event is left. Then no leader would have appeared later either.
         (_, Some(crash), None) if run.record().trace.at() >= crash + PATIENCE || scenario.client_programs() == 0 => {
@@ -85,89 +121,122 @@ fn elections(built: &Built, disk: &Disk, reign: Micros, seed: u64) -> Result<Suc
     })
 }
 
-/// Measures successions, up to the first one that fails. The cache has them if the programs, their files and the scenario are the same.
-fn successions(built: &Built, needs_successor: bool, environment: &Environment) -> Result<Vec<Succession>, Error> {
+/// Runs the probes, up to the first one that measures no pace.
+fn measure_successions(
+    built: &Built,
+    needs_successor: bool,
+    environment: &Environment,
+) -> Result<Vec<Succession>, Error> {
     let Nodes::Programs(servers) = &built.nodes else { return Ok(Vec::new()) };
-    let memo = Memo::new(
-        &environment.builds(),
-        &format!("{} {:?} {needs_successor}", servers.key(), probe(&built.scenario, 0)?),
-    );
-    if let Some(((all, questions, known), _)) = memo.as_ref().and_then(Memo::read::<(_, Questions, u64)>)
-        && servers.disk.answers_to(&questions).hash() == known
+
+    // Cached results hold for the same programs and scenario, if the files that the probes read are unchanged.
+    // `Questions` lists those accesses to the host's files.
+    let cache_folder = environment.builds();
+    let cache_key = format!("{} {:?} {needs_successor}", servers.key(), probe_scenario(&built.scenario, 0)?);
+    let memo = Memo::new(&cache_folder, &cache_key);
+    if let Some(((successions, questions, answers_hash), _)) = memo.as_ref().and_then(Memo::read::<(_, Questions, u64)>)
+        && servers.disk.answers_to(&questions).hash() == answers_hash
     {
-        return Ok(all);
+        return Ok(successions);
     }
-    let _shown = environment.show_progress("measuring the elections of the servers");
-    let (disk, mut all) = (servers.disk.recorder(), Vec::new());
-    for seed in 0..RUNS {
-        all.push(match elections(built, &disk, REIGN, seed)? {
-            Succession::Missing { .. } if needs_successor => elections(built, &disk, LONG_REIGN, seed)?,
-            found => found,
-        });
-        if !matches!(all.last(), Some(Succession::Measured(_))) {
+
+    let _progress = environment.show_progress("measuring the elections of the servers");
+    let disk = servers.disk.recorder();
+    let mut successions = Vec::new();
+    for seed in 0..PROBES {
+        let mut succession = run_probe(built, &disk, REIGN, seed)?;
+        if needs_successor && matches!(succession, Succession::Missing { .. }) {
+            succession = run_probe(built, &disk, LONG_REIGN, seed)?;
+        }
+        let is_measured = matches!(succession, Succession::Measured(_));
+        successions.push(succession);
+        if !is_measured {
             break;
         }
     }
-    if let Some(memo) = memo.filter(|_| !ENDS_SEEDS.load(Ordering::Relaxed) && disk.check().is_ok()) {
+
+    // An interrupt or a problem with the host's files can have distorted the results.
+    if let Some(memo) = memo
+        && !ENDS_SEEDS.load(Ordering::Relaxed)
+        && disk.check().is_ok()
+    {
         let answers = disk.take_recording();
-        memo.write(&(&all, answers.questions(), answers.hash()), &[]);
+        memo.write(&(&successions, answers.questions(), answers.hash()), &[]);
     }
-    Ok(all)
+    Ok(successions)
 }
 
-/// Measures the servers, and replaces the scenario by the one that `paced` returns for that pace. A missing successor prevents a pass.
+/// Measures the servers, and replaces the scenario by the one that `scenario_for` returns for their pace.
+///
+/// If they should replace a crashed leader and do not, the search cannot pass.
 pub(super) fn fit(
     built: &mut Built,
-    paced: &dyn Fn(Pace) -> Result<Scenario, Error>,
+    scenario_for: &dyn Fn(Pace) -> Result<Scenario, Error>,
     environment: &Environment,
     notes: &mut dyn Write,
 ) -> Result<(), Error> {
-    let (assumed, mut all) = (paced(ASSUMED)?, Vec::new());
-    let members = assumed.groups().iter().filter(|group| group.is_empty()).count();
-    let needs_successor = members >= 3 && !assumed.faults.is_off(FaultKind::Leader);
-    for found in successions(built, needs_successor, environment)? {
-        match found {
-            Succession::Measured(pace) => all.push(pace),
+    let assumed_scenario = scenario_for(ASSUMED_PACE)?;
+    // Count the servers of the main Raft group, whose name is empty.
+    let members = assumed_scenario.groups().iter().filter(|group| group.is_empty()).count();
+    let needs_successor = members >= FAULT_TOLERANT_MEMBERS && !assumed_scenario.faults.is_off(FaultKind::Leader);
+
+    let mut paces = Vec::new();
+    for succession in measure_successions(built, needs_successor, environment)? {
+        match succession {
+            Succession::Measured(pace) => paces.push(pace),
             Succession::Missing { by_facts } if needs_successor => {
-                let why = format!(
-                    "raftbox crashed the leader, and no log showed a new one for {}. Repair the elections or `log.leader`, \
-                     or set `faults.leader = false` if these servers need not replace their leader",
-                    Span(PATIENCE)
-                );
-                let item = Item::counted(0).or_else(Absence::Certain, why);
-                built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
+                record_missing_successor(built);
                 if by_facts {
                     // As a scenario of its own, this crash violates `liveness`, and gets an account and a command.
                     let duration = Span(2 * PATIENCE + built.scenario.settle.0);
-                    built.scenario = Scenario { duration, ..probe(&built.scenario, LONG_REIGN)? };
-                    return Ok(writeln!(
+                    built.scenario = Scenario { duration, ..probe_scenario(&built.scenario, LONG_REIGN)? };
+                    writeln!(
                         notes,
                         "chaos: the servers do not replace a crashed leader, so each seed has only that fault"
-                    )?);
+                    )?;
+                    return Ok(());
                 }
             }
             Succession::Missing { .. } | Succession::Unseen => {}
         }
     }
-    let median = |time: fn(&Pace) -> Micros| {
-        let mut times = Vec::from_iter(all.iter().map(time));
-        times.sort_unstable();
-        times.get(times.len() / 2).copied()
-    };
-    let Some((start, election)) = median(|pace| pace.start).zip(median(|pace| pace.election)) else {
-        let Scenario { faults: Faults { from, until, .. }, duration, .. } = &built.scenario;
-        let result = if duration >= until && duration > from {
-            format!("keep their usual times, from {from} on")
-        } else {
-            built.scenario = assumed;
-            format!("assume elections of {}", seconds(ASSUMED.election))
-        };
-        return Ok(writeln!(
-            notes,
-            "warning: no log shows a new leader after a crash, so the faults of chaos {result}"
-        )?);
-    };
+    if paces.is_empty() {
+        return fit_unmeasured(built, assumed_scenario, notes);
+    }
+
+    let start = median(paces.iter().map(|pace| pace.start).collect());
+    let election = median(paces.iter().map(|pace| pace.election).collect());
     writeln!(notes, "chaos: the servers replace a leader in {}, and the faults follow that pace", seconds(election))?;
-    built.scenario = paced(Pace { start, election: election.max(QUICKEST) })?;
+    built.scenario = scenario_for(Pace { start, election: election.max(ELECTION_TIME_MIN) })?;
     Ok(())
+}
+
+/// Adds a gap to the scope, the list of what the search has tested. This gap prevents a pass.
+fn record_missing_successor(built: &mut Built) {
+    let why = format!(
+        "raftbox crashed the leader, and no log showed a new one for {}. Repair the elections or `log.leader`, \
+         or set `faults.leader = false` if these servers need not replace their leader",
+        Span(PATIENCE)
+    );
+    let item = Item::counted(0).or_else(Absence::Certain, why);
+    built.scope.add(Topic::Reached, "a successor of a crashed leader", item);
+}
+
+/// Warns that the pace is unknown. The faults keep their usual times, unless the run is too short for those.
+fn fit_unmeasured(built: &mut Built, assumed_scenario: Scenario, notes: &mut dyn Write) -> Result<(), Error> {
+    let Scenario { faults: Faults { from, until, .. }, duration, .. } = &built.scenario;
+    let consequence = if duration >= until && duration > from {
+        format!("keep their usual times, from {from} on")
+    } else {
+        built.scenario = assumed_scenario;
+        format!("assume elections of {}", seconds(ASSUMED_PACE.election))
+    };
+    writeln!(notes, "warning: no log shows a new leader after a crash, so the faults of chaos {consequence}")?;
+    Ok(())
+}
+
+/// Returns the upper median of at least one time.
+fn median(mut times: Vec<Micros>) -> Micros {
+    times.sort_unstable();
+    times[times.len() / 2]
 }
