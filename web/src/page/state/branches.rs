@@ -7,6 +7,7 @@
 use super::beside::Other;
 use super::session::{RunSpec, UserGuest};
 use super::{Goal, Page, Recorded, Then, around, beside, library, session};
+use crate::compat;
 use crate::guest::Admitted;
 use crate::page::browser;
 use leptos::prelude::*;
@@ -246,19 +247,20 @@ fn open_programs(page: Page, file: RunFile, goal: Goal, then: Box<dyn FnOnce(boo
     });
 }
 
-/// The earlier release that recorded a run.
+/// Returns the version of the earlier release that recorded a run.
 fn release(file: &RunFile) -> Option<&'static str> {
-    let by = |release: &&Release| file.head.header.guests.iter().any(|hash| hash == release.guest);
     let format = file.header().format_of(file.identity());
-    let own = RELEASES.get(usize::from(format) - 1);
-    // A release may have had the node of today.
-    let is_current = |release: &&Release| format == FORMAT && release.guest == session::built_in_hash();
-    // Two releases can have the same node.
-    if let Some(release) = own.into_iter().chain(RELEASES).find(by).filter(|release| !is_current(release)) {
-        return Some(release.version);
+    let has_its_node = |release: &&Release| file.head.header.guests.iter().any(|hash| hash == release.guest);
+
+    // Two releases can have the same node, so the format decides which one is tried first.
+    if let Some(release) = compat::release_of_format(format).into_iter().chain(RELEASES).find(has_its_node) {
+        // A release may have had the node of today.
+        let is_current = format == FORMAT && release.guest == session::built_in_hash();
+        if !is_current {
+            return Some(release.version);
+        }
     }
-    // Broken nodes and guests of users: each of the first three releases had a format of its own.
-    if format <= 3 { Some(own?.version) } else { None }
+    compat::version_by_format_alone(format)
 }
 
 /// Runs the plan of a recorded run with the current node, or shows the recorded run again, at the same time.
