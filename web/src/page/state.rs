@@ -1,20 +1,26 @@
-//! What the page is about now: which run, which event, whether it plays, and what is pointed at.
+//! The state of the page: the run that it shows, the position in that run, and the user's selection.
 //!
-//! Everything that is shown is computed from these signals and the run; a component reads them and asks for changes by the
-//! methods of [`Page`]. There are two clocks. The time of the run goes on as its [film](raftbox_explain::view::film) wants it, and the
-//! place in the film as the screen is drawn: a frame says how much real time has passed, and nothing else.
+//! [`Page`] is a set of Leptos signals. Components compute all they show from these and from the run, and call methods
+//! of `Page` to change them. The run itself is in [`session`], which is not reactive. So code that reads the run must
+//! track [`Page::run`], and also [`Page::known_events`] if it follows the run's growth.
+//!
+//! There are two clocks. *Run time* is the simulated time. *Film time* is the time on the screen, and each frame adds
+//! the real time that has passed. The [film](raftbox_explain::view::film) of a run has its captions, and its *pace*,
+//! which slows down where much happens. `pace.film` converts run time to film time, and `pace.run` converts back.
+//! This file has the methods that move both clocks.
 //!
 //! | file | concept |
 //! |---|---|
-//! | [`session`] | the run: simulated, recorded, seen at any event |
-//! | [`branches`] | which runs are opened, what people do to them, and the branches that come of it |
-//! | [`beside`] | another run beside the one that is shown |
+//! | [`session`] | the run: its simulation, its recording, and its state at any event |
+//! | `loading` | replaces the run, and simulates it in the background |
+//! | [`branches`] | opens runs, and keeps the branches that the user's actions create |
+//! | [`beside`] | a second run, for comparison |
 //! | [`rule`] | the same run with the rule that its nodes break |
-//! | `goal` | where a run is shown when it is opened |
-//! | `ideas` | what else there is to try |
-//! | [`address`] | the address names what is shown |
+//! | `goal` | the position at which a run opens |
+//! | `ideas` | suggestions for the user's next action |
+//! | [`address`] | the URL of the shown run |
 //! | [`library`] | the built-in scenarios |
-//! | [`request`] | what a client is to ask next |
+//! | [`request`] | the next request of a client |
 
 pub(crate) mod address;
 pub(crate) mod beside;
@@ -22,6 +28,7 @@ pub(crate) mod branches;
 mod goal;
 mod ideas;
 pub(crate) mod library;
+mod loading;
 pub(crate) mod request;
 pub(crate) mod rule;
 pub(crate) mod session;
@@ -29,7 +36,6 @@ pub(crate) mod session;
 use super::browser;
 use beside::Beside;
 pub(crate) use goal::Goal;
-use goal::RunPosition;
 pub(crate) use ideas::{Advice, is_untouched};
 use leptos::prelude::*;
 use raftbox_event::{MessageName, Micros, NodeId};
@@ -40,20 +46,25 @@ use raftbox_explain::view::marker::Kind;
 use raftbox_explain::view::picture::Picture;
 use request::Request;
 use session::RunSpec;
-use std::cell::RefCell;
 use std::sync::Arc;
-use std::time::Duration;
 
-/// How far a run is known beyond what is shown, if its clients write as long as somebody watches.
+/// The run time by which the simulation of an endless run leads the viewer.
 pub(crate) const LOOKAHEAD: Micros = 12_000_000;
-/// So long after a promise is broken, what plays stops.
-const BREAK: Micros = 2_000;
-/// How many steps are simulated between two looks at what else there is to do: some milliseconds' worth.
+/// The number of steps to simulate before the browser gets control again. They take a few milliseconds.
 pub(crate) const STEPS_PER_SLICE: u32 = 1500;
-/// The same while somebody waits for the run.
-const WAITED_FOR: u32 = 5000;
+/// The run time between a violation and the pause that shows it.
+const PAUSE_AFTER_VIOLATION: Micros = 2_000;
+/// The usual value of [`Page::playback_permille`].
+const FULL_SPEED: u64 = 1000;
 
-/// What is pointed at.
+/// A skip lands this much film time after the start of a caption.
+const SKIP_OFFSET: Micros = 50_000;
+/// A skip forward passes over a caption that starts within this film time.
+const SKIP_FORWARD_MIN: Micros = 100_000;
+/// A skip back passes over a caption that started within this film time, because the user is still reading it.
+const SKIP_BACK_MIN: Micros = 800_000;
+
+/// The part of the cluster that the user has selected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Selected {
     Node(NodeId),
@@ -62,7 +73,7 @@ pub(crate) enum Selected {
     Link(NodeId, NodeId),
 }
 
-/// How much time the diagram and the lanes of clients show, with the words for it.
+/// The zoom levels of the diagram and of the clients' lanes: the run time that they show, and its label.
 pub(crate) const SPANS: [(Micros, &str); 13] = [
     (2_000, "2 ms"),
     (4_000, "4 ms"),
@@ -78,88 +89,87 @@ pub(crate) const SPANS: [(Micros, &str); 13] = [
     (8_000_000, "8 s"),
     (20_000_000, "20 s"),
 ];
-/// The one of them that the page opens with.
+/// The index in [`SPANS`] with which the page opens.
 pub(crate) const USUAL_ZOOM: usize = 4;
 
-/// What is to happen when the run that somebody waits for is there.
+/// A callback for the moment at which a requested run appears.
 pub(crate) type Then = Box<dyn FnOnce()>;
 
-thread_local! {
-    /// Where the run that somebody waits for is shown, whether it plays there, and what happens then.
-    static AWAITED: RefCell<Option<(Goal, bool, Then)>> = const { RefCell::new(None) };
-}
-
-/// The state of the page.
+/// The state of the page. Its fields are handles, so all copies share that state.
 #[derive(Clone, Copy)]
 pub(crate) struct Page {
-    /// Counts the runs that were shown.
+    /// Increases whenever another run is shown.
     pub(crate) run: RwSignal<u64>,
-    /// Counts the runs that were asked for.
+    /// Counts the requests to show a run. Only the latest one takes effect.
     run_requests: StoredValue<u64>,
-    /// Counts what was asked for that has to be loaded first: the last of it counts.
+    /// The same for the downloads that precede such a request.
     downloads: StoredValue<u64>,
-    /// Whether something can be done to the run that is shown.
+    /// Whether the user can change the shown run.
     pub(crate) can_act: Memo<bool>,
-    /// Whether the run that is shown is one of programs.
+    /// Whether its nodes are ordinary programs, which only the command can run.
     pub(crate) has_programs: Memo<bool>,
-    /// Whether a run is made while the one before it is still shown.
+    /// Whether a new run is loading, while the old one is still shown.
     pub(crate) is_loading: RwSignal<bool>,
-    /// How many events of the run are known.
+    /// The number of events that have been simulated.
     pub(crate) known_events: RwSignal<u64>,
-    /// Whether the run is known to its end.
+    /// Whether the run has been simulated to its end.
     pub(crate) is_complete: RwSignal<bool>,
-    /// How many events have happened in what is shown.
+
+    /// The number of events before the shown moment.
     pub(crate) cursor: RwSignal<u64>,
-    /// The time of the run that is shown; not before the last event that has happened, and not after the next.
+    /// The run time of that moment. It lies between the last of those events and the next one.
     pub(crate) time: RwSignal<Micros>,
-    /// The film of the run, as far as that is known.
+    /// The film of the known part of the run.
     pub(crate) film: RwSignal<Arc<Film>>,
-    /// How many events were known when the film was made.
+    /// The number of events that the film covers.
     filmed_events: StoredValue<u64>,
-    /// Whether enough of the run is known for now.
+    /// Whether the simulation has paused, because it is far enough ahead of the viewer.
     is_at_horizon: StoredValue<bool>,
-    /// Whether somebody wants to know the run to its end.
+    /// Whether the simulation must continue to the end, even in an endless run.
     wants_end: StoredValue<bool>,
-    /// The place in the film, in microseconds on the screen.
+
+    /// The position in the film, in microseconds on the screen.
     pub(crate) film_time: RwSignal<Micros>,
     pub(crate) speed: RwSignal<Speed>,
     pub(crate) playing: RwSignal<bool>,
-    /// The time of the run at which it stops by itself, if it does.
+    /// The run time at which playback pauses by itself.
     stop_at: RwSignal<Option<Micros>>,
-    /// The only property whose violation stops the film; empty if any does.
+    /// The only property whose violation pauses the film; empty if any does.
     pub(crate) target_property: StoredValue<String>,
-    /// How fast the film plays, in thousandths: slower while the pointer is near something.
+    /// The rate of playback, in thousandths. It drops while the pointer is near something.
     pub(crate) playback_permille: RwSignal<u64>,
-    /// Whether somebody wants nothing to move: the film is then a row of still pictures.
+    /// Whether the user prefers reduced motion. The film is then a series of still pictures.
     pub(crate) reduced_motion: bool,
+
     pub(crate) selected: RwSignal<Option<Selected>>,
     /// The node whose menu is open.
     pub(crate) menu: RwSignal<Option<NodeId>>,
-    /// The nodes that the act under the pointer would part from the others.
+    /// The nodes that the action under the pointer would cut off from the others.
     pub(crate) partition_preview: RwSignal<Vec<NodeId>>,
-    /// Whether everything is listed that can be done.
+    /// Whether the full list of actions is open.
     pub(crate) shows_all_actions: RwSignal<bool>,
     /// The message under the mouse in a panel.
     pub(crate) hovered_message: RwSignal<Option<MessageName>>,
-    /// How much time the diagram and the lanes show: which of [`SPANS`].
+    /// An index in [`SPANS`].
     pub(crate) zoom: RwSignal<usize>,
-    /// What a client is to ask next.
+    /// The request that a client will send next.
     pub(crate) request: RwSignal<Request>,
-    /// What is shown beside, if anything is.
+    /// The second run, during a comparison.
     pub(crate) beside: RwSignal<Option<Beside>>,
-    /// Counts the changes of the branches.
+    /// Increases with each change of the branches.
     pub(crate) branch_revision: RwSignal<u64>,
-    /// What went wrong last, for people.
+
+    /// The latest error message.
     pub(crate) problem: RwSignal<Option<String>>,
-    /// What was done last, for people.
+    /// The latest status message.
     pub(crate) notice: RwSignal<Option<String>>,
-    /// The sentence that stands below the cluster.
+    /// The sentence below the cluster.
     pub(crate) caption: Memo<Option<ScriptLine>>,
-    /// The first digits of the digest that the link tells by which the run was opened.
+    /// The first digits of the run's digest, according to the link that opened it.
     pub(crate) link_digest: RwSignal<Option<String>>,
     /// The run that was opened, if an earlier release recorded it.
     pub(crate) recorded: RwSignal<Option<Recorded>>,
-    /// What is drawn.
+    /// The nodes and messages to draw at the shown moment.
     pub(crate) picture: Memo<Arc<Picture>>,
 }
 
@@ -175,28 +185,31 @@ pub(crate) struct Recorded {
 }
 
 impl Page {
-    /// Before any run.
+    /// Returns the state of a page without a run.
     pub(crate) fn new() -> Self {
-        let (run, cursor, known) = (RwSignal::new(0), RwSignal::new(0), RwSignal::new(0));
-        let (film, place) = (RwSignal::new(Arc::new(Film::default())), RwSignal::new(0_u64));
-        let picture = Memo::new(move |_| {
-            run.track();
-            // What becomes of messages is known when the run has come so far.
-            known.track();
-            let events = cursor.get();
-            let since = film.read_untracked().pace.run(place.get_untracked().saturating_sub(TRAIL));
-            Arc::new(session::with(|session| session.picture(events, since)).unwrap_or_default())
-        });
-        let (playing, still) = (RwSignal::new(false), browser::still());
+        let run = RwSignal::new(0);
+        let cursor = RwSignal::new(0);
+        let known_events = RwSignal::new(0);
+        let film = RwSignal::new(Arc::new(Film::default()));
+        let film_time = RwSignal::new(0_u64);
+        let picture = picture_memo(run, known_events, cursor, film, film_time);
+
+        let playing = RwSignal::new(false);
+        let reduced_motion = browser::still();
         let caption = Memo::new(move |_| {
-            let _ = (run.get(), known.get());
-            let (film, place, events, stands) = (film.read(), place.get(), cursor.get(), still || !playing.get());
-            let said = |session: &mut session::Session| {
+            run.track();
+            known_events.track();
+            let film = film.read();
+            let film_time = film_time.get();
+            let events = cursor.get();
+            let is_still = reduced_motion || !playing.get();
+            let caption = session::with(|session| {
                 let (view, recording) = session.view_and_recording(events);
-                film.said(place, recording, view, stands)
-            };
-            session::with(said).flatten()
+                film.said(film_time, recording, view, is_still)
+            });
+            caption.flatten()
         });
+
         Self {
             run,
             run_requests: StoredValue::new(0),
@@ -210,7 +223,7 @@ impl Page {
                 session::with(|session| session.has_programs()).unwrap_or(false)
             }),
             is_loading: RwSignal::new(false),
-            known_events: known,
+            known_events,
             is_complete: RwSignal::new(false),
             cursor,
             time: RwSignal::new(0),
@@ -218,13 +231,13 @@ impl Page {
             filmed_events: StoredValue::new(0),
             is_at_horizon: StoredValue::new(false),
             wants_end: StoredValue::new(false),
-            film_time: place,
+            film_time,
             speed: RwSignal::new(Speed::Detail(0)),
             playing,
             stop_at: RwSignal::new(None),
             target_property: StoredValue::new(String::new()),
-            playback_permille: RwSignal::new(1000),
-            reduced_motion: still,
+            playback_permille: RwSignal::new(FULL_SPEED),
+            reduced_motion,
             selected: RwSignal::new(None),
             menu: RwSignal::new(None),
             partition_preview: RwSignal::new(Vec::new()),
@@ -243,185 +256,20 @@ impl Page {
         }
     }
 
-    /// Somebody asks for another run, which has to be loaded first. What this returns tells when it is there whether it is still
-    /// what they want.
-    pub(crate) fn begin_download(self) -> impl Fn() -> bool + Copy + 'static {
-        self.downloads.update_value(|wanted| *wanted += 1);
-        let this = self.downloads.get_value();
-        move || self.downloads.get_value() == this
-    }
-
-    /// Tells of something that went wrong; what is shown stays.
+    /// Shows an error message. The run stays as it is.
     pub(crate) fn fail(self, problem: impl Into<String>) {
         self.problem.set(Some(problem.into()));
     }
 
-    /// Shows a run in place of the one that is shown, as soon as it has come to the goal; then does something. `false` if it
-    /// cannot be made, and nothing changes.
-    pub(crate) fn show(self, opened: RunSpec, goal: Goal, then: Then) -> bool {
-        self.show_playing(opened, goal, goal.plays() && !self.reduced_motion, then)
-    }
-
-    /// The same, and says whether it plays there.
-    pub(crate) fn show_playing(self, opened: RunSpec, goal: Goal, plays: bool, then: Then) -> bool {
-        if opened.needs_command() {
-            self.request_from_command(opened, goal, plays, then);
-            return true;
-        }
-        if let Err(problem) = session::prepare(opened) {
-            self.fail(problem);
-            return false;
-        }
-        AWAITED.set(Some((goal, plays, then)));
-        self.run_requests.update_value(|asked| *asked += 1);
-        self.is_loading.set(true);
-        self.load_in_background(self.run_requests.get_value());
-        true
-    }
-
-    /// Has the command run some programs, and then shows the run, unless somebody wants another one by then.
-    fn request_from_command(self, opened: RunSpec, goal: Goal, plays: bool, then: Then) {
-        if !session::is_served(&opened.header.guests) {
-            return self.fail("This page cannot run programs. Open the file of this run with `raftbox serve`.");
-        }
-        self.run_requests.update_value(|asked| *asked += 1);
-        let asked = self.run_requests.get_value();
-        self.is_loading.set(true);
-        self.notice
-            .set(Some("The cluster runs again from the start, with your change. This takes some seconds.".into()));
-        let done = move |complete| {
-            if self.run_requests.get_value() != asked {
-                return;
-            }
-            self.is_loading.set(false);
-            self.notice.set(None);
-            match complete {
-                Ok(opened) => {
-                    self.show_playing(opened, goal, plays, then);
-                }
-                Err(problem) => self.fail(problem),
-            }
-        };
-        session::fetch_if_needed(opened, Box::new(done));
-    }
-
-    /// Makes the run that somebody waits for, a little at a time, and shows it as soon as it has come far enough.
-    fn load_in_background(self, asked: u64) {
-        if self.run_requests.get_value() == asked && !self.load_slice() {
-            set_timeout(move || self.load_in_background(asked), Duration::ZERO);
-        }
-    }
-
-    /// Makes a little more of it; `true` if nobody waits any more.
-    fn load_slice(self) -> bool {
-        let Some(goal) = AWAITED.with_borrow(|awaited| awaited.as_ref().map(|(goal, ..)| *goal)) else { return true };
-        let made = session::with_pending(|session| {
-            let more = session.advance(WAITED_FOR)?;
-            Ok::<_, String>((goal.reached(session, !more), more))
-        });
-        match made {
-            Some(Ok((None, true))) => return false,
-            Some(Ok((place, more))) => self.show_loaded(place.unwrap_or_default(), more),
-            Some(Err(problem)) => {
-                session::arrive(false);
-                AWAITED.take();
-                self.is_loading.set(false);
-                self.fail(problem);
-            }
-            None => {}
-        }
-        true
-    }
-
-    /// Makes the run at once that somebody waits for, if there is one: what is done next is done to that.
-    pub(crate) fn finish_loading(self) {
-        while !self.load_slice() {}
-    }
-
-    fn show_loaded(self, RunPosition { events: cursor, time }: RunPosition, more: bool) {
-        session::arrive(true);
-        let Some((_, plays, then)) = AWAITED.take() else { return };
-        self.is_loading.set(false);
-        self.problem.set(None);
-        self.notice.set(None);
-        self.link_digest.set(None);
-        self.recorded.set(None);
-        self.menu.set(None);
-        self.partition_preview.set(Vec::new());
-        self.stop_at.set(None);
-        self.playback_permille.set(1000);
-        self.hovered_message.set(None);
-        if !matches!(self.selected.get_untracked(), Some(Selected::Node(_))) {
-            self.selected.set(None);
-        }
-        self.known_events.set(session::with(|session| session.recording().events()).unwrap_or(0));
-        self.is_complete.set(!more);
-        self.run.update(|run| *run += 1);
-        self.cursor.set(cursor);
-        self.time.set(time);
-        self.make_film();
-        self.film_time.set(self.film.read_untracked().pace.film(time));
-        self.playing.set(plays);
-        then();
-        self.wants_end.set_value(false);
-        self.is_at_horizon.set_value(false);
-        if more {
-            self.simulate_in_background(self.run.get_untracked());
-        }
-    }
-
-    /// How far the run is to be known now: to its end, unless its clients write as long as somebody watches.
-    fn horizon(self) -> Micros {
-        let has_end = self.wants_end.get_value() || !session::with(|session| session.is_endless()).unwrap_or(false);
-        if has_end { Micros::MAX } else { self.time.get_untracked() + LOOKAHEAD }
-    }
-
-    /// Goes on to simulate the run if what is shown comes near to what is known.
-    fn look_ahead(self) {
-        let known = session::with(|session| session.recording().at()).unwrap_or(0);
-        if self.is_at_horizon.get_value() && known < self.horizon().saturating_sub(LOOKAHEAD / 2) {
-            self.is_at_horizon.set_value(false);
-            let run = self.run.get_untracked();
-            set_timeout(move || self.simulate_in_background(run), Duration::ZERO);
-        }
-    }
-
-    /// Simulates the run to its end.
-    pub(crate) fn simulate_to_end(self) {
-        self.wants_end.set_value(true);
-        self.look_ahead();
-    }
-
-    /// Simulates on, a little at a time, until the run is over or another is shown.
-    fn simulate_in_background(self, run: u64) {
-        if self.run.get_untracked() != run {
-            return;
-        }
-        let grown = session::with(|session| {
-            session.advance(STEPS_PER_SLICE).map(|more| (more, session.recording().events(), session.recording().at()))
-        });
-        match grown {
-            Some(Ok((more, events, at))) => {
-                self.known_events.set(events);
-                self.is_at_horizon.set_value(more && at >= self.horizon());
-                // Whoever waits for the end judges the whole run, which takes long.
-                if !more {
-                    self.is_complete.set(true);
-                }
-                // The film is made anew whenever there is much more to show, and in the end.
-                if !more || self.is_at_horizon.get_value() || events > self.filmed_events.get_value() * 3 / 2 + 4000 {
-                    self.make_film();
-                }
-                if more && !self.is_at_horizon.get_value() {
-                    set_timeout(move || self.simulate_in_background(run), Duration::ZERO);
-                }
-            }
-            Some(Err(problem)) => self.fail(problem),
-            None => {}
-        }
-    }
-
-    /// Makes the film of all that is known; what is shown stays where it is.
+    /// Rebuilds the film from all known events, and keeps the shown run time.
+    ///
+    /// A film can hold one run time for a while. The position within such a hold is kept too, if it still fits:
+    ///
+    /// ```text
+    /// old film: holds run time T from 5.0 s on, and is at 5.3 s
+    /// new film: holds T from 7.0 s to 8.0 s   ->  continue at 7.3 s
+    ///           holds T from 7.0 s to 7.1 s   ->  continue at 7.0 s
+    /// ```
     pub(crate) fn make_film(self) {
         let speed = self.speed.get_untracked();
         let Some(film) = session::with(|session| {
@@ -430,15 +278,19 @@ impl Page {
         }) else {
             return;
         };
-        let (time, place) = (self.time.get_untracked(), self.film_time.get_untracked());
-        // Where time stands still, it goes on doing so.
-        let before = self.film.read_untracked().pace.film(time);
-        let begins = film.pace.film(time);
-        let place = begins + place.saturating_sub(before);
-        let place = if film.pace.run(place) > time { begins } else { place };
+
+        let time = self.time.get_untracked();
+        let old_hold_start = self.film.read_untracked().pace.film(time);
+        let held_for = self.film_time.get_untracked().saturating_sub(old_hold_start);
+        let hold_start = film.pace.film(time);
+        let mut film_time = hold_start + held_for;
+        if film.pace.run(film_time) > time {
+            film_time = hold_start;
+        }
+
         self.filmed_events.set_value(self.known_events.get_untracked());
         self.film.set(Arc::new(film));
-        self.film_time.set(place);
+        self.film_time.set(film_time);
     }
 
     /// Pauses the run right after an event.
@@ -447,7 +299,7 @@ impl Page {
         self.seek(event + 1);
     }
 
-    /// Shows the run when so many events have happened.
+    /// Shows the run after this number of events.
     pub(crate) fn seek(self, events: u64) {
         let events = events.min(self.known_events.get_untracked());
         let at = session::with(|session| session.view(events).at()).unwrap_or(0);
@@ -457,22 +309,22 @@ impl Page {
         self.look_ahead();
     }
 
-    /// One event on, or back.
+    /// Pauses, and moves by one event.
     pub(crate) fn step(self, forward: bool) {
         self.playing.set(false);
         let cursor = self.cursor.get_untracked();
         self.seek(if forward { cursor + 1 } else { cursor.saturating_sub(1) });
     }
 
-    /// To the next event of a kind, or the one before.
+    /// Pauses, and moves to the next or the previous marker of a kind on the timeline.
     pub(crate) fn jump(self, kind: Kind, forward: bool) {
         self.playing.set(false);
         let cursor = self.cursor.get_untracked();
         let found = session::with(|session| {
-            let ticks = &session.recording().tables().ticks;
+            let markers = &session.recording().tables().ticks;
             let last = cursor.saturating_sub(1);
-            let tick = if forward { ticks.next(kind, last) } else { ticks.previous(kind, last) };
-            tick.map(|tick| tick.moment.event + 1)
+            let marker = if forward { markers.next(kind, last) } else { markers.previous(kind, last) };
+            marker.map(|marker| marker.moment.event + 1)
         });
         if let Some(Some(events)) = found {
             self.seek(events);
@@ -481,40 +333,45 @@ impl Page {
 
     /// Goes to the next caption, or to the one before. A film that plays goes on playing.
     pub(crate) fn skip_caption(self, forward: bool) {
-        let (film, place) = (self.film.get_untracked(), self.film_time.get_untracked());
-        // The beginning of a sentence that is still read is no way back.
-        let next = film.captions.partition_point(|caption| caption.from <= place + 100_000);
-        let before = film.captions.partition_point(|caption| caption.from + 800_000 < place).checked_sub(1);
-        if let Some(caption) = if forward { Some(next) } else { before }.and_then(|place| film.captions.get(place)) {
-            self.seek_film_time(caption.from + 50_000);
+        let film = self.film.get_untracked();
+        let now = self.film_time.get_untracked();
+        let index = if forward {
+            Some(film.captions.partition_point(|caption| caption.from <= now + SKIP_FORWARD_MIN))
+        } else {
+            film.captions.partition_point(|caption| caption.from + SKIP_BACK_MIN < now).checked_sub(1)
+        };
+
+        if let Some(caption) = index.and_then(|index| film.captions.get(index)) {
+            self.seek_film_time(caption.from + SKIP_OFFSET);
         }
     }
 
-    /// To a place in the film.
-    pub(crate) fn seek_film_time(self, place: Micros) {
+    /// Moves to a film time, or to the end of the film if that is earlier.
+    pub(crate) fn seek_film_time(self, film_time: Micros) {
         let film = self.film.get_untracked();
-        let place = place.min(film.pace.length());
-        self.set_time(film.pace.run(place));
-        self.film_time.set(place);
+        let film_time = film_time.min(film.pace.length());
+        self.set_time(film.pace.run(film_time));
+        self.film_time.set(film_time);
     }
 
-    /// To a time of the run.
+    /// Moves to a run time.
     pub(crate) fn seek_time(self, at: Micros) {
         self.set_time(at);
         self.film_time.set(self.film.read_untracked().pace.film(at));
     }
 
+    /// Sets the run time and the cursor. The caller sets the film time.
     fn set_time(self, at: Micros) {
         self.cursor.set(session::with(|session| session.recording().events_at(at)).unwrap_or(0));
         self.time.set(at);
         self.look_ahead();
     }
 
-    /// Begins to play, or stops; from the end it begins anew.
+    /// Starts or pauses playback. At the end of the film, it starts from the beginning.
     pub(crate) fn toggle_playing(self) {
         let plays = !self.playing.get_untracked();
         self.menu.set(None);
-        self.playback_permille.set(1000);
+        self.playback_permille.set(FULL_SPEED);
         self.stop_at.set(None);
         if plays && self.is_at_end() {
             self.seek_film_time(0);
@@ -526,23 +383,31 @@ impl Page {
         self.is_complete.get_untracked() && self.film_time.get_untracked() >= self.film.read_untracked().pace.length()
     }
 
-    /// Plays on: so many microseconds of real time have passed.
-    pub(crate) fn advance_playback(self, real: u64) {
+    /// Plays one frame, after `elapsed` microseconds of real time.
+    pub(crate) fn advance_playback(self, elapsed: u64) {
         if self.is_loading.get_untracked() {
             return;
         }
+
         let before = self.time.get_untracked();
-        self.seek_film_time(self.film_time.get_untracked() + real * self.playback_permille.get_untracked() / 1000);
+        let film_elapsed = elapsed * self.playback_permille.get_untracked() / FULL_SPEED;
+        self.seek_film_time(self.film_time.get_untracked() + film_elapsed);
+
         if self.has_passed_violation(before) {
-            return self.playing.set(false);
+            self.playing.set(false);
+            return;
         }
-        if let Some(stops) = self.stop_at.get_untracked().filter(|stops| self.time.get_untracked() >= *stops) {
+        if let Some(stop_at) = self.stop_at.get_untracked()
+            && self.time.get_untracked() >= stop_at
+        {
             self.stop_at.set(None);
             self.playing.set(false);
-            return self.seek_time(stops);
+            // The frame may have gone too far.
+            self.seek_time(stop_at);
+            return;
         }
         if self.is_at_end() {
-            // What somebody has changed ends; what the page opened with begins again.
+            // The run with which the page opens plays in a loop, until the user changes it.
             match self.film.read_untracked().opening() {
                 Some(opening) if is_untouched() => self.seek_time(opening),
                 _ => {
@@ -553,30 +418,38 @@ impl Page {
         }
     }
 
-    /// Whether the first promise has been broken since then, in a run that plays as long as it goes: whoever watches it wants to see that.
+    /// Whether playback has passed the first violation since the run time `before`, and should pause to show it.
     fn has_passed_violation(self, before: Micros) -> bool {
-        let aim = self.target_property.read_value();
-        let broken = session::with(|session| {
-            let at = if aim.is_empty() { rule::broken_at(session) } else { session.violated_at(&aim) };
-            at.map(|at| (at + BREAK, session.recording().at()))
+        let property = self.target_property.read_value();
+        let times = session::with(|session| {
+            let violated_at =
+                if property.is_empty() { rule::broken_at(session) } else { session.violated_at(&property) };
+            Some((violated_at? + PAUSE_AFTER_VIOLATION, session.recording().at()))
         });
-        let Some(Some((at, end))) = broken else { return false };
-        let is_free = self.stop_at.get_untracked().is_none_or(|stops| stops > end);
-        is_free && before < at && self.time.get_untracked() >= at
+        let Some((pause_at, known_until)) = times.flatten() else { return false };
+
+        // A passage with an end of its own plays through the violation.
+        let has_planned_stop = self.stop_at.get_untracked().is_some_and(|stop_at| stop_at <= known_until);
+        !has_planned_stop && before < pause_at && self.time.get_untracked() >= pause_at
     }
 
     /// Plays from one time of the run to another, and stops there.
     pub(crate) fn play_between(self, from: Micros, until: Micros) {
         self.seek_time(from);
-        self.stop_at.set(if self.reduced_motion { None } else { Some(until) });
-        if self.reduced_motion { self.seek_time(until) } else { self.playing.set(true) }
+        if self.reduced_motion {
+            self.stop_at.set(None);
+            self.seek_time(until);
+        } else {
+            self.stop_at.set(Some(until));
+            self.playing.set(true);
+        }
     }
 
-    /// Plays from a time of the run on, unless it waits there or the reader prefers still pictures.
-    pub(crate) fn play_from(self, from: Micros, waits: bool) {
+    /// Moves to a run time and plays from there, unless `stays_paused` is set or the user prefers reduced motion.
+    pub(crate) fn play_from(self, from: Micros, stays_paused: bool) {
         self.seek_time(from);
         self.stop_at.set(None);
-        self.playing.set(!self.reduced_motion && !waits);
+        self.playing.set(!self.reduced_motion && !stays_paused);
     }
 
     /// Shows the film at another speed.
@@ -586,15 +459,36 @@ impl Page {
     }
 }
 
+/// Returns the memo for [`Page::picture`]. It does not track the film time, which changes with each frame.
+fn picture_memo(
+    run: RwSignal<u64>,
+    known_events: RwSignal<u64>,
+    cursor: RwSignal<u64>,
+    film: RwSignal<Arc<Film>>,
+    film_time: RwSignal<Micros>,
+) -> Memo<Arc<Picture>> {
+    Memo::new(move |_| {
+        run.track();
+        // Later events reveal whether a message in flight arrives.
+        known_events.track();
+        let events = cursor.get();
+
+        // A message stays in the picture for the film time `TRAIL` after its arrival.
+        let since = film.read_untracked().pace.run(film_time.get_untracked().saturating_sub(TRAIL));
+        Arc::new(session::with(|session| session.picture(events, since)).unwrap_or_default())
+    })
+}
+
 /// The scenario that the page opens with.
 pub(crate) const FIRST: &str = "first-sight";
 
-/// The place after another among so many, or before it, round and round.
-pub(crate) fn around(count: usize, place: usize, forward: bool) -> usize {
-    (place + if forward { 1 } else { count - 1 }) % count
+/// Returns the next or the previous index among `count` items, and wraps around at both ends.
+pub(crate) fn around(count: usize, index: usize, forward: bool) -> usize {
+    let offset = if forward { 1 } else { count - 1 };
+    (index + offset) % count
 }
 
-/// The page of the component that asks.
+/// Returns the state of the page, from the context of the calling component.
 pub(crate) fn page() -> Page {
     expect_context::<Page>()
 }

@@ -1,15 +1,22 @@
-//! The run that the page shows: simulated a little at a time, recorded as it grows, and seen at any of its events.
+//! The runs that the page holds. A [`Session`] simulates one, records its events, and returns its state at any of them.
 //!
-//! An action of a person becomes a step at the time shown, and the run starts again from the beginning with it. So the
-//! result is the run that anybody gets from the same link. The page shows the old run until the new one has reached
-//! that time.
+//! There are up to three sessions: the *shown* one, a *pending* one that will replace it, and one *beside* it for
+//! comparison. Components reach them through [`with`] and its siblings. No signal tracks such an access.
 //!
-//! The browser cannot run programs. So a run of these comes from a file with all its events, and the command makes the next one.
+//! An action of the user becomes a step of the *plan* (the scenario and the seed), and the run starts again from the
+//! beginning. So anybody gets the same run from the same link. The new run is pending until it has reached the action.
+//!
+//! The browser runs *guests*, Raft nodes written for raftbox; `guests` knows which ones are loaded. It cannot run
+//! ordinary *programs*. Their run comes from a file with all its events, and `raftbox serve` makes the next one.
 
-use crate::built_in::built_in;
+mod guests;
+
+pub(crate) use guests::{
+    UserGuest, built_in_hash, default_guest_hash, first_missing_guest, guest_hashes, is_guest_loaded,
+    register_named_guest, set_user_guest, user_guest,
+};
+
 use crate::engine::{Browser, BrowserNode};
-use crate::guest::Admitted;
-use crate::last_engine;
 use crate::page::browser;
 use raftbox_check::{Contradiction, LINEARIZABILITY, Ruling, ends_the_run};
 use raftbox_event::trace::{Digest, Keep, Trace};
@@ -19,33 +26,32 @@ use raftbox_explain::judged_run::{JudgedRun, Printed};
 use raftbox_explain::view::outlook::Outlook;
 use raftbox_explain::view::picture::Picture;
 use raftbox_explain::view::{Recording, View};
-use raftbox_guest_bytes::BYTES;
-use raftbox_scenario::Declaration;
 use raftbox_scenario::builds::is_module;
 use raftbox_scenario::expectation::Expectations;
 use raftbox_scenario::fact::Fact;
-use raftbox_scenario::plan::{Header, Plan, sha256};
+use raftbox_scenario::plan::{Header, Plan};
 use raftbox_sim::engine::{Abort, Engine as _, Node};
 use raftbox_sim::scheduler::script::{Origin, Remark};
 use raftbox_sim::simulation::Simulation;
 use raftbox_sim::world::turn::{LogLine, Turn};
 use raftbox_tools::run_file::RunFile;
 use std::cell::RefCell;
-use std::rc::Rc;
 use std::sync::Arc;
 
-/// A run that the command has recorded, with the findings of the second module.
+/// A run that the command has recorded, with its verdicts from the module `raftbox-web-gate`.
 pub(crate) struct RecordedRun {
     file: RunFile,
     judged: JudgedRun,
 }
 
-/// A run to be shown: what is run, by which guests, and the bytes with which its digest starts.
+/// All that is needed to open a run.
 #[derive(Clone)]
 pub(crate) struct RunSpec {
+    /// The plan, and the hashes of the modules that run it.
     pub(crate) header: Header,
+    /// The header as it was first encoded. The digest, the hash of the run, starts with these bytes.
     pub(crate) identity: Vec<u8>,
-    /// A run of programs, with its account.
+    /// The events of a run of programs, once the command has made it.
     pub(crate) recorded: Option<Arc<RecordedRun>>,
 }
 
@@ -60,10 +66,12 @@ impl RunSpec {
         Self { identity: header.bytes(), header, recorded: None }
     }
 
-    /// The recorded run of programs in a file.
-    pub(crate) fn recorded(file: RunFile, account: &str) -> Self {
-        let (header, identity) = (file.header(), file.identity().to_vec());
-        Self { header, identity, recorded: Some(Arc::new(RecordedRun { file, judged: JudgedRun::read(account) })) }
+    /// The run of programs in a file. `judged` is its encoded [`JudgedRun`].
+    pub(crate) fn recorded(file: RunFile, judged: &str) -> Self {
+        let header = file.header();
+        let identity = file.identity().to_vec();
+        let recorded = RecordedRun { file, judged: JudgedRun::read(judged) };
+        Self { header, identity, recorded: Some(Arc::new(recorded)) }
     }
 
     /// Whether only the command can make this run.
@@ -73,154 +81,73 @@ impl RunSpec {
 }
 
 thread_local! {
-    /// The run that is shown. Nodes of an engine belong to this thread, and signals do not hold what does.
-    static SESSION: RefCell<Option<Session>> = const { RefCell::new(None) };
-    /// The run that is to be shown next, while it is made.
-    static COMING: RefCell<Option<Session>> = const { RefCell::new(None) };
+    /// The shown run. It is no signal, because the nodes of an engine are not `Send`.
+    static SHOWN: RefCell<Option<Session>> = const { RefCell::new(None) };
+    /// The run that will replace it.
+    static PENDING: RefCell<Option<Session>> = const { RefCell::new(None) };
     /// The run that is shown beside it, for comparison.
     static BESIDE: RefCell<Option<Session>> = const { RefCell::new(None) };
-    /// The guest in use, if it is one that somebody brought.
-    static BROUGHT: RefCell<Option<UserGuest>> = const { RefCell::new(None) };
-    /// The hashes of the broken nodes that are here, by their names.
-    static BROKEN: RefCell<Vec<(String, String)>> = const { RefCell::new(Vec::new()) };
-    /// The programs that the command behind this page can run.
+    /// The hashes of the programs that the command behind this page can run.
     static SERVED: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
 }
 
 /// Where the events of a run come from.
 enum Source {
-    /// The browser simulates it. The node never boots; it puts datagrams into words.
+    /// The browser simulates it. The extra node never boots; it only describes messages.
     Engine(Box<Simulation<Browser>>, BrowserNode),
     /// The command has recorded it.
     File(Arc<RecordedRun>),
 }
 
-/// A run that is looked at.
+/// An open run.
 pub(crate) struct Session {
     header: Header,
     source: Source,
     recording: Recording,
-    /// The view that was last asked for: the next is mostly near.
+    /// The state at the event that was last asked for. The next one is usually near, so seeking from here is quick.
     view: View,
-    over: bool,
-    /// The event of the first violation that was judged.
-    judged: Option<EventNumber>,
-    /// Why what clients were answered is not linearizable; known in the end.
+    is_complete: bool,
+    /// The event of the first violation, as of the last time that violations were marked in the recording.
+    marked_violation: Option<EventNumber>,
+    /// The reason why the clients' history is not linearizable. It is known only at the end.
     contradiction: Option<Contradiction>,
 }
 
-/// A guest that somebody brought, and that the gate has admitted.
-#[derive(Clone, PartialEq)]
-pub(crate) struct UserGuest {
-    /// Its hash.
-    pub(crate) sha256: String,
-    /// Where it lies, if that is beside the page: an address can name it.
-    pub(crate) path: Option<String>,
-    /// What it declares of itself.
-    pub(crate) declaration: Declaration,
-}
-
-impl UserGuest {
-    /// The guest that the gate gave.
-    pub(crate) fn read(admitted: &[u8], path: Option<String>) -> Option<Self> {
-        let Admitted { sha256, declaration, .. } = Admitted::read(admitted)?;
-        Some(Self { sha256, path, declaration })
-    }
-}
-
-/// The guest that somebody brought, if it is in use.
-pub(crate) fn user_guest() -> Option<UserGuest> {
-    BROUGHT.with_borrow(Clone::clone)
-}
-
-/// From now on runs are run by this guest, or by the built-in one.
-pub(crate) fn set_user_guest(guest: Option<UserGuest>) {
-    BROUGHT.set(guest);
-}
-
-/// The hash of a broken node, if it is here.
-fn named_guest_hash(name: &str) -> Option<String> {
-    let of = |(known, _): &&(String, String)| known == name;
-    BROKEN.with_borrow(|broken| broken.iter().find(of).map(|(_, hash)| hash.clone()))
-}
-
-/// The hash of the guest in use.
-pub(crate) fn default_guest_hash() -> String {
-    user_guest().map_or_else(built_in_hash, |guest| guest.sha256)
-}
-
-/// The first guest that a plan names and that is not here yet.
-pub(crate) fn first_missing_guest(plan: &Plan) -> Option<String> {
-    plan.scenario.guests().into_iter().flatten().find(|name| named_guest_hash(name).is_none()).map(str::to_owned)
-}
-
-/// A guest that plans name, which the gate has admitted, is here. A module replaces an earlier one of its name.
-pub(crate) fn register_named_guest(name: String, sha256: String) {
-    BROKEN.with_borrow_mut(|broken| {
-        broken.retain(|(known, _)| *known != name);
-        broken.push((name, sha256));
-    });
-}
-
-/// The hashes of the guests that run a plan, all of which are here.
-pub(crate) fn guest_hashes(plan: &Plan) -> Vec<String> {
-    let hash = |name: Option<&str>| name.and_then(named_guest_hash).unwrap_or_else(default_guest_hash);
-    plan.scenario.guests().into_iter().map(hash).collect()
-}
-
-fn engine(guests: &[String], arena: u64) -> Result<Rc<Browser>, String> {
-    let admitted = |hash: &String| {
-        if *hash == sha256(BYTES) {
-            return Ok(built_in(arena));
-        }
-        let admitted = browser::admitted(hash, arena).and_then(|bytes| Admitted::read(&bytes));
-        admitted.ok_or("The guest in use cannot have as much memory as this run gives it.")
-    };
-    last_engine::get(guests, arena, || Ok(guests.iter().map(admitted).collect::<Result<_, _>>()?))
-}
-
-/// The hash of the built-in guest.
-pub(crate) fn built_in_hash() -> String {
-    sha256(BYTES)
-}
-
-/// Whether a guest of that hash can run: it is the built-in one, or the gate has admitted it.
-pub(crate) fn is_guest_loaded(hash: &str) -> bool {
-    hash == built_in_hash() || browser::has(hash)
-}
-
-/// Begins to make the run that is to be shown next.
+/// Starts a run as the pending one.
 ///
 /// # Errors
-/// If the browser has no room, or a guest cannot have as much memory as the plan gives it.
-pub(crate) fn prepare(opened: RunSpec) -> Result<(), String> {
-    COMING.set(Some(begin(opened)?));
+/// If the browser is out of memory, or a guest cannot have as much memory as the plan gives it.
+pub(crate) fn prepare(spec: RunSpec) -> Result<(), String> {
+    PENDING.set(Some(start_session(spec)?));
     Ok(())
 }
 
-/// Does something with the run that is to be shown next, if one is made.
-pub(crate) fn with_pending<T>(what: impl FnOnce(&mut Session) -> T) -> Option<T> {
-    COMING.with_borrow_mut(|session| session.as_mut().map(what))
+/// Calls `action` with the pending run, if there is one.
+pub(crate) fn with_pending<T>(action: impl FnOnce(&mut Session) -> T) -> Option<T> {
+    PENDING.with_borrow_mut(|session| session.as_mut().map(action))
 }
 
-/// Shows the run that was made; or forgets it, and what was shown stays.
-pub(crate) fn arrive(shows: bool) {
-    let coming = COMING.take();
-    if shows && coming.is_some() {
-        SESSION.set(coming);
+/// Replaces the shown run by the pending one, if there is one.
+pub(crate) fn show_pending() {
+    if let Some(pending) = PENDING.take() {
+        SHOWN.set(Some(pending));
     }
+}
+
+pub(crate) fn discard_pending() {
+    PENDING.take();
 }
 
 /// Shows a run beside the other, before its first event.
 ///
 /// # Errors
-/// As [`prepare`] has them.
-pub(crate) fn open_beside(opened: RunSpec) -> Result<(), String> {
-    BESIDE.set(Some(begin(opened)?));
+/// The same as [`prepare`].
+pub(crate) fn open_beside(spec: RunSpec) -> Result<(), String> {
+    BESIDE.set(Some(start_session(spec)?));
     Ok(())
 }
 
-/// Nothing is shown beside any more.
+/// Ends the comparison.
 pub(crate) fn close_beside() {
     BESIDE.set(None);
 }
@@ -230,12 +157,14 @@ pub(crate) fn has_planted_bug(header: &Header) -> bool {
     header.plan.scenario.guests().into_iter().flatten().any(|name| !is_module(name))
 }
 
-/// Whether the nodes lack a rule on purpose, and the scenario names no violation. They take wrong steps all the time, so the film waits for harm.
+/// Whether the nodes lack a rule on purpose, and the scenario names no violation.
+///
+/// Such nodes take *wrong steps*, which break a rule of Raft, all the time. So the film waits until one does harm.
 fn awaits_harm(header: &Header) -> bool {
     header.plan.scenario.expected_violations().is_empty() && has_planted_bug(header)
 }
 
-/// Returns the rulings without the step rules that only the list of checks shows.
+/// Keeps the rulings (the results of properties) that the film shows. Only the list of checks shows the other ones.
 pub(crate) fn rulings_in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<Ruling> {
     let expected = header.plan.scenario.expected_violations();
     let awaits_harm = awaits_harm(header);
@@ -243,17 +172,20 @@ pub(crate) fn rulings_in_film(header: &Header, mut rulings: Vec<Ruling>) -> Vec<
     rulings
 }
 
-fn begin(RunSpec { header, identity, recorded }: RunSpec) -> Result<Session, String> {
+/// Opens a run. A recorded run has all its events at once, and a simulated one has none yet.
+fn start_session(RunSpec { header, identity, recorded }: RunSpec) -> Result<Session, String> {
     let scenario = &header.plan.scenario;
     let mut recording = Recording::of(scenario);
+
     let source = if let Some(recorded) = recorded {
-        let words = |bytes: &[u8]| Some(String::from_utf8_lossy(bytes).into_owned());
-        let describe = if scenario.has_programs() { datagram::describe } else { words };
+        // A recorded run without programs is that of a course's lab, whose messages are text already.
+        let as_text = |bytes: &[u8]| Some(String::from_utf8_lossy(bytes).into_owned());
+        let describe = if scenario.has_programs() { datagram::describe } else { as_text };
         recording.extend(recorded.file.body(), describe).map_err(|malformed| malformed.to_string())?;
         recording.add_judged(&recorded.judged);
         Source::File(recorded)
     } else {
-        let engine = engine(&header.guests, scenario.arena.0)?;
+        let engine = guests::engine(&header.guests, scenario.arena.0)?;
         let describer = engine.node(0).map_err(|abort| abort.to_string())?;
         let mut simulation =
             Simulation::start_as(engine, &header, &identity, Keep::All).map_err(|abort| abort.to_string())?;
@@ -262,28 +194,31 @@ fn begin(RunSpec { header, identity, recorded }: RunSpec) -> Result<Session, Str
         }
         Source::Engine(Box::new(simulation), describer)
     };
+
     Ok(Session {
         source,
         view: recording.start().clone(),
         recording,
-        over: false,
-        judged: None,
+        is_complete: false,
+        marked_violation: None,
         contradiction: None,
         header,
     })
 }
 
-/// Has the command make a run of programs, if that is needed, and then does something with it.
-pub(crate) fn fetch_if_needed(opened: RunSpec, then: Box<dyn FnOnce(Result<RunSpec, String>)>) {
-    if !opened.needs_command() {
-        return then(Ok(opened));
+/// Passes a run to `then`. If it is a run of programs without events, the command makes it first.
+pub(crate) fn fetch_if_needed(spec: RunSpec, then: Box<dyn FnOnce(Result<RunSpec, String>)>) {
+    if !spec.needs_command() {
+        return then(Ok(spec));
     }
-    let RunSpec { header, identity, .. } = opened;
+
+    // The request is a run file that has only the plan.
+    let RunSpec { header, identity, .. } = spec;
     let plan = RunFile::of(header.store(), &Trace::new(&identity, Keep::Nothing)).write();
     browser::programs(&plan, true, move |read| {
-        then(read.and_then(|(file, account)| {
+        then(read.and_then(|(file, judged)| {
             let file = RunFile::read(&file).map_err(|broken| broken.to_string())?;
-            Ok(RunSpec::recorded(file, &account))
+            Ok(RunSpec::recorded(file, &judged))
         }));
     });
 }
@@ -293,56 +228,57 @@ pub(crate) fn is_served(programs: &[String]) -> bool {
     SERVED.with_borrow(|served| served == programs)
 }
 
-/// The command behind this page can run these programs.
+/// Records the hashes of the programs that the command behind this page can run.
 pub(crate) fn set_served_programs(programs: Vec<String>) {
     SERVED.set(programs);
 }
 
-/// Does something with the run that is shown, if one is.
-pub(crate) fn with<T>(what: impl FnOnce(&mut Session) -> T) -> Option<T> {
-    SESSION.with_borrow_mut(|session| session.as_mut().map(what))
+/// Calls `action` with the shown run, if there is one. Calls must not be nested.
+pub(crate) fn with<T>(action: impl FnOnce(&mut Session) -> T) -> Option<T> {
+    SHOWN.with_borrow_mut(|session| session.as_mut().map(action))
 }
 
-/// Does something with the run that is shown beside, if one is.
-pub(crate) fn with_beside<T>(what: impl FnOnce(&mut Session) -> T) -> Option<T> {
-    BESIDE.with_borrow_mut(|session| session.as_mut().map(what))
+/// Calls `action` with the run beside the shown one, if there is one.
+pub(crate) fn with_beside<T>(action: impl FnOnce(&mut Session) -> T) -> Option<T> {
+    BESIDE.with_borrow_mut(|session| session.as_mut().map(action))
 }
 
-/// Does something with the run that is shown and the one beside it, if there are two.
-pub(crate) fn with_both<T>(what: impl FnOnce(&mut Session, &mut Session) -> T) -> Option<T> {
-    with(|shown| with_beside(|beside| what(shown, beside))).flatten()
+/// Calls `action` with the shown run and the one beside it, if there are two.
+pub(crate) fn with_both<T>(action: impl FnOnce(&mut Session, &mut Session) -> T) -> Option<T> {
+    with(|shown| with_beside(|beside| action(shown, beside))).flatten()
 }
 
 impl Session {
-    /// Takes so many steps, or as many as are left, and records them; `false` when the run is over.
+    /// Simulates and records up to `steps` steps. Returns whether the run continues.
     ///
     /// # Errors
     /// If the browser failed.
     pub(crate) fn advance(&mut self, steps: u32) -> Result<bool, String> {
         let Source::Engine(simulation, describer) = &mut self.source else {
-            self.over = true;
+            self.is_complete = true;
             return Ok(false);
         };
+
         for _ in 0..steps {
             if !simulation.step(|_| ()).map_err(|abort| abort.to_string())? {
-                self.over = true;
+                self.is_complete = true;
                 break;
             }
         }
         let record = simulation.record();
         self.recording.follow(&record.trace, |datagram| <BrowserNode as Node<Turn>>::describe(describer, datagram));
-        // To judge takes long, so it is done where there is something new to say.
-        let first = record.checkers.first_breach().map(|breach| breach.event);
-        if first != self.judged || self.over {
+
+        // Judging is slow, so do it only after a new first violation, and at the end.
+        let first_violation = record.checkers.first_breach().map(|breach| breach.event);
+        if first_violation != self.marked_violation || self.is_complete {
             let rulings = rulings_in_film(&self.header, record.rulings());
             self.recording.mark_violations(&rulings);
-            self.judged = first;
-            let makes_no_sense = |ruling: &Ruling| ruling.property == LINEARIZABILITY && ruling.is_violated();
-            if self.over && rulings.iter().any(makes_no_sense) {
+            self.marked_violation = first_violation;
+            if self.is_complete && is_violated(&rulings, LINEARIZABILITY) {
                 self.contradiction = record.checkers.contradiction();
             }
         }
-        Ok(!self.over)
+        Ok(!self.is_complete)
     }
 
     /// The simulation, if the browser makes the run.
@@ -360,7 +296,7 @@ impl Session {
         raftbox_explain::watched_run::is_one(&self.header)
     }
 
-    /// Whether something can be done to the run.
+    /// Whether the user can change the run, which requires running it again.
     pub(crate) fn can_act(&self) -> bool {
         !self.has_programs() || is_served(&self.header.guests)
     }
@@ -373,12 +309,12 @@ impl Session {
         }
     }
 
-    /// What is run.
+    /// The plan, and the hashes of the modules that run it.
     pub(crate) fn header(&self) -> &Header {
         &self.header
     }
 
-    /// All that is recorded.
+    /// The events so far, with their indexes.
     pub(crate) fn recording(&self) -> &Recording {
         &self.recording
     }
@@ -391,15 +327,15 @@ impl Session {
         }
     }
 
-    /// What there is to know of what was done to the run last, so far.
+    /// The scheduler's remark on the user's latest action, such as the reason why it had no effect.
     pub(crate) fn last_action_remark(&self) -> Option<String> {
         let last = u32::try_from(self.header.plan.interventions.len()).ok()?;
-        let is_it = |remark: &&Remark| (remark.origin, remark.number) == (Origin::Intervention, last);
-        let remark = self.simulation()?.remarks().iter().find(is_it)?;
+        let is_about_last = |remark: &&Remark| (remark.origin, remark.number) == (Origin::Intervention, last);
+        let remark = self.simulation()?.remarks().iter().find(is_about_last)?;
         Some(format!("{}: {}.", remark.step, remark.why))
     }
 
-    /// Why what clients were answered is not linearizable, if it is not, and the run is over.
+    /// The reason why the clients' history is not linearizable. It is known only at the end of the run.
     pub(crate) fn contradiction(&self) -> Option<&Contradiction> {
         match &self.source {
             Source::Engine(..) => self.contradiction.as_ref(),
@@ -408,20 +344,21 @@ impl Session {
     }
 
     /// The label of the printed operation that begins in an event. Only programs print operations.
-    pub(crate) fn operation_label(&self, asked: u64) -> Option<&Printed> {
+    pub(crate) fn operation_label(&self, event: u64) -> Option<&Printed> {
         match &self.source {
             Source::Engine(..) => None,
-            Source::File(recorded) => recorded.judged.label(asked),
+            Source::File(recorded) => recorded.judged.label(event),
         }
     }
 
-    /// What the guest of a node says of its state when so many events had happened, after the turn of the last one. The run is
-    /// simulated again up to there.
+    /// Asks a node's guest for its state after a number of events, once the call with the last one has ended.
+    ///
+    /// The recording does not have that state, so this simulates the run again up to there.
     ///
     /// # Errors
     /// If the browser failed.
     pub(crate) fn inspect(&self, node: NodeId, events: u64) -> Result<Option<String>, Abort> {
-        let engine = engine(&self.header.guests, self.header.plan.scenario.arena.0).map_err(Abort)?;
+        let engine = guests::engine(&self.header.guests, self.header.plan.scenario.arena.0).map_err(Abort)?;
         let mut run = Simulation::start_as(engine, &self.header, self.identity(), Keep::Nothing)?;
         while run.record().trace.events() < events && run.step(|_| ())? {}
         Ok(run.world().inspect(node))
@@ -438,36 +375,44 @@ impl Session {
         <BrowserNode as Node<Turn>>::describe(describer, message)
     }
 
-    /// What nodes, or one of them, logged right after an event, as a sentence.
-    pub(crate) fn logged_after(&self, event: u64, of: Option<Endpoint>) -> Option<String> {
+    /// Joins the lines that were logged right after an event, by all nodes or only by one.
+    pub(crate) fn logged_after(&self, event: u64, only: Option<Endpoint>) -> Option<String> {
+        // The log is sorted by event.
         let log = self.log();
-        let lines = log[log.partition_point(|(after, _)| *after < event)..].iter();
-        let lines = lines.take_while(|(after, _)| *after == event).map(|(_, line)| line);
-        let lines = lines.filter(|line| of.is_none_or(|of| of == Endpoint::Node(line.node)));
-        let lines = lines.map(|line| log_line(line.node, line.level, &line.line)).collect::<Vec<_>>().join("; ");
-        Some(lines).filter(|lines| !lines.is_empty())
+        let start = log.partition_point(|(after, _)| *after < event);
+
+        let mut lines = Vec::new();
+        for (_, line) in log[start..].iter().take_while(|(after, _)| *after == event) {
+            if only.is_none_or(|only| only == Endpoint::Node(line.node)) {
+                lines.push(log_line(line.node, line.level, &line.line));
+            }
+        }
+        let text = lines.join("; ");
+        if text.is_empty() { None } else { Some(text) }
     }
 
-    /// What the scenario and its steps expect, and whether it is so.
+    /// The expectations of the scenario and of its steps, with their results.
     pub(crate) fn expectations(&self) -> Expectations {
         self.simulation().map(Simulation::judge_expectations).unwrap_or_default()
     }
 
-    /// Whether, when the run of that scenario was over in which somebody did something, a property was violated and a fact was so,
-    /// as far as they are named.
+    /// Whether the user has changed a run of `scenario`, and it has ended with the required result.
+    ///
+    /// `violates` names a property that must be violated, and `fact` a condition that must hold at the end.
     pub(crate) fn meets_challenge(&self, scenario: &str, violates: Option<&str>, fact: Option<&str>) -> bool {
         let plan = &self.header.plan;
-        if !self.over || plan.interventions.is_empty() || !self.is_scenario(scenario) {
+        if !self.is_complete || plan.interventions.is_empty() || !self.is_scenario(scenario) {
             return false;
         }
-        let is_violated =
-            |property| self.rulings().iter().any(|ruling| ruling.property == property && ruling.is_violated());
-        fact.is_none_or(|fact| self.fact(fact) == Some(true)) && violates.is_none_or(is_violated)
+
+        let fact_holds = fact.is_none_or(|fact| self.holds_at_end(fact) == Some(true));
+        fact_holds && violates.is_none_or(|property| is_violated(&self.rulings(), property))
     }
 
-    /// Whether its clients write as long as somebody watches.
+    /// Whether the run is so long that its clients keep writing for as long as anybody watches.
     pub(crate) fn is_endless(&self) -> bool {
-        self.header.plan.scenario.clients.simple && self.header.plan.scenario.duration.0 > 10 * super::LOOKAHEAD
+        let scenario = &self.header.plan.scenario;
+        scenario.clients.simple && scenario.duration.0 > 10 * super::LOOKAHEAD
     }
 
     /// Whether the run is one of that scenario.
@@ -475,7 +420,7 @@ impl Session {
         self.header.plan.scenario.name == scenario
     }
 
-    /// When a property is violated, if it is. An empty name stands for any property.
+    /// The time of the first violation of a property. An empty name stands for any property.
     pub(crate) fn violated_at(&self, property: &str) -> Option<Micros> {
         let violations = self.recording.tables().ticks.violations();
         violations
@@ -484,13 +429,18 @@ impl Session {
             .map(|violation| violation.at)
     }
 
-    /// Whether a fact is so at the end of the run; nothing while that is not known.
-    fn fact(&self, fact: &str) -> Option<bool> {
-        let (fact, facts) = (fact.parse::<Fact>().ok()?, self.simulation()?.facts()?);
-        self.over.then(|| fact.ask(facts).1)
+    /// Whether a condition, such as "a leader is known", holds at the end of the run. `None` if that is unknown.
+    fn holds_at_end(&self, fact: &str) -> Option<bool> {
+        let fact = fact.parse::<Fact>().ok()?;
+        let facts = self.simulation()?.facts()?;
+        if !self.is_complete {
+            return None;
+        }
+        let (_, holds) = fact.ask(facts);
+        Some(holds)
     }
 
-    /// What became of each property so far.
+    /// The result of each property so far.
     pub(crate) fn rulings(&self) -> Vec<Ruling> {
         match &self.source {
             Source::Engine(simulation, _) => simulation.record().rulings(),
@@ -498,7 +448,7 @@ impl Session {
         }
     }
 
-    /// The state when so many events had happened.
+    /// The state of the cluster after a number of events.
     pub(crate) fn view(&mut self, events: u64) -> &View {
         match events.checked_sub(1) {
             Some(last) => self.recording.seek(&mut self.view, last),
@@ -507,7 +457,7 @@ impl Session {
         &self.view
     }
 
-    /// What a stage shows when so many events had happened, with messages that arrived since then.
+    /// The picture of the cluster after a number of events, with the messages that arrived after the time `since`.
     pub(crate) fn picture(&mut self, events: u64, since: Micros) -> Picture {
         let (view, recording) = self.view_and_recording(events);
         Picture::new(recording, view, since)
@@ -520,7 +470,7 @@ impl Session {
         Outlook::of(recording, view)
     }
 
-    /// The state when so many events had happened, and all that is recorded.
+    /// Like [`Self::view`], but also returns the recording, which the caller could not borrow beside the view.
     pub(crate) fn view_and_recording(&mut self, events: u64) -> (&View, &Recording) {
         self.view(events);
         (&self.view, &self.recording)
@@ -538,4 +488,8 @@ impl Session {
             Source::File(recorded) => recorded.file.clone(),
         }
     }
+}
+
+fn is_violated(rulings: &[Ruling], property: &str) -> bool {
+    rulings.iter().any(|ruling| ruling.property == property && ruling.is_violated())
 }
