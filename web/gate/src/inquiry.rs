@@ -1,4 +1,12 @@
-//! The evidence of a run for `inspector.js`. All answers are JSON, and that script has their types.
+//! Analyses a run for `inspector.js`, the script that explains failures in the page.
+//!
+//! This code is in a separate WebAssembly module, which loads on demand and shares no memory with the page. So the
+//! script passes the run as a file to [`Inquiry::new`], and then calls a method for each view. Structured results are
+//! JSON, and the script has their types.
+//!
+//! The *evidence* is collected from the events: operations, output and restarts. The *account* is the chain of events
+//! that led to a violation (a `Breach`). Its *harm* is a later violation that follows from it. A run is one of
+//! *guests* (Raft nodes written for raftbox), of ordinary *programs*, or of the Raft *lab* of a course.
 
 use raftbox_check::programs::entry_in;
 use raftbox_check::{Breach, Ruling};
@@ -17,7 +25,7 @@ use wasm_bindgen::prelude::wasm_bindgen;
 
 #[wasm_bindgen]
 extern "C" {
-    /// Describes the messages of a run.
+    /// A JavaScript object that describes messages. Only the guest in the page can decode them.
     pub type Describer;
     #[wasm_bindgen(method)]
     fn describe(this: &Describer, message: &[u8]) -> Option<String>;
@@ -27,14 +35,17 @@ extern "C" {
 #[wasm_bindgen]
 pub struct Inquiry {
     file: RunFile,
+    /// `None` if the run has not failed.
     account: Option<FailureAccount>,
     evidence: Evidence,
 }
 
 #[wasm_bindgen]
 impl Inquiry {
-    /// Reads a run file. `failure` has its first violation and its harm as JSON, if it has any. `logged` has
-    /// the event, the node and the text of each line that guests have logged.
+    /// Reads a run file, and analyses it.
+    ///
+    /// `failure` is empty, or has the violation to explain and its harm as JSON. `logged` has three strings for each
+    /// line that guests have logged: its event, its node and its text.
     ///
     /// # Errors
     /// If the file is damaged.
@@ -57,15 +68,12 @@ impl Inquiry {
             }
             Some(json) => Some(serde_json::from_str(json)?),
         };
+
         let describe = &mut |message: &[u8]| describer.describe(message);
         let mut evidence = Evidence::collect(&plan, file.events(), breach.as_ref(), describe);
-        let mut moments = (0..).zip(file.events()).map(|(event, (at, _))| EventRef { event, at }).peekable();
-        for [event, node, text] in logged.as_chunks().0 {
-            let (event, node) = (event.parse()?, node.parse()?);
-            while moments.next_if(|moment| moment.event < event).is_some() {}
-            moments.peek().into_iter().for_each(|moment| evidence.add_logged(*moment, node, text.clone()));
-        }
-        drop(moments);
+        add_log_lines(&mut evidence, &file, &logged)?;
+
+        // A lab has its own kind of account. For any other run, build it from the evidence.
         let harm: Option<Breach> = failure.last().map(|json| serde_json::from_str(json)).transpose()?;
         let account = watched_run::account(&file.header(), &|| file.events()).or_else(|| {
             let mut account = FailureAccount::new(&evidence, breach.as_ref()?);
@@ -78,28 +86,38 @@ impl Inquiry {
         Ok(Self { file, account, evidence })
     }
 
-    /// Takes the account of the command, which has the results of more runs, if it is about this failure. Returns whether it is.
+    /// Replaces the account by that of the command, which has the results of more runs.
+    ///
+    /// Returns `false`, and changes nothing, if `findings` is about another failure.
     ///
     /// # Errors
-    /// If it is no account.
+    /// If `findings` is not an account in JSON.
     pub fn adopt(&mut self, findings: &[u8]) -> Result<bool, JsError> {
-        let (found, seed): (Value, _) = (serde_json::from_slice(findings)?, self.file.header().plan.seed);
-        let is_it = |own: &&mut FailureAccount| found["seed"] == seed && found["event"] == own.breach.event.get();
-        let Some(own) = self.account.as_mut().filter(is_it) else { return Ok(false) };
-        own.breach = std::mem::replace(own, serde_json::from_value(found)?).breach;
+        let findings: Value = serde_json::from_slice(findings)?;
+        let seed = self.file.header().plan.seed;
+        let Some(account) = &mut self.account else { return Ok(false) };
+        if findings["seed"] != seed || findings["event"] != account.breach.event.get() {
+            return Ok(false);
+        }
+
+        // The JSON of an account lacks the violation itself, so keep the page's.
+        let previous = std::mem::replace(account, serde_json::from_value(findings)?);
+        account.breach = previous.breach;
         Ok(true)
     }
 
-    /// Returns the picture of the failure for a width, or else for a file.
+    /// Returns the picture of the failure, or an empty string. With a width it is for the page, and else for a file.
     #[must_use]
     pub fn picture(&self, width: Option<u16>) -> String {
-        self.account.iter().map(|account| account.picture(width.unwrap_or(PICTURE_WIDTH), width.is_some())).collect()
+        let Some(account) = &self.account else { return String::new() };
+        let is_for_page = width.is_some();
+        account.picture(width.unwrap_or(PICTURE_WIDTH), is_for_page)
     }
 
-    /// Returns its report.
+    /// Returns the account as Markdown, or an empty string.
     #[must_use]
     pub fn markdown(&self) -> String {
-        self.account.iter().map(|account| account.markdown(None)).collect()
+        self.account.as_ref().map(|account| account.markdown(None)).unwrap_or_default()
     }
 
     /// Returns the account of the failure, or `null`.
@@ -114,20 +132,24 @@ impl Inquiry {
     /// If the file is damaged.
     pub fn beats(&self, describer: &Describer) -> Result<String, JsError> {
         let mut recording = Recording::of(&self.file.header().plan.scenario);
+        // The messages of a lab are text already.
         let is_lab = watched_run::is_one(&self.file.header());
         let describe =
             |bytes: &[u8]| if is_lab { Some(String::from_utf8_lossy(bytes).into()) } else { describer.describe(bytes) };
         recording.extend(self.file.body(), describe)?;
-        Ok(json!(self.account.as_ref().map(|account| figure::of_failure(&recording, account))).to_string())
+
+        let figures = self.account.as_ref().map(|account| figure::of_failure(&recording, account));
+        Ok(json!(figures).to_string())
     }
 
     /// Returns the details of the operation that begins or ends in an event, or `null`.
     #[must_use]
     pub fn operation(&self, event: u64) -> String {
-        json!(self.evidence.operation_in(event).and_then(|began| self.evidence.details(began))).to_string()
+        let details = self.evidence.operation_in(event).and_then(|began| self.evidence.details(began));
+        json!(details).to_string()
     }
 
-    /// Returns all lines that the programs print.
+    /// Returns all lines that the programs print. `history` says whether a line records an operation of a client.
     #[must_use]
     pub fn output(&self) -> String {
         let is_lab = watched_run::is_one(&self.file.header());
@@ -135,7 +157,13 @@ impl Inquiry {
             let is_tester = is_client(line.node) && is_lab;
             let machine = if is_tester { "test".into() } else { Endpoint::of_node(line.node).to_string() };
             let text = line.text.replace('\t', "    ");
-            json!({ "event": line.moment.event, "at_us": line.moment.at, "mark": machine, "text": printable(&text), "history": entry_in(&text).is_some() })
+            json!({
+                "event": line.moment.event,
+                "at_us": line.moment.at,
+                "mark": machine,
+                "text": printable(&text),
+                "history": entry_in(&text).is_some(),
+            })
         });
         Value::from_iter(lines).to_string()
     }
@@ -143,18 +171,19 @@ impl Inquiry {
     /// Returns the event and the time of each restart of a machine, and whether its files have lost something.
     #[must_use]
     pub fn restarts(&self, node: u32) -> String {
-        let own = self.evidence.restarts().iter().filter(|restart| restart.node == node);
-        Value::from_iter(
-            own.map(|one| json!({ "event": one.event.0, "at_us": one.event.1, "lost": !one.losses.is_empty() })),
-        )
-        .to_string()
+        let mut rows = Vec::new();
+        for restart in self.evidence.restarts().iter().filter(|restart| restart.node == node) {
+            let (event, at) = restart.event;
+            rows.push(json!({ "event": event, "at_us": at, "lost": !restart.losses.is_empty() }));
+        }
+        Value::Array(rows).to_string()
     }
 
     /// Returns the files before and after the restart in an event.
     #[must_use]
     pub fn files(&self, event: u64) -> String {
         let restart = self.evidence.restarts().iter().find(|restart| restart.event.0 == event);
-        restart.map(files).unwrap_or_default().to_string()
+        restart.map(file_rows).unwrap_or_default().to_string()
     }
 
     /// Returns the run as a trace for Perfetto.
@@ -164,11 +193,38 @@ impl Inquiry {
     }
 }
 
-/// Returns each path of a restart, with its sizes and its loss.
-fn files(Restart { before, after, losses, .. }: &Restart) -> Value {
+/// Adds the log lines of guests to the evidence, each with the time of its event.
+fn add_log_lines(evidence: &mut Evidence, file: &RunFile, logged: &[String]) -> Result<(), JsError> {
+    // The lines are sorted by event, so one pass over the events finds all times.
+    let mut moments = (0..).zip(file.events()).map(|(event, (at, _))| EventRef { event, at }).peekable();
+    let (lines, _) = logged.as_chunks();
+
+    for [event, node, text] in lines {
+        let event = event.parse()?;
+        let node = node.parse()?;
+        while moments.next_if(|moment| moment.event < event).is_some() {}
+        if let Some(moment) = moments.peek() {
+            evidence.add_logged(*moment, node, text.clone());
+        }
+    }
+    Ok(())
+}
+
+/// Returns a row for each file of a restart, with its loss and both sizes. The size of a missing file is `null`.
+fn file_rows(Restart { before, after, losses, .. }: &Restart) -> Value {
     let paths: BTreeSet<&String> = before.iter().chain(after).map(|file| &file.path).collect();
-    let sizes = |all: &[Listed]| all.iter().map(|file| (file.path.clone(), file.size)).collect::<BTreeMap<_, _>>();
-    let (before, after, losses) = (sizes(before), sizes(after), BTreeMap::from_iter(losses.iter().cloned()));
-    let row = |path: &String| json!({ "path": printable(path), "before": before.get(path), "after": after.get(path), "loss": losses.get(path) });
+    let sizes = |files: &[Listed]| files.iter().map(|file| (file.path.clone(), file.size)).collect::<BTreeMap<_, _>>();
+    let sizes_before = sizes(before);
+    let sizes_after = sizes(after);
+    let losses = BTreeMap::from_iter(losses.iter().cloned());
+
+    let row = |path: &String| {
+        json!({
+            "path": printable(path),
+            "before": sizes_before.get(path),
+            "after": sizes_after.get(path),
+            "loss": losses.get(path),
+        })
+    };
     paths.into_iter().map(row).collect()
 }

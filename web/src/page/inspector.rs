@@ -1,10 +1,15 @@
-//! The place of `inspector.js` in the page, and what that script asks of the run. It shows the account of a failure and its likelihood,
-//! the details of an operation, the output of programs, and their files. Few runs need it, so it is loaded later.
+//! Connects the page to `inspector.js`, in both directions.
+//!
+//! That script explains a failure and its likelihood. It also shows the details of an operation, the output of
+//! programs, and their files. Few runs need it, so it loads on demand.
+//!
+//! Components call [`container`] for an element that the script fills. The script reads the shown run through the
+//! exported functions below, and passes it to `web/gate/src/inquiry.rs` for analysis.
 
 use super::state::{page, session};
 use super::{PAGE, browser};
 use leptos::prelude::*;
-use raftbox_check::Ruling;
+use raftbox_check::{Breach, Ruling};
 use raftbox_event::Micros;
 use raftbox_explain::view::marker::Kind;
 use wasm_bindgen::prelude::wasm_bindgen;
@@ -13,23 +18,29 @@ use wasm_bindgen::prelude::wasm_bindgen;
 pub(crate) fn first_violation() -> Memo<Option<u64>> {
     let page = page();
     Memo::new(move |_| {
-        let _ = (page.run.get(), page.known_events.get(), page.is_complete.get());
+        page.run.track();
+        page.known_events.track();
+        page.is_complete.track();
         session::with(|session| {
-            session.recording().tables().ticks.of(Kind::Violation).first().map(|tick| tick.moment.event)
-        })
-        .flatten()
+            let marker = session.recording().tables().ticks.of(Kind::Violation).first()?;
+            Some(marker.moment.event)
+        })?
     })
 }
 
-/// Returns an element in which the script shows a view of a subject: an event, or a machine. Without a subject it is empty.
+/// Returns an element in which the script shows the view `name`.
+///
+/// `subject` is the number of an event or of a machine, depending on the view. Without one, the element is hidden.
 pub(crate) fn container(name: &'static str, subject: Memo<Option<u64>>) -> AnyView {
-    let (page, element) = (page(), NodeRef::<leptos::html::Div>::new());
+    let page = page();
+    let element = NodeRef::<leptos::html::Div>::new();
+
     Effect::new(move |_| {
         page.film.track();
         if let Some((element, subject)) = element.get().zip(subject.get()) {
-            // The end of a run can add to its evidence.
-            let run = page.run.get() * 2 + u64::from(page.is_complete.get());
-            browser::inspect(&element, run as f64, subject as f64, page.cursor.get() as f64);
+            // The script caches its analysis under this key. The end of a run can add evidence, and sets bit 0.
+            let run_key = page.run.get() * 2 + u64::from(page.is_complete.get());
+            browser::inspect(&element, run_key as f64, subject as f64, page.cursor.get() as f64);
         }
     });
     view! { <div id=name node_ref=element hidden=move || subject.get().is_none()></div> }.into_any()
@@ -41,46 +52,51 @@ pub fn shown_run() -> Vec<u8> {
     session::with(|session| session.file().write()).unwrap_or_default()
 }
 
-/// The violation to explain as JSON, and the first one that the film shows, which can be its later harm. Empty if there is no violation.
-#[wasm_bindgen]
-pub fn failure() -> Vec<String> {
-    let first =
-        |rulings: &[Ruling]| rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event).cloned();
-    let both = session::with(|session| {
-        let rulings = session.rulings();
-        let (earliest, shown) = (first(&rulings)?, first(&session::rulings_in_film(session.header(), rulings))?);
-        let explained = if shown.is_wrong_step { &shown } else { &earliest };
-        Some(vec![serde_json::to_string(explained).ok()?, serde_json::to_string(&shown).ok()?])
-    });
-    both.flatten().unwrap_or_default()
+fn earliest_breach(rulings: &[Ruling]) -> Option<Breach> {
+    rulings.iter().filter_map(Ruling::breach).min_by_key(|breach| breach.event).cloned()
 }
 
-/// Its steps without an effect as JSON, or `null` for a recorded run.
+/// Returns two violations as JSON: the one to explain, and the first one in the film. Empty if the film has none.
+///
+/// They differ if the film skips a *wrong step*, in which a node breaks a rule of Raft, and shows only its later harm.
+#[wasm_bindgen]
+pub fn failure() -> Vec<String> {
+    let violations = session::with(|session| {
+        let rulings = session.rulings();
+        let earliest = earliest_breach(&rulings)?;
+        let in_film = earliest_breach(&session::rulings_in_film(session.header(), rulings))?;
+        let explained = if in_film.is_wrong_step { &in_film } else { &earliest };
+        Some(vec![serde_json::to_string(explained).ok()?, serde_json::to_string(&in_film).ok()?])
+    });
+    violations.flatten().unwrap_or_default()
+}
+
+/// Returns the scenario's steps that had no effect as JSON, or `null` for a recorded run.
 #[wasm_bindgen]
 pub fn misses() -> String {
     let json = session::with(|session| serde_json::to_string(session.simulation()?.misses()).ok());
     json.flatten().unwrap_or_else(|| "null".into())
 }
 
-/// The event, the node and the text of each line that its guests have logged.
+/// Returns the log of the nodes as a flat list, with three strings for each line: its event, its node and its text.
 #[wasm_bindgen]
 pub fn logged() -> Vec<String> {
-    let mut all = Vec::new();
+    let mut fields = Vec::new();
     session::with(|session| {
         for (event, line) in session.log() {
-            all.extend([event.to_string(), u64::from(line.node).to_string(), line.line.clone()]);
+            fields.extend([event.to_string(), u64::from(line.node).to_string(), line.line.clone()]);
         }
     });
-    all
+    fields
 }
 
-/// Describes a message between its guests.
+/// Describes a message between the nodes of the shown run.
 #[wasm_bindgen]
 pub fn describe(message: &[u8]) -> Option<String> {
     session::with(|session| session.describe(message)).flatten()
 }
 
-/// Pauses it after an event.
+/// Pauses the shown run after an event.
 #[wasm_bindgen]
 pub fn seek(event: u64) {
     if let Some(page) = PAGE.get() {
@@ -88,10 +104,9 @@ pub fn seek(event: u64) {
     }
 }
 
-/// The place of a time on its timeline, from 0 to 1.
+/// Returns the position of a run time on the timeline, from 0 to 1.
 #[wasm_bindgen]
 pub fn place(at: Micros) -> f64 {
-    PAGE.get().map_or(0.0, |page| {
-        page.film.with_untracked(|film| film.pace.film(at) as f64 / film.pace.length().max(1) as f64)
-    })
+    let Some(page) = PAGE.get() else { return 0.0 };
+    page.film.with_untracked(|film| film.pace.film(at) as f64 / film.pace.length().max(1) as f64)
 }

@@ -1,9 +1,11 @@
-//! The space-time diagram: a lane for each node, time downwards, messages as lines between lanes.
+//! The panel with the space-time diagram: each node has a vertical *lane*, and time runs downwards.
 //!
-//! [`Recording::diagram`](raftbox_explain::view::Recording::diagram) chooses the events to mark and to leave out. Around the event
-//! that is shown, bars beside the lanes tell what may have moved it, and what it may have moved: the past is a solid bar,
-//! the future a dashed one. Places are counted from an origin that seldom moves, so when the window moves on only what is
-//! new in it is drawn.
+//! A message is a line between two lanes, a notable event is a *mark* on its lane, and a fault is a shaded *band*.
+//! [`Recording::diagram`](raftbox_explain::view::Recording::diagram) chooses these for the *window*, the visible span
+//! of time. [`Layout`] adds their positions, and [`Frame`] draws them as SVG.
+//!
+//! While the run is paused, bars beside the lanes show the causal *cone* of the current event. A solid bar covers the
+//! events that may have caused it, and a dashed bar those that it may cause.
 
 mod message;
 mod shapes;
@@ -24,20 +26,36 @@ use raftbox_explain::view::{EventRef, diagram, lane};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// From one lane to the next.
+/// The distance between two lanes. All lengths are in SVG units.
 const LANE_WIDTH: f64 = 76.0;
-/// Left of the lanes the times stand.
-const LEFT: f64 = 60.0;
+/// The width of the time axis, left of the lanes.
+const AXIS_WIDTH: f64 = 60.0;
+/// The height of the window.
 const HEIGHT: f64 = 300.0;
-const HEAD: f64 = 22.0;
-/// At the most so many marks, and so many lines.
-const MOST: usize = 220;
-/// The most lines that a reader can tell apart. The diagram of programs opens with no more than that.
-const READABLE: usize = 24;
-/// Words of a mark need so much room below the words before.
-const LINE: f64 = 12.0;
+/// The height of the names above the lanes.
+const HEADER_HEIGHT: f64 = 22.0;
+/// The least vertical distance between two labels in a lane.
+const LABEL_HEIGHT: f64 = 12.0;
 
-/// How places follow from times: the origin, and how long the window is.
+/// The limit on the marks in a window, and also on its messages.
+const ITEMS_MAX: usize = 220;
+/// The most lines that a reader can tell apart. The diagram of programs opens with no more than that.
+const READABLE_LINES: usize = 24;
+/// The number of parts into which the labels of the axis divide the window.
+const AXIS_INTERVALS: u64 = 8;
+/// The origin of a [`Scale`] moves once in this number of windows.
+const WINDOWS_PER_ORIGIN: u64 = 64;
+
+/// Converts times to y coordinates.
+///
+/// They count from an origin that seldom moves. So elements keep their coordinates while the window moves, and only new
+/// ones are drawn. One transform scrolls them all. With a span of 40 ms, the origin is a multiple of 2,560 ms:
+///
+/// ```text
+/// window              origin     y of an event at 2,620 ms   scrolled by   on the screen
+/// 2,600 to 2,640 ms   2,560 ms   60 * 300 / 40 = 450         300           150
+/// 2,610 to 2,650 ms   2,560 ms   450                         375            75
+/// ```
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash)]
 struct Scale {
     origin: Micros,
@@ -47,8 +65,8 @@ struct Scale {
 impl Scale {
     fn of(window: Window) -> Self {
         let span = window.span().max(1);
-        let far = span.saturating_mul(64);
-        Self { origin: window.from / far * far, span }
+        let period = span.saturating_mul(WINDOWS_PER_ORIGIN);
+        Self { origin: window.from / period * period, span }
     }
 
     fn y(self, at: Micros) -> f64 {
@@ -56,17 +74,18 @@ impl Scale {
     }
 }
 
-/// A mark as it is drawn: with its words, which are shown if there is room for them.
+/// A mark with its label. A label that would overlap an earlier one appears only as a tooltip.
 #[derive(Clone, Debug, PartialEq)]
 struct LabelledMark {
     mark: diagram::Mark,
-    words: String,
+    text: String,
     shows_label: bool,
 }
 
-/// What is drawn of a window.
+/// The contents of a window, ready to draw.
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Layout {
+    /// The value of [`Page::run`], which distinguishes the events of different runs.
     run: u64,
     window: Window,
     scale: Scale,
@@ -74,6 +93,7 @@ struct Layout {
     marks: Vec<LabelledMark>,
     messages: Vec<MessageLine>,
     bands: Vec<Band>,
+    /// The number of marks and messages beyond [`ITEMS_MAX`].
     left_out: u64,
 }
 
@@ -82,59 +102,57 @@ impl Layout {
         let recording = session.recording();
         // Programs mostly talk to their clients.
         let clients = clients || session.has_programs();
-        let wanted = diagram::Window { from: window.from, to: window.to, most: MOST, clients };
-        let layout = recording.diagram(&wanted);
+        let query = diagram::Window { from: window.from, to: window.to, most: ITEMS_MAX, clients };
+        let contents = recording.diagram(&query);
         let scale = Scale::of(window);
-        let mut marks = Vec::<LabelledMark>::new();
-        let mut add = |mark: diagram::Mark, words: String| {
-            let y = scale.y(mark.moment.at);
-            let is_near = |other: &LabelledMark| (scale.y(other.mark.moment.at) - y).abs() < LINE;
-            let shows_label =
-                !marks.iter().any(|other| other.shows_label && other.mark.lane == mark.lane && is_near(other));
-            marks.push(LabelledMark { mark, words, shows_label });
-        };
-        for mark in layout.marks {
-            let words = mark.what.into();
-            add(mark, words);
+
+        let mut marks = Vec::new();
+        for mark in contents.marks {
+            let text = mark.what.into();
+            add_mark(&mut marks, scale, mark, text);
         }
         if session.has_programs() {
-            operations(session, window, &mut add);
+            add_operation_marks(&mut marks, scale, session, window);
         }
-        let message = |line: diagram::Line| MessageLine::of(&line, &recording.tables().messages);
-        Self {
-            run,
-            window,
-            scale,
-            lanes: layout.lanes,
-            marks,
-            messages: layout.lines.into_iter().filter_map(message).collect(),
-            bands: layout.bands,
-            left_out: layout.left_out[0] + layout.left_out[1],
-        }
+
+        let message_table = &recording.tables().messages;
+        let messages = contents.lines.into_iter().filter_map(|line| MessageLine::of(&line, message_table)).collect();
+        let left_out = contents.left_out.iter().sum();
+        Self { run, window, scale, lanes: contents.lanes, marks, messages, bands: contents.bands, left_out }
     }
 
     fn width(&self) -> f64 {
-        LEFT + self.lanes.len() as f64 * LANE_WIDTH + 34.0
+        AXIS_WIDTH + self.lanes.len() as f64 * LANE_WIDTH + 34.0
     }
 
-    /// Where a lane is.
+    /// Returns the x coordinate of a lane, if the diagram has it.
     fn x(&self, lane: Endpoint) -> Option<f64> {
-        self.lanes.iter().position(|one| *one == lane).map(|place| LEFT + 16.0 + place as f64 * LANE_WIDTH)
+        let index = self.lanes.iter().position(|other| *other == lane)?;
+        Some(AXIS_WIDTH + 16.0 + index as f64 * LANE_WIDTH)
     }
 }
 
-/// Adds the marks of the printed history in a window: the start and the answer of each operation, with the name of its process.
-fn operations(session: &Session, window: Window, add: &mut dyn FnMut(diagram::Mark, String)) {
+/// Adds a mark, and shows its label if there is room.
+fn add_mark(marks: &mut Vec<LabelledMark>, scale: Scale, mark: diagram::Mark, text: String) {
+    let y = scale.y(mark.moment.at);
+    let mut labels_in_lane = marks.iter().filter(|other| other.shows_label && other.mark.lane == mark.lane);
+    let overlaps = labels_in_lane.any(|other| (scale.y(other.mark.moment.at) - y).abs() < LABEL_HEIGHT);
+    marks.push(LabelledMark { mark, text, shows_label: !overlaps });
+}
+
+/// Marks the call and the answer of each operation that client programs have printed, with the name of its process.
+fn add_operation_marks(marks: &mut Vec<LabelledMark>, scale: Scale, session: &Session, window: Window) {
     let recording = session.recording();
-    let all = &recording.tables().operations;
-    for (process, _) in all.clients() {
-        let mut mark = |moment: EventRef, words: &str| {
+    let operations = &recording.tables().operations;
+    for (process, _) in operations.clients() {
+        let mut mark = |moment: EventRef, text: &str| {
             if let Some(lane) = recording.event(moment.event).and_then(|(_, event)| lane(&event)) {
                 let mark = diagram::Mark { lane, moment, mark: '·', what: "", tone: Tone::Plain, weighty: false };
-                add(mark, format!("P{process} {words}"));
+                add_mark(marks, scale, mark, format!("P{process} {text}"));
             }
         };
-        for operation in all.between(process, window.from, window.to).iter().take(READABLE) {
+
+        for operation in operations.between(process, window.from, window.to).iter().take(READABLE_LINES) {
             if let Some(label) = session.operation_label(operation.asked.event) {
                 mark(operation.asked, &label.words);
             }
@@ -145,24 +163,25 @@ fn operations(session: &Session, window: Window, add: &mut dyn FnMut(diagram::Ma
     }
 }
 
-/// Returns the longest span, up to the usual one, in which single messages can be seen.
+/// Returns the index in [`SPANS`] of the longest span, up to the usual one, in which single messages can be seen.
 fn readable_zoom(session: &Session, now: Micros) -> usize {
     let lines = |span: Micros| {
         let window =
-            diagram::Window { from: now.saturating_sub(span / 2), to: now + span / 2, most: MOST, clients: true };
+            diagram::Window { from: now.saturating_sub(span / 2), to: now + span / 2, most: ITEMS_MAX, clients: true };
         session.recording().diagram(&window).lines.len()
     };
-    SPANS[..=USUAL_ZOOM].iter().rposition(|(span, _)| lines(*span) <= READABLE).unwrap_or(0)
+    SPANS[..=USUAL_ZOOM].iter().rposition(|(span, _)| lines(*span) <= READABLE_LINES).unwrap_or(0)
 }
 
-/// The event that is shown: where it stands, what it comes after, and what comes after it.
+/// The last event before the cursor, with its causal past and future.
 #[derive(Clone, Debug, PartialEq)]
 struct CurrentEvent {
     lane: Endpoint,
     at: Micros,
     cone: Cone,
-    /// Until when the past lasts in each lane, and since when the future.
+    /// The time at which its past ends in each lane.
     past: Vec<(Endpoint, Micros)>,
+    /// The time at which its future begins in each lane.
     future: Vec<(Endpoint, Micros)>,
 }
 
@@ -172,6 +191,8 @@ impl CurrentEvent {
         let last = events.checked_sub(1)?;
         let (at, event) = recording.event(last)?;
         let cone = recording.cone(last)?;
+
+        // The cone's bounds are event numbers, and the bars need times.
         let times = |bounds: &BTreeMap<Endpoint, u64>| {
             let time = |(lane, event): (&Endpoint, &u64)| Some((*lane, recording.event(*event)?.0));
             bounds.iter().filter_map(time).collect()
@@ -180,26 +201,30 @@ impl CurrentEvent {
     }
 }
 
-/// A time as the axis tells it: as fine as its step.
-fn time(at: Micros, step: Micros) -> String {
-    let (whole, part) = (at / 1_000_000, at % 1_000_000);
-    if step >= 1000 { format!("{whole}.{:03}", part / 1000) } else { format!("{whole}.{part:06}") }
+/// Formats a time in seconds. It has microseconds only if the labels of the axis are less than 1 ms apart.
+fn axis_label(at: Micros, step: Micros) -> String {
+    let seconds = at / 1_000_000;
+    let micros = at % 1_000_000;
+    if step >= 1000 { format!("{seconds}.{:03}", micros / 1000) } else { format!("{seconds}.{micros:06}") }
 }
 
-fn axis(window: Window) -> Vec<Micros> {
-    let step = (window.span() / 8).max(1);
-    (1..8).map(|place| window.from + place * step).collect()
+/// Returns the times that get a label. The edges of the window get none.
+fn axis_times(window: Window) -> Vec<Micros> {
+    let step = (window.span() / AXIS_INTERVALS).max(1);
+    (1..AXIS_INTERVALS).map(|index| window.from + index * step).collect()
 }
 
-fn head(page: Page, lane: Endpoint, x: f64) -> AnyView {
+/// Draws the name above a lane. That of a node is a button, which selects the node.
+fn lane_header(page: Page, lane: Endpoint, x: f64) -> AnyView {
     let Endpoint::Node(id) = lane else {
         return view! { <text class="name" x=px(x) y="14">{lane.to_string()}</text> }.into_any();
     };
-    let pick = move || page.selected.set(Some(Selected::Node(id)));
+
+    let select = move || page.selected.set(Some(Selected::Node(id)));
     let class = move || if page.selected.get() == Some(Selected::Node(id)) { "head selected" } else { "head" };
     view! {
-        <g class=class role="button" tabindex="0" aria-label=format!("select S{id}") on:click=move |_| pick()
-            on:keydown=move |key| if key.key() == "Enter" { pick(); }>
+        <g class=class role="button" tabindex="0" aria-label=format!("select S{id}") on:click=move |_| select()
+            on:keydown=move |key| if key.key() == "Enter" { select(); }>
             <rect x=px(x - 20.0) y="1" width="40" height="19" rx="4" />
             <text class="name" x=px(x) y="15">{lane.to_string()}</text>
         </g>
@@ -207,33 +232,41 @@ fn head(page: Page, lane: Endpoint, x: f64) -> AnyView {
     .into_any()
 }
 
-fn band(band: &Band, layout: &Layout) -> impl IntoView + use<> {
-    let (window, words) = (layout.window, band.fault.name());
+/// Draws the part of a fault that lies in the window.
+fn band_view(band: &Band, layout: &Layout) -> impl IntoView + use<> {
+    let window = layout.window;
+    let text = band.fault.name();
     let from = layout.scale.y(band.from.at.max(window.from));
     let to = layout.scale.y(band.until.map_or(window.to, |until| until.at.min(window.to)));
-    let lane = band.fault.node().and_then(|node| layout.x(Endpoint::Node(node)));
-    let (x, width) = lane.map_or((LEFT, layout.width() - LEFT), |x| (x - 10.0, 20.0));
+
+    // The fault of a node covers its lane. Any other fault covers all lanes.
+    let (x, width) = match band.fault.node().and_then(|node| layout.x(Endpoint::Node(node))) {
+        Some(lane_x) => (lane_x - 10.0, 20.0),
+        None => (AXIS_WIDTH, layout.width() - AXIS_WIDTH),
+    };
+
     view! {
         <g class="band">
-            <title>{words}</title>
+            <title>{text}</title>
             <rect x=px(x) y=px(from) width=px(width) height=px((to - from).max(2.0)) />
         </g>
     }
 }
 
-/// The name of a band, where it begins or the window does.
+/// Draws the name of a fault at the top of its visible part.
 fn band_name(band: &Band, layout: &Layout) -> impl IntoView + use<> {
-    let words = band.fault.name();
+    let text = band.fault.name();
     let y = layout.scale.y(band.from.at.max(layout.window.from)) + 11.0;
-    let (x, words) = match band.fault.node().and_then(|node| layout.x(Endpoint::Node(node))) {
+    let (x, text) = match band.fault.node().and_then(|node| layout.x(Endpoint::Node(node))) {
         Some(x) => (x + 9.0, band.fault.label()),
-        None => (LEFT + 2.0, words),
+        None => (AXIS_WIDTH + 2.0, text),
     };
-    view! { <text class="fault-name" x=px(x) y=px(y)>{words}</text> }
+    view! { <text class="fault-name" x=px(x) y=px(y)>{text}</text> }
 }
 
-fn mark(page: Page, marked: LabelledMark, layout: &Layout) -> impl IntoView + use<> {
-    let LabelledMark { mark, words: what, shows_label } = marked;
+/// Draws a mark. A click on it moves the page to its event.
+fn mark_view(page: Page, marked: LabelledMark, layout: &Layout) -> impl IntoView + use<> {
+    let LabelledMark { mark, text: what, shows_label } = marked;
     let x = layout.x(mark.lane).unwrap_or(0.0);
     let y = layout.scale.y(mark.moment.at);
     let event = mark.moment.event;
@@ -243,13 +276,14 @@ fn mark(page: Page, marked: LabelledMark, layout: &Layout) -> impl IntoView + us
         _ if mark.weighty => "event weighty",
         _ => "event",
     };
-    let words = format!("{} {what}, event {event}", mark.lane);
-    let label = words.clone();
+    let text = format!("{} {what}, event {event}", mark.lane);
+    let label = text.clone();
+
     view! {
         <g class=class role="button" tabindex="-1" aria-label=label
             transform=moved_to(x, y)
             on:click=move |_| page.pause_after(event)>
-            <title>{words}</title>
+            <title>{text}</title>
             <circle class="target" r="9" />
             <text class="sign" y="4">{mark.mark.to_string()}</text>
             {shows_label.then(|| view! { <text class="what" x="9" y="-2">{what}</text> })}
@@ -257,14 +291,16 @@ fn mark(page: Page, marked: LabelledMark, layout: &Layout) -> impl IntoView + us
     }
 }
 
-/// The bars beside the lanes: the past of the event, and its future.
-fn bars(current: &CurrentEvent, layout: &Layout) -> impl IntoView + use<> {
-    let (top, bottom) = (layout.scale.y(layout.window.from), layout.scale.y(layout.window.to));
+/// Draws a ring around the current event, and the bars of its past and its future.
+fn cone_view(current: &CurrentEvent, layout: &Layout) -> impl IntoView + use<> {
+    let top = layout.scale.y(layout.window.from);
+    let bottom = layout.scale.y(layout.window.to);
     let bar = |class: &'static str, lane: Endpoint, from: f64, to: f64| {
         let x = layout.x(lane)? - 6.0;
-        (to > from).then(|| view! { <line class=class x1=px(x) x2=px(x) y1=px(from) y2=px(to) /> })
+        if to > from { Some(view! { <line class=class x1=px(x) x2=px(x) y1=px(from) y2=px(to) /> }) } else { None }
     };
     let y = |at: Micros| layout.scale.y(at).clamp(top, bottom);
+
     let past: Vec<_> = current.past.iter().map(|(lane, at)| bar("cone past", *lane, top, y(*at))).collect();
     let future: Vec<_> = current.future.iter().map(|(lane, at)| bar("cone future", *lane, y(*at), bottom)).collect();
     let ring = layout
@@ -273,8 +309,8 @@ fn bars(current: &CurrentEvent, layout: &Layout) -> impl IntoView + use<> {
     view! { <g>{past}{future}{ring}</g> }
 }
 
-/// What stands still while the window moves: lanes, and the one that is selected.
-fn ground(page: Page, layout: &Layout) -> impl IntoView + use<> {
+/// Draws the lanes, which do not scroll, and highlights the selected one.
+fn lanes_view(page: Page, layout: &Layout) -> impl IntoView + use<> {
     let lanes: Vec<(Endpoint, f64)> = layout.lanes.iter().filter_map(|lane| Some((*lane, layout.x(*lane)?))).collect();
     let class = move |lane| match lane {
         Endpoint::Node(id) if page.selected.get() == Some(Selected::Node(id)) => "lane-of selected",
@@ -291,6 +327,7 @@ fn ground(page: Page, layout: &Layout) -> impl IntoView + use<> {
     lanes.into_iter().map(line).collect_view()
 }
 
+/// The panel: the diagram with its controls and its legend.
 #[component]
 pub(crate) fn Diagram() -> impl IntoView {
     let page = page();
@@ -299,19 +336,23 @@ pub(crate) fn Diagram() -> impl IntoView {
     if has_programs {
         page.zoom.set(session::with(|session| readable_zoom(session, page.time.get_untracked())).unwrap_or(USUAL_ZOOM));
     }
+
+    // The argument 0, like `longer` below, keeps the window at the span of the page's zoom level.
     let window = window(0);
     let layout = Memo::new(move |_| {
         let (run, window) = window.get();
         let clients = clients.get();
         session::with(|session| Arc::new(Layout::of(session, run, window, clients))).unwrap_or_default()
     });
-    // While it plays the past and the future of each event would only flicker.
+
+    // During playback, the cone of each event would only flicker.
     let current = Memo::new(move |_| {
         page.run.track();
         page.is_complete.track();
         let cursor = page.cursor.get();
         if page.playing.get() { None } else { session::with(|session| CurrentEvent::of(session, cursor)).flatten() }
     });
+
     let left_out = move || {
         let routine = if has_programs { "Acknowledgements and working connections are left out. " } else { "" };
         match layout.read().left_out {
@@ -332,12 +373,14 @@ pub(crate) fn Diagram() -> impl IntoView {
     }
 }
 
-/// The picture of a window. What stays in the window stays in the document.
+/// The SVG of a window. A mark or a message keeps its DOM element for as long as it stays in the window.
 #[component]
 fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>) -> impl IntoView {
     let page = page();
-    // Whatever changes this changes where everything stands.
+
+    // All coordinates depend on these three values. They are part of each element's key, so a change redraws all.
     let basis = move || (layout.read().run, layout.read().scale, layout.read().lanes.len());
+    // The lanes and their headers track only this memo, so they are not redrawn when the window moves.
     let lanes = Memo::new(move |_| (layout.read().lanes.clone(), layout.read().scale.span));
     let marks = move || {
         let basis = basis();
@@ -347,40 +390,43 @@ fn Frame(layout: Memo<Arc<Layout>>, current: Memo<Option<CurrentEvent>>) -> impl
         let basis = basis();
         layout.read().messages.iter().map(|message| (basis, message.clone())).collect::<Vec<_>>()
     };
+
     let times = move || {
         let layout = layout.read();
-        let step = layout.window.span() / 8;
-        let text = |at: Micros| view! { <text class="time" x=px(LEFT - 6.0) y=px(layout.scale.y(at) + 3.0)>{time(at, step)}</text> };
-        axis(layout.window).into_iter().map(text).collect_view()
+        let step = layout.window.span() / AXIS_INTERVALS;
+        let text = |at: Micros| view! { <text class="time" x=px(AXIS_WIDTH - 6.0) y=px(layout.scale.y(at) + 3.0)>{axis_label(at, step)}</text> };
+        axis_times(layout.window).into_iter().map(text).collect_view()
     };
     let now = move || px(layout.read().scale.y(page.time.get()));
-    let size = move || format!("0 0 {} {}", Px(layout.read().width()), Px(HEAD + HEIGHT));
-    // Narrower than that nobody can read it; the panel scrolls.
-    let least = move || format!("{}px", Px(layout.read().width() * 0.75));
-    let moved = move || moved_to(0.0, -layout.read().scale.y(layout.read().window.from));
+    let view_box = move || format!("0 0 {} {}", Px(layout.read().width()), Px(HEADER_HEIGHT + HEIGHT));
+    // A narrower diagram would be unreadable, so the panel scrolls instead.
+    let min_width = move || format!("{}px", Px(layout.read().width() * 0.75));
+    let scroll = move || moved_to(0.0, -layout.read().scale.y(layout.read().window.from));
+
+    // SVG paints in order. So the names of faults lie above the messages, and `later` dims all that is yet to happen.
     view! {
-        <svg id="diagram" class="diagram" viewBox=size style:min-width=least role="group" aria-label="Space-time diagram">
-            <svg y=px(HEAD) width=move || px(layout.read().width()) height=px(HEIGHT)>
-                {move || { let _ = lanes.read(); ground(page, &layout.get_untracked()) }}
-                <g transform=moved>
+        <svg id="diagram" class="diagram" viewBox=view_box style:min-width=min_width role="group" aria-label="Space-time diagram">
+            <svg y=px(HEADER_HEIGHT) width=move || px(layout.read().width()) height=px(HEIGHT)>
+                {move || { let _ = lanes.read(); lanes_view(page, &layout.get_untracked()) }}
+                <g transform=scroll>
                     {times}
-                    {move || { let layout = layout.get(); layout.bands.iter().map(|one| band(one, &layout)).collect_view() }}
-                    {move || current.get().map(|current| bars(&current, &layout.get()))}
-                    {keyed(messages, |(basis, message)| (*basis, message.key()), move |one| {
-                        message_view(page, one.1, &layout.get_untracked(), current)
+                    {move || { let layout = layout.get(); layout.bands.iter().map(|band| band_view(band, &layout)).collect_view() }}
+                    {move || current.get().map(|current| cone_view(&current, &layout.get()))}
+                    {keyed(messages, |(basis, message)| (*basis, message.key()), move |(_, message)| {
+                        message_view(page, message, &layout.get_untracked(), current)
                     })}
-                    {keyed(marks, |(basis, marked)| (*basis, marked.mark.moment.event, marked.shows_label), move |one| {
-                        mark(page, one.1, &layout.get_untracked())
+                    {keyed(marks, |(basis, marked)| (*basis, marked.mark.moment.event, marked.shows_label), move |(_, marked)| {
+                        mark_view(page, marked, &layout.get_untracked())
                     })}
-                    {move || { let layout = layout.get(); layout.bands.iter().map(|one| band_name(one, &layout)).collect_view() }}
-                    <rect class="later" x=px(LEFT) y=now width=move || px(layout.read().width()) height=px(HEIGHT) />
+                    {move || { let layout = layout.get(); layout.bands.iter().map(|band| band_name(band, &layout)).collect_view() }}
+                    <rect class="later" x=px(AXIS_WIDTH) y=now width=move || px(layout.read().width()) height=px(HEIGHT) />
                     <line class="now" x1="0" x2=move || px(layout.read().width()) y1=now y2=now />
                 </g>
             </svg>
             {move || {
                 let _ = lanes.read();
                 let layout = layout.get_untracked();
-                layout.lanes.iter().filter_map(|lane| Some(head(page, *lane, layout.x(*lane)?))).collect_view()
+                layout.lanes.iter().filter_map(|lane| Some(lane_header(page, *lane, layout.x(*lane)?))).collect_view()
             }}
         </svg>
     }
