@@ -80,7 +80,7 @@ pub use {cluster::Cluster, test::Test};
 #[cfg(not(target_family = "wasm"))]
 #[doc(inline)]
 pub use {
-    raftbox_scenario::released::failures::Broken as Failure,
+    raftbox_scenario::compat::released::failures::Broken as Failure,
     raftbox_tools::compat::failures::Outcome,
     raftbox_tools::error::Error,
     raftbox_tools::search::{Search, Summary},

@@ -1,6 +1,6 @@
 //! Recognises the run files of earlier releases by the number of their format.
 
-use raftbox_scenario::release::{RELEASES, Release};
+use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
 
 /// Each of the first three releases had a format of its own.
 const LAST_UNSHARED_FORMAT: u8 = 3;

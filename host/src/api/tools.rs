@@ -45,7 +45,7 @@ pub mod files {
 /// Details: [`raftbox_tools::hunt`].
 #[cfg(not(target_family = "wasm"))]
 pub mod hunt {
-    pub use raftbox_scenario::released::failures::Broken;
+    pub use raftbox_scenario::compat::released::failures::Broken;
     pub use raftbox_tools::compat::failures::Outcome;
     pub use raftbox_tools::compat::plans::{
         judge, judge_and_observe, judge_twice, judge_twice_until, judge_until, twice,

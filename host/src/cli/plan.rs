@@ -13,8 +13,8 @@ use crate::environment::quoted;
 use raftbox_event::EventNumber;
 use raftbox_event::trace::Digest;
 use raftbox_scenario::Scenario;
+use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::{Header, Plan};
-use raftbox_scenario::release;
 use raftbox_tools::share_link::{self, Broken, RECORDED, ShareLink, Written};
 use serde::Serialize;
 use std::io::Write;
@@ -136,7 +136,7 @@ impl OpenedLink {
         uses_current_node: bool,
     ) -> Self {
         let same_guest = header.guests.first().is_some_and(|guest| link.is_by(guest));
-        let release = compat::releases::that_recorded(release::with_guest(link.guest), (*format).into());
+        let release = compat::releases::that_recorded(kept_releases::with_guest(link.guest), (*format).into());
         let cursor = link.cursor.map(EventNumber::new);
         Self { cursor, same: link.is_of(digest), same_guest, release, uses_current_node }
     }

@@ -26,9 +26,10 @@ use crate::environment::quoted;
 use raftbox_event::printable;
 use raftbox_event::trace::{Digest, Keep};
 use raftbox_programs::compat::corrections::Correction;
+use raftbox_scenario::Scenario;
+use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::judgement::first_breach;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::{Scenario, release};
 use raftbox_sim::stacks;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 use raftbox_tools::search::{Conclusion, examples};
@@ -122,7 +123,7 @@ fn replay_run_file(
         Mode::Diverged { difference, .. } => Some(FirstDifference::clone(difference)),
     };
     let conclusion = if is_same || args.current { report.conclusion() } else { Conclusion::Failure };
-    let recorded_release = releases::that_recorded(release::of(recorded_header), file.head.raftbox_run);
+    let recorded_release = releases::that_recorded(kept_releases::of(recorded_header), file.head.raftbox_run);
     let comparison = Comparison { mode, recorded_digest, recorded_release, is_same, difference };
 
     if output.format.is_json() {

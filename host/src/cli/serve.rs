@@ -23,7 +23,7 @@ use crate::{pack, site};
 use http::{Request, Response};
 use live::Live;
 use raftbox_event::trace::Keep;
-use raftbox_scenario::lesson::LessonFile;
+use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::plan::Header;
 use raftbox_tools::hunt::{cores, judge};
 use raftbox_tools::run_file::RunFile;

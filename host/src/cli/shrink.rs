@@ -30,8 +30,8 @@ use clap::ValueHint;
 use raftbox_event::printable;
 use raftbox_event::trace::Keep;
 use raftbox_scenario::SHRUNK_MARK;
+use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::release;
 use raftbox_tools::search::examples;
 use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
 use std::io::Write;
@@ -121,7 +121,7 @@ fn shrink_file(
 
     // The user's guest can come from the run file instead of --guest. The printed command then has a placeholder.
     let has_foreign_main_guest = nodes.guests().is_some_and(|guests| guests.foreign().any(|(name, _)| name.is_none()));
-    let is_own_guest = has_foreign_main_guest && release::of(header).is_none();
+    let is_own_guest = has_foreign_main_guest && kept_releases::of(header).is_none();
     let guest = match args.guest.as_deref() {
         None if is_own_guest => Some(Path::new("GUEST.wasm")),
         guest => guest,

@@ -19,8 +19,8 @@ use raftbox_abi::boundary::Type;
 use raftbox_gate as gate;
 use raftbox_guest_bytes::BYTES;
 use raftbox_scenario::builds::is_module;
+use raftbox_scenario::compat::kept_releases::{self, Release};
 use raftbox_scenario::plan::{Header, sha256};
-use raftbox_scenario::release::{self, Release};
 use raftbox_scenario::{Declaration, Scenario};
 use raftbox_sim::engine::wasmtime::{Compiled, Options, Wasmtime};
 use raftbox_sim::world::turn::Turn;
@@ -85,7 +85,7 @@ impl Guest {
         admissions::cached(environment.cache.as_deref(), &key, &|| {
             let admitted = admit(module, arena, origin)?;
             // The guests of releases never loop forever, so they run without the budget that limits a turn.
-            Ok(if release::guest(&self.sha256).is_some() { admitted } else { admitted.metered() })
+            Ok(if kept_releases::guest(&self.sha256).is_some() { admitted } else { admitted.metered() })
         })
     }
 
@@ -124,7 +124,7 @@ impl GuestSources<'_> {
         {
             return Some(guest);
         }
-        if let Some((release, bytes)) = release::guest(hash) {
+        if let Some((release, bytes)) = kept_releases::guest(hash) {
             return if_hash_matches(bytes, format!("the guest of release {}", release.version));
         }
 
@@ -266,7 +266,7 @@ impl Guests {
     /// Returns the guests for a link: those of the release that made it, or the current ones.
     // RENAME: for_link
     pub(crate) fn linked(link: &ShareLink, environment: &Environment) -> Result<Self, Error> {
-        let release = match release::with_guest(link.guest) {
+        let release = match kept_releases::with_guest(link.guest) {
             Some(release) if !link.is_by(&Guest::built_in().sha256) => release,
             _ => return Self::read(&link.plan.scenario.load(), None, environment),
         };
@@ -316,7 +316,7 @@ impl Guests {
     pub(crate) fn has_own(&self) -> bool {
         self.all
             .iter()
-            .any(|guest| !guest.is_built_in() && guest.name.is_none() && release::guest(&guest.sha256).is_none())
+            .any(|guest| !guest.is_built_in() && guest.name.is_none() && kept_releases::guest(&guest.sha256).is_none())
     }
 
     /// Returns the guests that are not built in. Each has its name in the scenario if it has one, and its module.

@@ -22,7 +22,7 @@ use crate::test::Scheduling;
 use raftbox_event::SERVERS_MAX;
 use raftbox_event::units::{Size, Span};
 use raftbox_scenario::builds::is_module;
-use raftbox_scenario::lesson::LessonFile;
+use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::mistake::{Mistake, find};
 use raftbox_scenario::placeholder::fill_node;
 use raftbox_scenario::{

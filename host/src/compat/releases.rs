@@ -4,7 +4,7 @@
 //! has changed since.
 
 use crate::cluster::guests::Guests;
-use raftbox_scenario::release::{RELEASES, Release};
+use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
 
 /// Returns the version of a release, unless its node is still the current one.
 pub(crate) fn version_if_outdated(release: &Release) -> Option<&'static str> {

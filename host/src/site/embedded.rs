@@ -9,7 +9,7 @@ use crate::environment::Environment;
 use anyhow::Context as _;
 use flate2::Compression;
 use flate2::read::GzEncoder;
-use raftbox_scenario::release::archive;
+use raftbox_scenario::archive;
 use raftbox_sim::cache;
 use raftbox_tools::error::wrong;
 use std::fs;

@@ -25,8 +25,9 @@ use raftbox_check::history::linearizability::drawing::escaped;
 use raftbox_event::trace::{Keep, Trace};
 use raftbox_explain::failure::FailureAccount;
 use raftbox_scenario::builds::is_module;
+use raftbox_scenario::compat::kept_releases;
+use raftbox_scenario::gzip;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::release::{self, gzip};
 use raftbox_tools::files;
 use raftbox_tools::run_file::{PackedGuest, RunFile};
 use serde_json::{Map, Value};
@@ -292,7 +293,7 @@ fn guest_run_files(
     header.plan.scenario.rename_modules(guest_file_name);
 
     // The run of an earlier release keeps its old guests, but other seeds use the current ones.
-    let is_from_earlier_release = release::of(&header).is_some();
+    let is_from_earlier_release = kept_releases::of(&header).is_some();
     let mut modules_by_name =
         if is_from_earlier_release { current_broken_nodes(&header, environment) } else { BTreeMap::new() };
 

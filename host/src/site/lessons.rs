@@ -7,7 +7,7 @@ use crate::checked_lesson::Checked;
 use crate::environment::Environment;
 use raftbox_scenario::Mistake;
 use raftbox_scenario::fact::Fact;
-use raftbox_scenario::lesson::challenge::{CHALLENGES, Challenge};
+use raftbox_scenario::teaching::challenge::{CHALLENGES, Challenge};
 use raftbox_scenario::teaching::{LECTURE, LESSONS, Lesson};
 use serde_json::{Value, json};
 use std::collections::BTreeSet;

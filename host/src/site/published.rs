@@ -9,7 +9,7 @@ use crate::cluster::guests::admit;
 use crate::environment::Environment;
 use raftbox_check::history::linearizability::drawing::escaped;
 use raftbox_scenario::Scenario;
-use raftbox_scenario::lesson::LessonFile;
+use raftbox_scenario::compat::lesson::LessonFile;
 use raftbox_scenario::plan::sha256;
 use raftbox_scenario::teaching::LESSONS;
 use raftbox_tools::error::wrong;

@@ -10,8 +10,8 @@
 use raftbox_event::Micros;
 use raftbox_event::units::Span;
 use raftbox_event::units::seconds;
+use raftbox_scenario::compat::stored::{Act, Plan, Scenario, Step};
 use raftbox_scenario::step::When;
-use raftbox_scenario::stored::{Act, Plan, Scenario, Step};
 use serde::{Deserialize, Serialize};
 
 /// The number of a branch in its tree, from 0.

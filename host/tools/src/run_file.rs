@@ -21,9 +21,9 @@ use crate::compat::formats::{RunFileQuirks, identity_in_head};
 use raftbox_event::codec::Decoder;
 use raftbox_event::trace::{CHECKPOINT_EVENTS, Checkpoint, Digest, Keep, Trace};
 use raftbox_event::{Event, Micros};
+use raftbox_scenario::compat::stored;
+use raftbox_scenario::gzip;
 use raftbox_scenario::plan::{Header, sha256};
-use raftbox_scenario::release::gzip;
-use raftbox_scenario::stored;
 use serde::{Deserialize, Serialize};
 use xxhash_rust::xxh3::Xxh3;
 

@@ -45,7 +45,7 @@ use crate::error::{Error, wrong};
 use crate::hunt::{Hunt, Outcome, cores};
 use collector::Collector;
 use ledger_writer::{EarlierResults, LedgerWriter};
-use raftbox_scenario::released::failures::Broken;
+use raftbox_scenario::compat::released::failures::Broken;
 use raftbox_sim::bug;
 use raftbox_sim::engine::Abort;
 use std::collections::{BTreeMap, BTreeSet};

@@ -7,7 +7,7 @@
 //! incomplete link from one of a newer version.
 //!
 //! Scenarios and profiles change between releases. So a link also contains a hash of its scenario. raftbox looks for
-//! this hash in the scenarios of this version and of all [releases](raftbox_scenario::release). It begins with the release
+//! this hash in the scenarios of this version and of all [releases](raftbox_scenario::compat::kept_releases). It begins with the release
 //! that had the guest of the link, because the hash does not cover descriptions and expectations. A link does not contain
 //! the guest. It has the first bytes of the guest's hash and of the run's digest, so raftbox can check whether the run
 //! is the same.
@@ -19,9 +19,10 @@ use crate::run_file::RunFile;
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use raftbox_event::trace::Digest;
-use raftbox_scenario::release::{self, RELEASES, Release, strip};
+use raftbox_scenario::compat::kept_releases::{self, RELEASES, Release};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario, Step};
 use raftbox_scenario::step::encode::{Pack as _, Reader};
-use raftbox_scenario::stored::{Header, Plan, Scenario, Step};
+use raftbox_scenario::strip;
 use raftbox_scenario::{Library, Mistake, parted, step};
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -39,7 +40,7 @@ pub const RECORDED: &str = "run=events:";
 /// # Errors
 /// If the link would be longer than [`LETTERS_MAX`].
 pub fn recorded(run: &RunFile) -> Result<String, Broken> {
-    within_limit(format!("{RECORDED}{}", URL_SAFE_NO_PAD.encode(release::gzip::pack(&run.write()))))
+    within_limit(format!("{RECORDED}{}", URL_SAFE_NO_PAD.encode(raftbox_scenario::gzip::pack(&run.write()))))
 }
 
 /// Returns a link, unless it is too long to be opened.
@@ -192,7 +193,7 @@ impl Written {
             out.extend(release.texts().with(packed));
         } else {
             out.extend_from_slice(&hash(&plan.scenario));
-            let then = release::with_guest(*guest).map(|release| release.texts().with(packed));
+            let then = kept_releases::with_guest(*guest).map(|release| release.texts().with(packed));
             let shortest = then.into_iter().chain([packed(Library::CURRENT)]).min_by_key(Vec::len);
             out.extend(shortest.into_iter().flatten());
         }
@@ -366,7 +367,7 @@ fn unpack_scenario(
         ScenarioVersion::InRelease(release) => return released(release),
     };
     let fits = |scenario: &Result<Scenario, Broken>| scenario.as_ref().is_ok_and(|scenario| hash(scenario) == wanted);
-    if let Some(scenario) = release::with_guest(guest).map(released).filter(fits) {
+    if let Some(scenario) = kept_releases::with_guest(guest).map(released).filter(fits) {
         return scenario;
     }
     let current = read(today);

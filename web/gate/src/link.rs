@@ -3,8 +3,8 @@
 //! The page hands over and takes plans as run files.
 
 use raftbox_event::trace::{Digest, Keep, Trace};
+use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::release;
 use raftbox_tools::run_file::RunFile;
 use raftbox_tools::share_link::{Broken, ShareLink, Written};
 use wasm_bindgen::JsError;
@@ -27,12 +27,12 @@ impl Linked {
     pub fn new(text: &str, guest: String) -> Result<Linked, JsError> {
         let written = Written::decode(text)?;
         let link = &written.link;
-        if let Some(release) = release::with_guest(link.guest)
+        if let Some(release) = kept_releases::with_guest(link.guest)
             && !link.is_by(&guest)
         {
             let texts = release.texts();
             let hash = |name: &Option<&str>| {
-                let name = name.unwrap_or(release::NODE);
+                let name = name.unwrap_or(kept_releases::NODE);
                 let found = texts.guests.iter().find(|(known, _)| known == name);
                 found.map(|(_, hash)| hash.clone()).unwrap_or_default()
             };

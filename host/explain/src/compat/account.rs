@@ -7,7 +7,7 @@ use crate::view::Recording;
 use crate::view::film::narration::Narration;
 use raftbox_check::{Contradiction, Ruling, Verdict};
 use raftbox_event::{Event, Micros};
-use raftbox_scenario::stored::Plan;
+use raftbox_scenario::compat::stored::Plan;
 
 /// An account of a run of programs.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]

@@ -6,9 +6,9 @@ use crate::timeline::{self, Entry};
 use raftbox_check::{Breach, Checkers, Ruling, Verdict};
 use raftbox_event::{Event, EventNumber, Micros};
 use raftbox_observe::EventRef;
+use raftbox_scenario::compat::released::failures::Broken;
+use raftbox_scenario::compat::stored::Plan;
 use raftbox_scenario::judgement::{EXPECTATION, Failure};
-use raftbox_scenario::released::failures::Broken;
-use raftbox_scenario::stored::Plan;
 
 /// Returns the failure of a run that has an account: its first violation.
 #[must_use]

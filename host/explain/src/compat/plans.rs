@@ -1,8 +1,8 @@
-//! The released functions that take [stored](raftbox_scenario::stored) scenarios and plans.
+//! The released functions that take [stored](raftbox_scenario::compat::stored) scenarios and plans.
 
 use crate::timeline::Timeline;
 use crate::view::Recording;
-use raftbox_scenario::stored::Scenario;
+use raftbox_scenario::compat::stored::Scenario;
 
 impl Timeline {
     /// The story of a run of this scenario, before its first event.

@@ -10,7 +10,7 @@ use crate::phrases::node_names;
 use raftbox_abi::note::Role;
 use raftbox_event::{ClientId, NodeId, printable};
 use raftbox_observe::nodes::State;
-use raftbox_scenario::lesson::Focus;
+use raftbox_scenario::compat::lesson::Focus;
 use serde::Serialize;
 use std::fmt;
 use std::ops::Range;

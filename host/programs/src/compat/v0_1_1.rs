@@ -32,7 +32,7 @@ use raftbox_check::history::judgement::{Doubt, Judgement, judge};
 use raftbox_check::history::linearizability::{Initial, Options, Verdict, explain, in_one_line};
 use raftbox_event::trace::Digest;
 use raftbox_event::units::seconds;
-use raftbox_scenario::release::gzip;
+use raftbox_scenario::gzip;
 use serde::Deserialize;
 use std::fmt::Write as _;
 use std::path::PathBuf;

@@ -4,12 +4,9 @@
 //! `host/scenarios/releases` keeps the compressed scenarios and guests of each release, and an old run unpacks them.
 //! `cargo web keep VERSION` writes that folder.
 
-// FORWARD: raftbox_scenario::archive (keep a private `use`)
 #[cfg(feature = "archive")]
-pub use crate::archive;
-// FORWARD: raftbox_scenario::{gzip, strip} (keep a private `use` of gzip)
-pub use crate::{gzip, strip};
-
+use crate::archive;
+use crate::gzip;
 use crate::plan::Header;
 use crate::{Library, Mistake, Scenario};
 use serde::{Deserialize, Serialize};

@@ -19,8 +19,6 @@ mod convert;
 mod file;
 mod focus;
 
-// FORWARD: raftbox_scenario::teaching::challenge
-pub use crate::teaching::challenge;
 pub use file::{LessonFile, Scene};
 pub use focus::Focus;
 

@@ -1,4 +1,4 @@
-//! The released functions that take [stored](raftbox_scenario::stored) scenarios and plans.
+//! The released functions that take [stored](raftbox_scenario::compat::stored) scenarios and plans.
 
 use super::quirks::Quirks;
 use crate::engine::{Abort, Engine};
@@ -9,7 +9,7 @@ use crate::world::turn::{LogLine, Turn};
 use raftbox_event::trace::Keep;
 use raftbox_event::{Cause, Micros, NodeId};
 use raftbox_observe::Observed;
-use raftbox_scenario::stored::{Header, Plan, Scenario, Step, store_steps};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario, Step, store_steps};
 use std::collections::BTreeMap;
 use std::rc::Rc;
 

@@ -7,8 +7,8 @@
 
 use crate::engine::Engine;
 use crate::world::turn::Turn;
+use raftbox_scenario::compat::kept_releases::RELEASES;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::release::RELEASES;
 
 /// The ways in which the scheduler of a run differs from the current one.
 #[derive(Clone, Copy, Debug)]

@@ -40,7 +40,7 @@ pub(super) fn unpack(mut bytes: Vec<u8>, most: Size) -> Result<Vec<u8>, String> 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox_scenario::release::gzip::pack;
+    use raftbox_scenario::gzip::pack;
 
     #[test]
     fn gzip_is_read_completely_or_refused() {

@@ -15,8 +15,8 @@ use crate::cluster::{Built, with_engine};
 use crate::compat::releases;
 use crate::environment::quoted;
 use raftbox_event::printable;
+use raftbox_scenario::compat::kept_releases;
 use raftbox_scenario::plan::Header;
-use raftbox_scenario::release;
 use raftbox_tools::hunt::judge;
 use raftbox_tools::shrink::{Shrunk, shrunk_header, told};
 use raftbox_tools::steps::{self, Row};
@@ -118,7 +118,7 @@ impl ShrunkRun {
             seed: header.plan.seed,
             scenario_name: printable(&header.plan.scenario.name).into(),
             guest_flag: guest_flag.unwrap_or_default(),
-            release: release::of(header).and_then(releases::version_if_outdated),
+            release: kept_releases::of(header).and_then(releases::version_if_outdated),
             is_interrupted,
             seed_account,
             rows,

@@ -13,7 +13,7 @@
 //! The formats 2 to 5 have one layout. They differ only in the *identity*, the bytes with which a run's digest starts.
 //! `compat/formats.rs` in `raftbox-scenario` has the identity of each format.
 
-use raftbox_scenario::release::{RELEASES, Release};
+use raftbox_scenario::compat::kept_releases::{RELEASES, Release};
 
 /// The start of the runs of clusters that release 0.1.1 saved. They are no run files, and have no events.
 pub const CLUSTER_MARK: &str = "{\"raftbox_cluster\":";

@@ -15,8 +15,8 @@ use crate::hunt::tally::Tally;
 use crate::scope::{Absence, Item, Scope, Topic};
 use crate::search::About;
 use raftbox_scenario::Library;
+use raftbox_scenario::compat::kept_releases::RELEASES;
 use raftbox_scenario::plan::{Header, Plan, sha256};
-use raftbox_scenario::release::RELEASES;
 use std::collections::BTreeMap;
 
 /// The facts that the description of a search lacks, because an earlier release wrote it.

@@ -1,4 +1,4 @@
-//! The released functions that take [stored](raftbox_scenario::stored) scenarios and plans.
+//! The released functions that take [stored](raftbox_scenario::compat::stored) scenarios and plans.
 
 use super::failures::Outcome;
 use crate::hunt::ledger::{self, Before};
@@ -6,7 +6,7 @@ use crate::hunt::tally::Tally;
 use crate::hunt::{self, Difference, settings};
 use raftbox_observe::Observed;
 use raftbox_scenario::Mistake;
-use raftbox_scenario::stored::{Header, Plan, Scenario};
+use raftbox_scenario::compat::stored::{Header, Plan, Scenario};
 use raftbox_sim::engine::{Abort, Engine};
 use raftbox_sim::scheduler::script::Remark;
 use raftbox_sim::world::turn::Turn;

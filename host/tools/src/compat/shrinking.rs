@@ -1,7 +1,7 @@
-//! The released functions of the shrinker, which take and return [stored](raftbox_scenario::stored) plans.
+//! The released functions of the shrinker, which take and return [stored](raftbox_scenario::compat::stored) plans.
 
 use crate::shrink::{self as open, Failure};
-use raftbox_scenario::stored::{Header, Plan};
+use raftbox_scenario::compat::stored::{Header, Plan};
 use raftbox_sim::engine::Engine;
 use raftbox_sim::world::turn::Turn;
 use std::rc::Rc;

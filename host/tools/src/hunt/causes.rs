@@ -128,7 +128,7 @@ fn length(seed: u64, first: &Failure) -> (u64, u64) {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use raftbox_scenario::released::failures::Broken;
+    use raftbox_scenario::compat::released::failures::Broken;
 
     fn broken(property: &str, event: u64, what: &str) -> Broken {
         Broken { property: property.into(), event: Some(event), what: what.into() }

@@ -19,8 +19,8 @@
 //! ```
 
 use crate::scope::Scope;
+use raftbox_scenario::compat::released::failures::Broken;
 use raftbox_scenario::plan::{Header, sha256};
-use raftbox_scenario::released::failures::Broken;
 use raftbox_scenario::{Library, Scenario};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -195,8 +195,8 @@ impl Before {
 mod tests {
     use super::*;
     use raftbox_scenario::Setting;
+    use raftbox_scenario::compat::kept_releases::RELEASES;
     use raftbox_scenario::plan::Plan;
-    use raftbox_scenario::release::RELEASES;
 
     #[test]
     fn what_broke_with_another_guest_comes_first_and_what_held_is_run_again() {

@@ -4,10 +4,10 @@ use super::*;
 use proptest::prelude::*;
 use raftbox_event::units::Span;
 use raftbox_event::{Alteration, Endpoint, MessageName};
+use raftbox_scenario::compat::stored::Act;
 use raftbox_scenario::step::{
     Ask, CrashPoint, Later, Mail, Name, Question, READ_MODES, Survive, Sync, Syncs, Target, When,
 };
-use raftbox_scenario::stored::Act;
 use raftbox_scenario::{LIBRARY, PROFILES};
 
 fn link(scenario: Scenario, interventions: Vec<Step>) -> ShareLink {

@@ -47,7 +47,7 @@ optional_tables! {
     /// `docs/clusters.md` in the repository describes them.
     ///
     /// ```
-    /// # mod raftbox { pub use raftbox_scenario::stored as scenario; }
+    /// # mod raftbox { pub use raftbox_scenario::compat::stored as scenario; }
     /// use raftbox::scenario::Scenario;
     ///
     /// let text = "program.go = './server'\nfaults.kill = { every = '3s', lasts = '1s' }";

@@ -3,7 +3,7 @@
 //! A step names nodes, messages and syncs. An earlier step or another guest can change the run, so that it lacks them.
 //! Then the step does nothing. A [`Remark`] says that to a person, and a [`Miss`] to the tools that count faults.
 
-use raftbox_scenario::stored;
+use raftbox_scenario::compat::stored;
 use serde::{Deserialize, Serialize};
 use std::fmt;
 
