@@ -6,9 +6,9 @@
 //!
 //! Nodes are either *guests*, which are Raft nodes written for raftbox, or ordinary *programs*.
 
-use super::inquiry::unless_interrupted;
 use super::{Engine, Nodes, with_engine};
 use crate::environment::{ENDS_SEEDS, Environment};
+use raftbox_check::Caveat;
 use raftbox_check::{Breach, LINEARIZABILITY};
 use raftbox_event::trace::Keep;
 use raftbox_event::{EventNumber, NodeId};
@@ -16,13 +16,16 @@ use raftbox_explain::evidence::Evidence;
 use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::view::EventRef;
 use raftbox_programs::unwind;
+use raftbox_scenario::NameRule;
 use raftbox_scenario::judgement::Failure;
 use raftbox_scenario::plan::Header;
 use raftbox_sim::engine::{Abort, Engine as _, Node as _};
 use raftbox_sim::simulation::{Record, Simulation};
 use raftbox_sim::stacks::{Events, Wanted};
+use raftbox_tools::hunt::judge_until;
 use std::collections::{BTreeSet, VecDeque};
 use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The number of guests' log lines that an account can choose from. They are the last ones before the failure.
 const LOG_LINES_MAX: usize = 10_000;
@@ -132,4 +135,28 @@ impl Nodes {
         self.try_ext4(header, &mut account, &ENDS_SEEDS)?;
         Ok(Some(account))
     }
+
+    /// Runs the plan with the rules of ext4, if a crash before the failure can have lost file names that ext4 keeps.
+    fn try_ext4(&self, header: &Header, account: &mut FailureAccount, interrupted: &AtomicBool) -> Result<(), Abort> {
+        if !account.breach.caveats.contains(&Caveat::PosixNames) {
+            return Ok(());
+        }
+
+        let mut changed = header.clone();
+        changed.plan.scenario.disk.names = Some(NameRule::Ext4);
+        let outcome =
+            self.engine().and_then(|engine| with_engine!(engine, |engine| judge_until(engine, &changed, interrupted)));
+        if let Some(outcome) = unless_interrupted(outcome, interrupted)? {
+            account.add_ext4_trial(&outcome.failures);
+        }
+        Ok(())
+    }
+}
+
+/// Discards the result after an interrupt, which can abort a program in the middle of its turn. That abort is no error.
+pub(super) fn unless_interrupted<T>(
+    result: Result<Option<T>, Abort>,
+    interrupted: &AtomicBool,
+) -> Result<Option<T>, Abort> {
+    if interrupted.load(Ordering::Relaxed) { Ok(None) } else { result }
 }

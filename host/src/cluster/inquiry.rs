@@ -4,8 +4,9 @@
 //! see whether the run still fails. The results go into the *account*, the explanation of the failure. Each experiment
 //! stops when its flag `interrupted` is set. The last two methods repeat the run unchanged, for its trace or its files.
 
+use super::account::unless_interrupted;
 use super::{Nodes, with_engine};
-use raftbox_check::{Breach, Caveat};
+use raftbox_check::Breach;
 use raftbox_event::Endpoint;
 use raftbox_event::trace::Keep;
 use raftbox_explain::evidence::Evidence;
@@ -13,10 +14,10 @@ use raftbox_explain::failure::FailureAccount;
 use raftbox_explain::perfetto;
 use raftbox_observe::files::Files;
 use raftbox_programs::{Schedule, WrittenFile};
+use raftbox_scenario::Setting;
 use raftbox_scenario::plan::Header;
 use raftbox_scenario::schedule::{Variation, Variations};
 use raftbox_scenario::swarm::mix;
-use raftbox_scenario::{NameRule, Setting};
 use raftbox_sim::engine::Abort;
 use raftbox_sim::engine::wasmtime::Wasmtime;
 use raftbox_sim::engine::{Engine as _, Node as _};
@@ -27,7 +28,7 @@ use raftbox_tools::likelihood::{self, Likelihood};
 use raftbox_tools::needed::{self, Needed};
 use raftbox_tools::shrink::suspects::{self, Scene};
 use std::rc::Rc;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::atomic::AtomicBool;
 
 /// Values of the setting `oversleep`, which makes timers late. Each gives the same plan a slightly different timing.
 const TIMING_SHIFTS: [&str; 3] = ["70us", "130us", "190us"];
@@ -46,14 +47,6 @@ macro_rules! with_engine_factory {
             }
         }
     };
-}
-
-/// Discards the result after an interrupt, which can abort a program in the middle of its turn. That abort is no error.
-pub(super) fn unless_interrupted<T>(
-    result: Result<Option<T>, Abort>,
-    interrupted: &AtomicBool,
-) -> Result<Option<T>, Abort> {
-    if interrupted.load(Ordering::Relaxed) { Ok(None) } else { result }
 }
 
 impl Nodes {
@@ -91,30 +84,6 @@ impl Nodes {
             interrupted
         ));
         Ok(unless_interrupted(tried, interrupted)?.map(|tried| tried.words(account.shrink_command())))
-    }
-
-    /// Runs the plan with the rules of ext4, if a crash before the failure can have lost file names that ext4 keeps.
-    pub(super) fn try_ext4(
-        &self,
-        header: &Header,
-        account: &mut FailureAccount,
-        interrupted: &AtomicBool,
-    ) -> Result<(), Abort> {
-        if !account.breach.caveats.contains(&Caveat::PosixNames) {
-            return Ok(());
-        }
-
-        let mut changed = header.clone();
-        changed.plan.scenario.disk.names = Some(NameRule::Ext4);
-        let outcome = with_engine_factory!(self, |new_engine| new_engine().and_then(|engine| judge_until(
-            engine,
-            &changed,
-            interrupted
-        )));
-        if let Some(outcome) = unless_interrupted(outcome, interrupted)? {
-            account.add_ext4_trial(&outcome.failures);
-        }
-        Ok(())
     }
 
     /// Finds the variations of the machine that a failure of programs needs, by running the plan without each one.
