@@ -37,7 +37,6 @@
 //! | `seeds` | the options and the progress of a search |
 //! | `findings`, `junit` | print the failures and the result of a search |
 //! | `scope`, `conclusion` | print the limits of a result, and choose the exit code |
-//! | `tool` | the commands that run a search |
 //! | `programs` | `test`, and the flags of all commands that run programs |
 //! | `session` | the loop over test programs, for `test`, `go` and `cargo` |
 //! | `schedules`, `lanes` | print the interruptions that a failing test needs |
@@ -97,7 +96,6 @@ mod show;
 mod shrink;
 mod site;
 mod state;
-mod tool;
 mod tool_flags;
 mod waiting;
 mod watch;

@@ -36,6 +36,7 @@ pub(crate) use recipe::{Changes, Recipe};
 pub(crate) use servers::{Packed as PackedServers, Servers};
 
 use crate::environment::Environment;
+use crate::tool::Tool;
 use crate::{Error, Outcome, Search, pack, site};
 use raftbox_event::trace::Keep;
 use raftbox_explain::failure::FailureAccount;
@@ -208,7 +209,7 @@ impl Cluster {
     /// Returns a search over these seeds.
     pub fn search(&self, seeds: Range<u64>) -> Search<'_> {
         // The library prints its results in the style of `raftbox hunt`.
-        Search::new(self.built().map(|built| built.subject("hunt")), seeds)
+        Search::new(self.built().map(|built| built.subject(Tool::Hunt)), seeds)
     }
 
     /// Runs one seed.

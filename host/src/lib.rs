@@ -74,6 +74,8 @@ mod progress;
 mod site;
 #[cfg(feature = "run")]
 mod test;
+#[cfg(feature = "run")]
+mod tool;
 
 #[cfg(feature = "run")]
 pub use {cluster::Cluster, test::Test};

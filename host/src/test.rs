@@ -47,6 +47,7 @@ pub(crate) use runner::{Compiled, Runner, Scheduling, See};
 pub(crate) use shrink::Reduced;
 
 use crate::environment::{Environment, quoted, spaced};
+use crate::tool::Tool;
 use crate::{Error, Outcome, Search, pack};
 use raftbox_sim::bug;
 use raftbox_toolchain::census::Census;
@@ -136,7 +137,7 @@ impl Test {
     /// Returns a search over these seeds.
     pub fn search(&self, seeds: Range<u64>) -> Search<'_> {
         // The search keeps an error of the build, and reports it when it runs.
-        let searchable = self.runners().map(|runners| Runner::subject(runners, "test", IGNORE_RUNS));
+        let searchable = self.runners().map(|runners| Runner::subject(runners, Tool::Test, IGNORE_RUNS));
         Search::new(searchable, seeds)
     }
 

@@ -4,10 +4,10 @@ use super::deferred::DeferredErrors;
 use super::programs::Options;
 use super::schedules::Shrink;
 use super::session::Session;
-use super::tool::Tool;
 use super::{EXIT_CODES, Environment, Error, code, output_if, tool_flags};
 use crate::environment::spaced;
 use crate::test::build::cargo_tests;
+use crate::tool::Tool;
 use std::io::Write;
 use std::path::Path;
 

@@ -5,9 +5,9 @@
 //! the same command has run a test. A command that has run no test at all has no result.
 
 use super::paint::{DOUBT, format_seed_count, format_thousands};
-use super::tool::Tool;
 use super::{code, scope};
 use crate::Summary;
+use crate::tool::Tool;
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::hunt::tally::Counts;
 use raftbox_tools::scope::{Scope, Topic};

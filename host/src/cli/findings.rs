@@ -25,9 +25,9 @@ use super::paint::{
 use super::report::missing_note_hint;
 use super::scope::{self, Sign};
 use super::seeds::ReportOptions;
-use super::tool::Tool;
 use super::{Environment, brief, json};
 use crate::Summary;
+use crate::tool::Tool;
 use raftbox_check::needs::NEEDS;
 use raftbox_event::printable;
 use raftbox_event::units::seconds;

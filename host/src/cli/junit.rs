@@ -10,8 +10,8 @@
 //! | each test or property that failed | a failure that lists its seeds; an error if it was only inconclusive |
 
 use super::conclusion::{command_lacks_tests, describe_early_stop, ran_no_test};
-use super::tool::Tool;
 use crate::Summary;
+use crate::tool::Tool;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use raftbox_tools::hunt::causes::Tested;
 use raftbox_tools::scope::Topic;

@@ -15,11 +15,11 @@ use super::paint::{FAINT, format_thousands};
 use super::plan::{self, OpenedLink, PreparedRun, RunSource, reproduce_command};
 use super::report::Report;
 use super::run_files::OutputFiles;
-use super::tool::Tool;
 use super::watch::Watch;
 use super::{Environment, Error, OutputOptions, Run, brief, files, json, output_if, project, scope, wrong};
 use crate::cluster::{Built, Nodes};
 use crate::site::address::SiteAddress;
+use crate::tool::Tool;
 use crate::{Summary, compat};
 use raftbox_event::Micros;
 use raftbox_event::trace::Keep;
@@ -180,7 +180,7 @@ impl Footer<'_> {
         }
 
         // A run of programs also has the keys of a search with one seed.
-        let summary = Summary::of(built.about(Tool::Hunt.name()), 1, [(seed, report.failures())]);
+        let summary = Summary::of(built.about(Tool::Hunt), 1, [(seed, report.failures())]);
         let mut run = serde_json::json!(run);
         compat::v0_1_2::add_search_keys(&mut run, &json::search(&summary, &[]), summary.about.command(seed));
         writeln!(out, "{run}")

@@ -24,13 +24,13 @@ use super::run_files::{OutputFiles, OutputPaths};
 use super::scope::status_line;
 use super::seeds::Execution;
 use super::shrink::{self, Destination, FailingWalk, ShrunkExample};
-use super::tool::Tool;
 use super::{
     Environment, Error, OutputOptions, Sharing, brief, code, files, harm, json, kept, output_if, plan, project, wrong,
 };
 use crate::cluster::{Built, Changes, Nodes, Recipe};
 use crate::environment::quoted;
 use crate::site::address::SiteAddress;
+use crate::tool::Tool;
 use crate::{Summary, pack};
 use raftbox_scenario::judgement::first_breach;
 use raftbox_scenario::plan::Header;
@@ -131,7 +131,7 @@ impl ClusterSearch<'_> {
         let about = About {
             seeds: self.seeds.clone().unwrap_or(PLACEHOLDER_SEEDS),
             build: Some(messages.to_owned()),
-            ..self.changes.about(self.tool().name(), self.name)
+            ..self.changes.about(self.tool(), self.name)
         };
         let summary = execution.record_without_program(about)?;
         if !self.is_text() {
@@ -150,7 +150,7 @@ impl ClusterSearch<'_> {
     ) -> Result<u8, Error> {
         let execution = self.execution;
         let seeds = self.seed_range(built);
-        let mut searchable = built.subject(self.tool().name());
+        let mut searchable = built.subject(self.tool());
 
         // A printed run passes its outcome on to the search. Only `--twice` and `--ledger` run the seed again.
         let printed_run = self.print_single_seed(built, explainer, out)?;

@@ -17,10 +17,10 @@ use super::paint::format_thousands;
 use super::programs::Options;
 use super::schedules::Shrink;
 use super::scope::status_line;
-use super::tool::Tool;
 use super::{Environment, Error, Signal, brief, code, files, interrupts, kept, output_if, wrong};
 use crate::environment::{ENDS_SEEDS, quoted};
 use crate::test::{Binary, Compiled, Language, Need, Runner, Scheduling, See, count};
+use crate::tool::Tool;
 use crate::{Summary, pack};
 use raftbox_course::Report as LabReport;
 use raftbox_event::printable;
@@ -153,7 +153,7 @@ impl<'a> Session<'a> {
             observations.lab.add(lab);
             observations.last_run = Some(run);
         };
-        let mut searchable = Runner::subject(std::slice::from_ref(runner), self.tool.name(), &observe);
+        let mut searchable = Runner::subject(std::slice::from_ref(runner), self.tool, &observe);
         searchable.about.next = program.next;
         searchable.about.invocation = program.invocation;
 

@@ -19,6 +19,7 @@ use crate::Error;
 use crate::environment::{Environment, quoted};
 use crate::pack::{self, Packed};
 use crate::test::Scheduling;
+use crate::tool::Tool;
 use raftbox_event::SERVERS_MAX;
 use raftbox_event::units::{Size, Span};
 use raftbox_scenario::builds::is_module;
@@ -55,15 +56,16 @@ pub(crate) struct Changes {
 
 impl Changes {
     /// Describes a search of a scenario with these changes, as far as the command line shows it.
-    pub(crate) fn about(&self, tool: &str, name: &str) -> About {
+    pub(crate) fn about(&self, tool: Tool, name: &str) -> About {
         // The command that repeats a seed has two parts, and the seed goes between them.
         let word = quoted(name);
         let flags = self.flags();
-        let before = if tool == "cluster" { format!("cluster {word} --seeds") } else { format!("run {word} --seed") };
+        let before =
+            if tool == Tool::Cluster { format!("cluster {word} --seeds") } else { format!("run {word} --seed") };
         let command = Some([format!("raftbox {before} "), flags.clone()]);
 
         About {
-            tool: tool.to_owned(),
+            tool: tool.name().to_owned(),
             name: name.to_owned(),
             // The number of nodes is unknown until the scenario is read.
             scenario: (name.to_owned(), 0),

@@ -14,6 +14,7 @@ use super::runner::{Isolation, JudgedRun, Runner, See};
 use super::{count, go_output, raft};
 use crate::environment::ENDS_SEEDS;
 use crate::inputs::Disks;
+use crate::tool::Tool;
 use raftbox_check::assertions;
 use raftbox_event::trace::Digest;
 use raftbox_programs::Settings;
@@ -36,11 +37,11 @@ impl Runner {
     ///
     /// `tool` is the subcommand in whose style the result is printed.
     // RENAME: searchable
-    pub(crate) fn subject<'a>(runners: &'a [Self], tool: &str, observer: See<'a>) -> Searchable<'a> {
+    pub(crate) fn subject<'a>(runners: &'a [Self], tool: Tool, observer: See<'a>) -> Searchable<'a> {
         let first = &runners[0];
         let about = About {
             tested: Tested::Test,
-            tool: tool.to_owned(),
+            tool: tool.name().to_owned(),
             name: comma_separated(runners, |binary| binary.name.clone()),
             scenario: (comma_separated(runners, Binary::package), 0),
             command: Some(first.scheduling.command(&first.command)),
